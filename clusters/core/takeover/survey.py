@@ -71,12 +71,15 @@ def select_members(members: Sequence[FoundMember]) -> list[FoundMember]:
     reports = [found.report for found in members if found.report]
     serving = {report.cluster_id for report in reports if report.serves}
     urls = {url for listed in member_list(members) for url in listed.peer_urls}
+    ids = {(cluster, one.id) for one in member_list(members) for cluster in serving}
     current = [
         found
         for found in members
         if not serving
         or not urls
         or found.config.peer_url in urls
+        # Its peer URL was updated, but it has not been restarted with it.
+        or (found.report and (found.report.cluster_id, found.report.member_id) in ids)
         or found.config.flag("--proxy") == "on"
     ]
     names = [found.instance.member for found in current]
@@ -112,9 +115,15 @@ def derive_definition(
 
 def find_problems(spec: ClusterSpec, found: FoundResources) -> Iterator[Problem]:
     """Yield the reasons why the definition may not describe the whole cluster."""
+    listed = member_list(tuple(found.members.values()))
+    listed_urls = {one.id: one.peer_urls for one in listed}
     for member in spec.peers:
+        report = found.members[member.name].report
         actual = found.members[member.name].config.peer_url
-        if spec.peer_url(member) != actual or not spec.version:
+        is_listed_so = not report or actual in listed_urls.get(
+            report.member_id, [actual]
+        )
+        if spec.peer_url(member) != actual or not spec.version or not is_listed_so:
             text = say(
                 "The panel cannot reproduce the settings of {name} ({url}). Connect "
                 "the cluster as an external one instead.",
@@ -122,7 +131,6 @@ def find_problems(spec: ClusterSpec, found: FoundResources) -> Iterator[Problem]
                 url=actual,
             )
             yield Problem(field="name", code="takeover_unsupported", text=text)
-    listed = member_list(tuple(found.members.values()))
     if not listed:
         text = say(
             "No member answers with etcd's member list, so the cluster may have more "
@@ -131,7 +139,10 @@ def find_problems(spec: ClusterSpec, found: FoundResources) -> Iterator[Problem]
         )
         yield Problem(field="name", code=MEMBERS_UNKNOWN, text=text, can_accept=True)
     urls = {spec.peer_url(m) for m in spec.members if m.role != Role.PROXY}
-    for absent in (m for m in listed if urls.isdisjoint(m.peer_urls)):
+    answering = {report.member_id for report in found.reports}
+    for absent in listed:
+        if absent.id in answering or not urls.isdisjoint(absent.peer_urls):
+            continue
         text = say(
             "The member {name} ({url}) is on none of the usable hosts. Add its host "
             "first. If the member is lost, accept this warning and then sync the "

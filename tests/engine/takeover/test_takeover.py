@@ -193,6 +193,22 @@ def test_a_former_member_is_left_out(spanning, world, change):
     assert_healthy(2)
 
 
+def test_a_voter_whose_peer_url_is_being_changed_is_no_former_member(cluster):
+    spec = cluster.to_spec()
+    member = spec.member("etcd3")
+    new_url = spec.peer_url(member).replace("http:", "https:")
+    etcd = wiring.build_backends(spec).etcd(spec).membership("etcd1")
+    (listed,) = (one for one in etcd.listed() if one.name == member.name)
+    etcd.update_peer_url(listed.id, new_url)
+    start_new_panel()
+
+    problems = survey_takeover(ACTOR, "a").problems
+
+    assert [(p.code, p.can_accept) for p in problems] == [
+        ("takeover_unsupported", False)
+    ]
+
+
 def test_the_other_panels_epoch_does_not_stop_this_one(cluster, world, change):
     former = cluster.owner_label
     world.add_volume(record_name(former), record_labels(former, 10**17))
