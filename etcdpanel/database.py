@@ -18,6 +18,14 @@ SESSION_SETTINGS = {
     "jit": "off",
 }
 
+# libpq would wait for minutes on a server whose machine is off. The URL can override.
+CONNECTION_OPTIONS = {
+    "connect_timeout": 10,
+    "keepalives_idle": 10,
+    "keepalives_interval": 5,
+    "tcp_user_timeout": 20_000,
+}
+
 
 def from_url(url: str) -> dict[str, object]:
     config: dict[str, object] = environ.Env.db_url_config(url)
@@ -36,9 +44,10 @@ def from_url(url: str) -> dict[str, object]:
         )
     # Each ASGI request has its own thread, so persistent connections would never be
     # reused. Health checks replace a connection that outlived a database restart.
+    given = config.get("OPTIONS")
     return {
-        "OPTIONS": {},
         **config,
+        "OPTIONS": CONNECTION_OPTIONS | (given if isinstance(given, dict) else {}),
         "ENGINE": "etcdpanel.limited_postgresql",
         "CONN_MAX_AGE": 0,
         "CONN_HEALTH_CHECKS": True,

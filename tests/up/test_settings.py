@@ -242,6 +242,12 @@ def test_postgres_gets_no_startup_options_that_a_pooler_would_refuse():
     assert "options" not in database.from_url("postgres://u:p@db/panel")["OPTIONS"]
 
 
+def test_a_silent_postgresql_server_times_out_as_the_url_says():
+    options = database.from_url("postgres://db/panel?connect_timeout=3")["OPTIONS"]
+
+    assert (options["connect_timeout"], options["tcp_user_timeout"]) == (3, 20_000)
+
+
 @pytest.mark.parametrize(
     ("name", "value", "sentence"),
     [
