@@ -75,7 +75,7 @@ def test_a_live_update_replaces_the_whole_tab(visitor, cluster, path):
         return [(element.tag, element.get("id")) for element in root.walk()]
 
     live = visitor.get(path).root.one("div", **{"data-live": ""})
-    in_header = [("span", "alert-count")]
+    in_header = [("span", "alert-count"), ("div", "outages")]
     assert elements(visitor.get(path, part="live").root) == elements(live) + in_header
 
 

@@ -46,7 +46,7 @@ KEY_PATHS = re.compile(r"keys/.*|snapshots/<[^>]*>/(comparison|diff|restore-keys
 REFUSED_METHODS = {"": {"patch"}, "members/": {"post"}}
 MAINTENANCE = re.compile(r"compact|defragment|clear.alarms|free.space(?!-days)|lead")
 ALLOWED_COMMANDS = re.compile(
-    r"(show|delete|disconnect|connect|snapshot|create|restore)_cluster"
+    r"(show|delete|disconnect|connect|snapshot|create|restore|take_over)_cluster"
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
     r"|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|restore_commands|client_access)"
@@ -116,7 +116,8 @@ def expected_code(action):
 def cluster_requests():
     """Yield the method, the route and its end for all routes of one cluster."""
     for route in ROUTES:
-        if found := re.search(r"clusters/<\w+:name>/(.*)", route):
+        # A takeover names a cluster that the panel does not have.
+        if found := re.search(r"clusters/<\w+:name>/(?!take-over/)(.*)", route):
             yield from ((method, route, found[1]) for method in MATRIX.get(route, ()))
 
 

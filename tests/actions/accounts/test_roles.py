@@ -50,6 +50,7 @@ MODULE_ACTIONS = {
         "set_key_writes_allowed",
     ),
     "takeover": ("take_over",),
+    "members.takeover": ("survey_takeover", "take_over_cluster"),
 }
 ACTIONS = {name: getattr(actions, name) for name in ACTION_NAMES} | {
     name: getattr(import_module(f"clusters.actions.{module}"), name)

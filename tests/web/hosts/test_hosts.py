@@ -106,4 +106,4 @@ def test_orphans_are_listed_with_their_kind(visitor):
     text = card(visitor, "docker").text
     assert "member gone-etcd1 of gone" in text
     assert "volume gone-data of gone" in text
-    assert "volumes hold data" in text
+    assert "Volumes hold data" in text
