@@ -185,6 +185,9 @@ def test_killed_restore_on_docker_leaves_nothing_half_done(
     then = {b"key-1", b"key-2"} | (set() if state == "succeeded" else {b"key-3"})
     for endpoint in endpoints(driven, name):
         assert keys(endpoint) == then
-    containers, volumes = list_objects(rack, name)
-    assert len(containers) == 3
-    assert len(volumes) == (6 if state == "succeeded" else 3)
+    # The snapshot's daily verification briefly has a container and a volume too.
+    counts = (3, 6 if state == "succeeded" else 3)
+    until(
+        lambda: list_objects(rack, name),
+        holds=lambda found: tuple(map(len, found)) == counts,
+    )
