@@ -2,9 +2,11 @@
 
 import base64
 import json
+import os
 import re
 import sqlite3
 from contextlib import closing, suppress
+from pathlib import Path
 
 import psutil
 import pytest
@@ -107,7 +109,9 @@ def outputs(panel, name):
 
 
 def read_files(*folders):
-    for file in (path for folder in folders for path in folder.rglob("*")):
+    # Unlike rglob, os.walk skips a folder that a verification has just removed.
+    listed = (entry for folder in folders for entry in os.walk(folder))
+    for file in (Path(root, name) for root, _, names in listed for name in names):
         with suppress(FileNotFoundError):
             if file.is_file() and "static" not in file.parts:
                 yield file, file.read_bytes()
