@@ -56,6 +56,7 @@ from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import SystemdDriver
 from clusters.drivers.unusable import make_unusable
+from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.engine.host_clients import HostClients, Transport, has_credentials
@@ -344,8 +345,11 @@ def _locate_store(store: Store, candidate: StoreCandidate) -> tuple[str, str]:
         )
         tunnel = access.client.tunnel
         return candidate.panel_url, tunnel.socket if tunnel else ""
-    driver = networks_of(driver_for(host)) if candidate.is_on_network else None
-    return resolve_store_url(candidate, driver), ""
+    if not candidate.is_on_network:
+        return candidate.panel_url, ""
+    if hasattr(host, "observation") and host.observation.status == "usable":
+        ClusterNetwork.from_cluster(store.cluster).join(driver_for(host))
+    return resolve_store_url(candidate, networks_of(driver_for(host))), ""
 
 
 # Opened once per process: members register within milliseconds, and the wait for them
