@@ -45,7 +45,7 @@ def outdated_backups(place: Place, clusters: QuerySet[Cluster]) -> list[KeyBacku
     read_only = set(foreign.values_list("cluster_uuid", flat=True))
     return [
         backup
-        for backup in current_backups(clusters)
+        for backup in current_backups(clusters.filter(taken_over_by=""))
         if known.get(backup.cluster_uuid) != backup.digest()
         and backup.cluster_uuid not in read_only
     ]

@@ -130,9 +130,7 @@ def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> 
     if own.exists():  # `write_keys` merges the two
         own.exclude(digest=found.backup.digest()).update(is_written=False)
         return
-    taken_over = Cluster.objects.filter(epoch__gt=0).values_list("pk", flat=True)
-    is_inherited = cluster_uuid in map(str, taken_over)
-    is_foreign = found.saved_by != Installation.mark() and not is_inherited
+    is_foreign = _is_foreign(destination, found)
     store_copy(
         destination,
         found.backup,
@@ -140,6 +138,22 @@ def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> 
         is_written=True,
         is_foreign=is_foreign,
     )
+
+
+def _is_foreign(destination: Place, found: _KeyFile) -> bool:
+    """Return whether a file that has no row of this panel's own is only to be read.
+
+    One that this panel wrote is not its own once the cluster was taken over, and the
+    row remembers that after the cluster is disconnected.
+    """
+    cluster_uuid = found.backup.cluster_uuid
+    rows = Cluster.objects.values_list("pk", "epoch", "taken_over_by")
+    for pk, epoch, taken_over_by in rows:
+        if str(pk) == cluster_uuid:
+            is_own = epoch > 0 or found.saved_by == Installation.mark()
+            return bool(taken_over_by) or not is_own
+    is_known = destination.key_copies.filter(cluster_uuid=cluster_uuid).exists()
+    return is_known or found.saved_by != Installation.mark()
 
 
 def _load(files: SnapshotDestination, cluster_uuid: str) -> _KeyFile | None:

@@ -3,13 +3,14 @@
 import logging
 from collections.abc import Collection
 
+from django.db import transaction
 from django.db.models import F
 
 from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
 from clusters.core.takeover.records import TakeoverRecord, epoch_at, newest_records
 from clusters.drivers.base import Driver
-from clusters.models import Cluster, Installation
+from clusters.models import Cluster, Installation, KeyCopy
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -18,7 +19,8 @@ log = logging.getLogger(__name__)
 def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None:
     """Mark the cluster if a host's volumes show that another panel has taken it over.
 
-    The mark is permanent: the host with the record may be down at the next check.
+    The mark is permanent: the host with the record may be down at the next check. The
+    cluster's key files become the other panel's, so this one never changes them again.
     """
     records = newest_records(volumes)
     if cluster.taken_over_by or not records:
@@ -30,11 +32,15 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
         and record.manager not in {"", Installation.mark()}
     ):
         log.warning("The panel %s has taken over %s.", record.manager, cluster.name)
-        Cluster.objects.filter(pk=cluster.pk).update(
-            taken_over_by=record.manager,
-            generation=F("generation") + 1,
-            next_check_at=None,
-        )
+        with transaction.atomic():
+            Cluster.objects.filter(pk=cluster.pk).update(
+                taken_over_by=record.manager,
+                generation=F("generation") + 1,
+                next_check_at=None,
+            )
+            KeyCopy.objects.filter(cluster_uuid=str(cluster.pk)).update(
+                is_foreign=True, is_written=True, is_withdrawn=False
+            )
         cluster.taken_over_by = record.manager
 
 

@@ -77,7 +77,9 @@ def is_on_one_machine(cluster: str) -> bool:
 
 def clusters_without_key_copy(name: str = "") -> tuple[str, ...]:
     """Return the TLS clusters whose newest CA keys no approved destination stores."""
-    clusters = Cluster.objects.filter(tls__mode__in=[TlsMode.MIXED, TlsMode.ON])
+    clusters = Cluster.objects.filter(
+        tls__mode__in=[TlsMode.MIXED, TlsMode.ON], taken_over_by=""
+    )
     chosen = clusters.filter(name=name) if name else clusters
     dated = chosen.annotate(newest=Max("authorities__created_at")).order_by("name")
     found = list(dated.values_list("pk", "name", "newest"))

@@ -25,11 +25,13 @@ from clusters.models import (
     TlsDelivery,
 )
 from clusters.pki.inspection import list_revocations
+from clusters.queries.backups.destinations import clusters_without_key_copy
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.backups.test_key_copies import (  # noqa: F401 (fixtures)
     AT_ONCE,
     add,
     cas,
+    key_files,
     revoked,
     saved,
     taken,
@@ -37,6 +39,7 @@ from tests.engine.backups.test_key_copies import (  # noqa: F401 (fixtures)
 )
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
+from tests.engine.health.test_outdated_definition import back_up
 from tests.engine.takeover.conftest import changes, observe, start_new_panel, take_over
 from tests.engine.takeover.test_takeover import refusal
 
@@ -239,3 +242,67 @@ def test_the_refusal_names_a_destination_that_cannot_be_read(new_panel):
     Place.objects.create(name="vault", where={}, code="any", reason=why.as_json())
 
     assert f"vault is failing. {why}" in refusal()[1]
+
+
+def list_destination():
+    Place.objects.update(listed_at=None)
+    sync_destinations()
+
+
+@pytest.fixture
+def former_panel(new_panel, settings):
+    """Be the panel that saved the keys, and has just read the record of a takeover."""
+    old, home = back_up(), settings.PANEL_HOME
+    new_panel("vault")
+    take_over()
+    observe()
+    old.put_back()
+    settings.PANEL_HOME = home
+    observe()
+
+
+def test_the_former_panel_keeps_the_key_file_on_withdrawing(former_panel, vault):  # noqa: F811
+    before = saved(vault)
+    list_destination()
+
+    actions.approve_destination(ACTOR, "vault", approved=False)
+    list_destination()
+
+    assert saved(vault) == before
+
+
+def test_the_former_panel_keeps_the_key_file_on_forgetting_the_cluster(
+    former_panel,
+    vault,  # noqa: F811
+    finish,
+):
+    before = saved(vault)
+
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    actions.delete_snapshot(ACTOR, Snapshot.objects.get().pk)
+    for _ in range(2):
+        list_destination()
+
+    assert not Snapshot.objects.exists()
+    assert saved(vault) == before
+
+
+def test_the_former_panel_saves_no_outdated_keys(former_panel, vault):  # noqa: F811
+    key_files(vault)[0].unlink()
+
+    list_destination()
+
+    assert (key_files(vault), clusters_without_key_copy()) == ([], ())
+
+
+def test_a_deleted_key_file_is_written_again(new_panel, vault):  # noqa: F811
+    new_panel("vault")
+    take_over()
+    actions.approve_destination(ACTOR, "vault")
+    sync_destinations()
+    before = saved(vault)
+
+    key_files(vault)[0].unlink()  # by a former panel that has not read the record
+    list_destination()
+
+    assert saved(vault) == before
