@@ -7,12 +7,18 @@ from django.db.models import Q
 
 from clusters.core.errors import BackendError
 from clusters.core.names import is_dns_label
-from clusters.core.observed import ForeignMember, ObservedObject, RunState
+from clusters.core.observed import (
+    ForeignMember,
+    HostFacts,
+    ObservedObject,
+    OrphanKind,
+    RunState,
+)
 from clusters.core.takeover.records import TakeoverRecord, newest_records
 from clusters.drivers.base import Driver
 from clusters.engine.hosts.listings import Listing
 from clusters.engine.hosts.takeover_records import note_takeover, record_takeover
-from clusters.models import Cluster
+from clusters.models import Cluster, Installation, Observation
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -67,6 +73,27 @@ def review_listing(
         if instance.member and is_dns_label(instance.cluster) and not is_own(instance)
     )
     return listing.select(is_own), tuple(foreign[:MAX_FOREIGN_MEMBERS])
+
+
+def may_be_in_use(volume: ObservedObject, driver: Driver) -> bool:
+    """Return whether a volume that has no member here may be another panel's.
+
+    Its labels cannot tell: they stay after a takeover, and a restored panel has the ID
+    of the original. So any member of its cluster counts, on any host.
+    """
+    key = (volume.installation, volume.cluster)
+    record = newest_records(driver.find_volumes(volume.installation)).get(key)
+    if record is not None and record.manager != Installation.mark():
+        return True
+    observed = Observation.objects.filter(host__isnull=False)
+    return any(
+        any((member.panel, member.cluster) == key for member in facts.foreign_members)
+        or any(
+            (orphan.kind, orphan.cluster) == (OrphanKind.INSTANCE, volume.cluster)
+            for orphan in facts.orphans
+        )
+        for facts in map(HostFacts.from_json, observed.values_list("facts", flat=True))
+    )
 
 
 def _remove_records(driver: Driver, records: Iterable[TakeoverRecord]) -> None:

@@ -33,7 +33,7 @@ def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Fin
     try:
         observed_host = inspect_host(spec, host, backends)
         yield from _check_names(spec, observed_host, backends.installation)
-        yield from check_leftover_volumes(spec, observed_host, backends.installation)
+        yield from check_leftover_volumes(spec, observed_host, backends)
         yield from check_leftover_instances(spec, observed_host, backends.installation)
         yield from _check_resources(spec, observed_host, backends, spec.on(host))
         if spec.capabilities.networks:

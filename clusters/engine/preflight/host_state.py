@@ -1,6 +1,7 @@
 """Check a host for free disk space, its clock, and data of earlier clusters."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.hosts import systemd_layout
@@ -10,6 +11,7 @@ from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, Value, say
+from clusters.engine.hosts.other_panels import may_be_in_use
 from clusters.engine.job import Backends
 from clusters.models import Operation
 
@@ -19,7 +21,7 @@ MAX_CLOCK_SKEW_SECONDS = 2.0
 
 
 def check_leftover_volumes(
-    spec: ClusterSpec, observed_host: ObservedHost, installation: str
+    spec: ClusterSpec, observed_host: ObservedHost, backends: Backends
 ) -> Iterator[Finding]:
     """Find volumes left by an earlier cluster of this name.
 
@@ -30,9 +32,12 @@ def check_leftover_volumes(
         if volume is None or spec.instance(member) in observed_host.instances:
             continue
         if volume.belongs_to(
-            installation, spec.name
+            backends.installation, spec.name
         ) and not _belongs_to_current_cluster(spec, volume):
-            yield _leftover_volume_finding(spec, member, volume.name)
+            finding = _leftover_volume_finding(spec, member, volume.name)
+            if may_be_in_use(volume, backends.drivers[member.host]):
+                finding = replace(finding, advice=name_conflict_advice(volume))
+            yield finding
 
 
 def check_leftover_instances(

@@ -135,3 +135,44 @@ def test_a_create_of_that_name_does_not_advise_removing_them(cluster, create, fi
     assert done.state == "rejected"
     assert "take-over-cluster a" in str(done)
     assert "remove" not in done.advice
+
+
+def assert_no_removal_is_advised(done):
+    assert (done.state, done.code) == ("rejected", "data_left")
+    assert "take-over-cluster a" in done.advice
+    assert "remove" not in done.advice
+
+
+def test_a_create_does_not_advise_removing_volumes_without_members(
+    cluster, create, finish, world
+):
+    lose_cluster()
+    observe()
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    for name in ("a-etcd1", "a-etcd2", "a-etcd3"):
+        world.remove(name)
+    sweep.check_hosts()
+
+    assert_no_removal_is_advised(finish(create()))
+
+
+@pytest.mark.parametrize("is_taken_over", [True, False], ids=["taken_over", "restored"])
+def test_other_members_protect_a_volume_on_a_host_without_a_record(
+    is_taken_over, create, finish, world
+):
+    Installation.mark()
+    before = back_up()
+    assert finish(create()).state == "succeeded"
+    if is_taken_over:
+        lose_cluster()
+        observe()
+        finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    else:  # the original panel, which has the same ID, has created the cluster since
+        before.put_back()
+    world.remove("a-etcd1")
+    sweep.check_hosts()
+    for name in world.things()["volumes"]:
+        if name.startswith("etcdpanel-takeover"):
+            world.remove(name)
+
+    assert_no_removal_is_advised(finish(create()))
