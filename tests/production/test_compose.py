@@ -95,11 +95,10 @@ def shell(compose, tmp_path):
 def assert_snapshot_and_check(panel, name):
     since = datetime.now(UTC)
     panel.succeeded(panel.submit(f"/clusters/{name}/snapshots/", {}))
-    cluster = until(
+    until(
         lambda: panel.get(f"/clusters/{name}/"),
-        holds=lambda found: datetime.fromisoformat(found["seen_at"]) > since,
+        holds=lambda c: is_healthy(c) and datetime.fromisoformat(c["seen_at"]) > since,
     )
-    assert is_healthy(cluster), cluster["verdict"]
     assert panel.get(f"/clusters/{name}/keys/")["results"] == []
 
 

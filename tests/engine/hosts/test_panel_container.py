@@ -4,11 +4,11 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import Unavailable
-from clusters.engine import sweep
+from clusters.engine import sweep, wiring
 from clusters.engine.auth.members import connect_to_serving_member
 from clusters.engine.hosts.worker_networks import join_missing_networks
 from clusters.engine.tls import delivery
-from clusters.models import Cluster, Member, TlsDelivery
+from clusters.models import Cluster, Host, Member, TlsDelivery
 from tests.engine.conftest import ACTOR
 from tests.engine.operations.test_crashes import advance_with_failpoint
 
@@ -95,8 +95,9 @@ def test_the_periodic_job_stays_out_during_a_delete(cluster, world):
 
 def test_a_request_about_users_joins_if_no_member_answers(cluster, world):
     spec = Cluster.objects.get().to_spec()
-    for name in ("a-etcd1", "a-etcd2", "a-etcd3"):
-        world.crash(name)
+    driver = wiring.driver_for(Host.objects.get(name="world"))
+    for member in spec.members:
+        driver.stop_instance(driver.find_instance(spec.instance(member)).id)
     world.put_panel_inside()
     with pytest.raises(Unavailable):
         connect_to_serving_member(spec)
