@@ -16,7 +16,7 @@ from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.notifications.heartbeat import request_heartbeat
 from clusters.actions.outages import check_broker
 from clusters.core.alerts.panel_outages import CHECK_SECONDS
-from clusters.drivers.docker.panel_container import detect_container_ids
+from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.hosts import worker_networks
 from clusters.engine.live_reads import LiveReadJob
@@ -63,7 +63,7 @@ def create_jobs() -> list[Job]:
             hung_after=math.inf,
         ),
     ]
-    if detect_container_ids():
+    if wiring.may_run_in_container():
         join = partial(_run_and_close, worker_networks.join_missing_networks)
         # Each call to an engine has a timeout.
         jobs.append(Job("networks", worker_networks.TICK_SECONDS, join, math.inf))

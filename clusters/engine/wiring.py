@@ -49,7 +49,7 @@ from clusters.discovery.token_bootstrap import RegistryDiscovery
 from clusters.discovery.v2 import V2Store
 from clusters.discovery.v3 import V3Store
 from clusters.drivers.base import Driver, networks_of
-from clusters.drivers.docker import DockerDriver
+from clusters.drivers.docker import DockerDriver, panel_container
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
 from clusters.drivers.releases.cache import ReleaseCache
@@ -121,6 +121,11 @@ def get_worker_identity() -> WorkerIdentity:
     is_shared = connection.vendor != "sqlite"
     home = get_home_id(Path(settings.PANEL_HOME)) if is_shared else ""
     return WorkerIdentity(name=settings.PANEL_WORKER_NAME, home=home)
+
+
+def may_run_in_container() -> bool:
+    """Return False if this process is in no container, without asking an engine."""
+    return bool(panel_container.detect_container_ids())
 
 
 def has_member_data(host: Host, clusters: Iterable[Cluster]) -> bool:

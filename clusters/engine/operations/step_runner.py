@@ -106,18 +106,12 @@ class StepRunner:
 
         Hosts are left out before the plan's own join, and once the plan has left.
         """
-        outside = {
-            record.to_step().host
-            for record in self.records
-            if (
-                record.kind == StepKind.JOIN_NETWORK
-                and record.state in OPEN_STEP_STATES
-            )
-            or (
-                record.kind == StepKind.LEAVE_NETWORK
-                and record.state not in OPEN_STEP_STATES
-            )
-        }
+        outside = set()
+        for record in self.records:
+            is_open = record.state in OPEN_STEP_STATES
+            kind = StepKind.JOIN_NETWORK if is_open else StepKind.LEAVE_NETWORK
+            if record.kind == kind:
+                outside.add(record.host)
         join_networks(self.spec, self.backends, except_on=outside)
 
     def _load(self) -> None:
