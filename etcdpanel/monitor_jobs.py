@@ -18,9 +18,9 @@ from clusters.actions.outages import check_broker
 from clusters.core.alerts.panel_outages import CHECK_SECONDS
 from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
-from clusters.engine.hosts import worker_networks
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
+from clusters.engine.monitor import worker_networks
 from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
 from etcdpanel import notifier

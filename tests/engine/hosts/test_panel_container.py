@@ -6,7 +6,7 @@ from clusters import actions, queries
 from clusters.core.errors import Unavailable
 from clusters.engine import sweep, wiring
 from clusters.engine.auth.members import connect_to_serving_member
-from clusters.engine.hosts.worker_networks import join_missing_networks
+from clusters.engine.monitor.worker_networks import join_missing_networks
 from clusters.engine.tls import delivery
 from clusters.models import Cluster, Host, Member, TlsDelivery
 from tests.engine.conftest import ACTOR
