@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import pwd
 import secrets
 import shutil
 import sys
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.text import NOTHING, quote, say
+from clusters.core.text import NOTHING, Text, quote, say
 
 
 @contextmanager
@@ -42,6 +43,22 @@ _ERRNO_ADVICE = {
     errno.EROFS: ("root_not_writable", _PERMISSION_ADVICE),
     errno.ENOTDIR: ("root_not_writable", _PERMISSION_ADVICE),
 }
+
+
+def current_user() -> str:
+    """Return the name of this process's user, or the ID if it has no name."""
+    try:
+        return pwd.getpwuid(os.geteuid()).pw_name
+    except KeyError:  # as in containers
+        return str(os.geteuid())
+
+
+def describe_os_error(error: OSError) -> Text:
+    """Name the user who lacks a permission: a wrapper script may have changed it."""
+    reason = quote(error.strerror or str(error))
+    if isinstance(error, PermissionError):
+        return say("{why} for the user {user}", why=reason, user=current_user())
+    return reason
 
 
 def free_disk_space(path: str) -> int | None:

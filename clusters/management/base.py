@@ -275,7 +275,10 @@ def local_only_error() -> PanelError:
     return PanelError(
         say("This command runs only on the panel's machine."),
         code="local_only",
-        advice=say("Run it there, without --url and ETCDPANEL_URL."),
+        advice=say(
+            "Run it there, without --url and ETCDPANEL_URL, and with the panel's "
+            "settings. Under systemd, use etcdpanel-local."
+        ),
     )
 
 

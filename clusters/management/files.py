@@ -6,9 +6,11 @@ from functools import partial
 from pathlib import Path
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.text import say
+from clusters.core.text import Text, say
+from clusters.disk import describe_os_error
 from clusters.management.terminal.current import current_terminal
 from clusters.management.terminal.interface import CHUNK_BYTES, STANDARD_INPUT
+from clusters.management.terminal.local import LocalTerminal
 
 __all__ = [
     "STANDARD_INPUT",
@@ -95,10 +97,17 @@ def write_files(
 
 
 def _unreadable(path: str, field: str, error: Exception) -> SpecError:
-    text = say("Cannot read {path}: {why}", path=path[:200], why=str(error))
+    text = say("Cannot read {path}: {why}", path=path[:200], why=_reason(error))
     return SpecError([Problem(field=field, code="file_unreadable", text=text)])
 
 
 def _unwritable(path: Path, field: str, error: OSError) -> SpecError:
-    text = say("Cannot write {path}: {why}", path=str(path), why=str(error))
+    text = say("Cannot write {path}: {why}", path=str(path), why=_reason(error))
     return SpecError([Problem(field=field, code="file_unwritable", text=text)])
+
+
+def _reason(error: Exception) -> Text | str:
+    is_local = isinstance(current_terminal(), LocalTerminal)
+    if is_local and isinstance(error, PermissionError):
+        return describe_os_error(error)
+    return str(error)

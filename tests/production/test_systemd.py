@@ -12,6 +12,7 @@ from clusters.management.terminal.interface import CHUNK_BYTES
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.machines.bed import execute
+from tests.production import guide
 from tests.production.server import PROCESSES, RELEASES, WEB_PORTS, install_server
 from tests.scenarios.changes import endpoints
 from tests.scenarios.panels import OPERATION_SECONDS
@@ -218,3 +219,17 @@ def test_the_upgrade_of_the_panel_restarts_no_member(server, panel):
     assert server.show("etcdpanel.prepare", "InvocationID") != prepared
     assert not {server.show(unit, "MainPID") for unit in PROCESSES} & {"0", *before}
     assert server.member_pids() == members
+
+
+def test_the_panel_is_backed_up_and_restored_as_the_guide_says(server, panel):
+    members = server.member_pids()
+
+    server.run(guide.backup_and_restore("With systemd", "With Docker Compose"))
+
+    server.await_webs()
+    assert panel.get("/takeover/")["status"] == "awaiting_takeover"
+    server.run("etcdpanel-local take-over-panel")
+    panel.succeeded(panel.submit(f"/clusters/{NAME}/snapshots/", {}))
+    assert server.member_pids() == members
+    refused = server.run("etcdpanel-local backup-panel a --passphrase-file a 2>&1 || :")
+    assert "Permission denied for the user etcdpanel-server" in refused

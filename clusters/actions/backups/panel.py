@@ -25,8 +25,8 @@ from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.panel_archives import choose_archive, previous_archive
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.spec import HostKind
-from clusters.core.text import quote, say
-from clusters.disk import translate_os_errors, write_secret
+from clusters.core.text import say
+from clusters.disk import describe_os_error, translate_os_errors, write_secret
 from clusters.models import Cluster, Host, Installation
 from clusters.models.database_dump import (
     dump_database,
@@ -80,7 +80,7 @@ def backup_panel(actor: Actor, path: Path, passphrase: str) -> int:
             size = file.tell()
             record(actor, "panel.backup", target=str(path), new={"size": size})
     except OSError as error:
-        reason = quote(error.strerror or str(error))
+        reason = describe_os_error(error)
         text = say("Cannot write {path}: {why}", path=str(path), why=reason)
         problem = Problem(field="file", code="file_unwritable", text=text)
         raise SpecError([problem]) from error

@@ -2,13 +2,13 @@
 
 import errno
 import os
-import pwd
 import shlex
 from collections.abc import Mapping
 from pathlib import Path
 
 from clusters.core.observed import ObservedVolume
 from clusters.core.text import Text, quote, say
+from clusters.disk import current_user
 from clusters.drivers.base import WAL_DIR
 from clusters.drivers.process.relocation import DATA_FOLDER
 
@@ -42,15 +42,8 @@ def _has_wal_files(folder: Path) -> bool:
 def _read_error_advice(folder: Path, error: OSError) -> Text:
     if error.errno not in {errno.EACCES, errno.EPERM}:
         return say("Its disk may be damaged or not mounted. Check the machine.")
-    user, path = _current_user(), shlex.quote(str(folder))
+    user, path = current_user(), shlex.quote(str(folder))
     return say(
         "Change its owner back to the user that runs the panel ({command}).",
         command=f"chown -R {user} {path} && chmod -R u+rwX {path}",
     )
-
-
-def _current_user() -> str:
-    try:
-        return pwd.getpwuid(os.geteuid()).pw_name
-    except KeyError:
-        return str(os.geteuid())
