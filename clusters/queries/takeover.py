@@ -1,9 +1,11 @@
 """Whether this panel makes changes, and where its epoch is recorded."""
 
+from collections.abc import Container
 from dataclasses import dataclass
+from datetime import datetime
 
 from clusters.core.epochs import PanelStatus
-from clusters.models import Host, Place
+from clusters.models import AuditEntry, Host, Place
 from clusters.models.panel_state import get_panel_state
 from clusters.queries.texts import translate
 
@@ -36,26 +38,37 @@ def takeover_notice() -> str:
     return translate(get_panel_state().cause)
 
 
+def restored_archive_time() -> datetime | None:
+    """Return when the last restored archive was written, if the audit log knows."""
+    entry = AuditEntry.objects.filter(action="panel.restore").order_by("at").last()
+    return datetime.fromisoformat(entry.new["created_at"]) if entry else None
+
+
 def takeover_status() -> Takeover:
     state = get_panel_state()
 
-    def list_records(model: type[Host | Place]) -> tuple[EpochRecord, ...]:
+    def list_records(
+        model: type[Host | Place], unused: Container[str] = ()
+    ) -> tuple[EpochRecord, ...]:
+        is_active = state.may_make_changes
         return tuple(
             EpochRecord(
                 name=name,
                 epoch=epoch,
                 is_higher=epoch > state.epoch,
-                is_pending=epoch < state.epoch and state.may_make_changes,
+                is_pending=is_active and epoch < state.epoch and name not in unused,
             )
             for name, epoch in model.objects.values_list("name", "epoch")
         )
 
+    # Such as the built-in host `docker` without an engine, which would stay pending.
+    unused = Host.objects.filter(members=None, observation__facts__usable=False)
     return Takeover(
         status=state.status,
         epoch=state.epoch,
         seen_epoch=max(state.epoch, state.seen_epoch),
         cause=translate(state.cause),
         next_step=translate(state.advice),
-        hosts=list_records(Host),
+        hosts=list_records(Host, set(unused.values_list("name", flat=True))),
         destinations=list_records(Place),
     )

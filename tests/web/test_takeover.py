@@ -6,8 +6,9 @@ import pytest
 
 from clusters.actions.takeover import mark_restored
 from clusters.core.epochs import needs_active_panel
-from clusters.models import Host, Installation
+from clusters.models import AuditEntry, Host, Installation
 from clusters.models.panel_state import get_panel_state
+from tests import builders
 from tests.web.audit.test_every_route import (  # noqa: F401 (fixtures)
     ROUTES,
     changing_calls,
@@ -56,6 +57,27 @@ def test_every_page_leads_an_admin_to_the_takeover(admin_client):
     assert f"epoch is {get_panel_state().epoch}." in page
     assert "Take over</button>" not in page
     assert "/takeover/" not in admin_client.get("/hosts/").text
+
+
+def test_the_page_names_the_previous_panel_and_the_age_of_the_archive(admin_client):
+    mark_restored()
+    written = {"created_at": "2026-01-02T03:04:05+00:00"}
+    AuditEntry.objects.create(action="panel.restore", new=written)
+
+    page = admin_client.get("/takeover/").text
+
+    assert "Stop the previous panel" in page
+    assert "2026-01-02T03:04:05" in page
+
+
+def test_an_unusable_host_is_pending_only_if_it_has_members(admin_client):
+    builders.host_row("docker", usable=False)
+    builders.cluster_row("shop", host=builders.host_row("m1", usable=False))
+    mark_restored()
+
+    hosts = admin_client.post("/api/v1/takeover/").json()["hosts"]
+
+    assert [row["name"] for row in hosts if row["is_pending"]] == ["m1"]
 
 
 def test_an_operator_is_told_to_ask_an_admin(client, ann):

@@ -107,3 +107,13 @@ def test_orphans_are_listed_with_their_kind(visitor):
     assert "member gone-etcd1 of gone" in text
     assert "volume gone-data of gone" in text
     assert "Volumes hold data" in text
+
+
+def test_an_admin_can_take_over_the_cluster_of_a_running_orphan(admin_client):
+    rows = [
+        Orphan(name=f"{name}-etcd1", cluster=name, state=state, since="", id=name)
+        for name, state in (("late", "running"), ("gone", "exited"), ("", "running"))
+    ]
+    builders.host_row(orphans=tuple(rows))
+    page = admin_client.get("/hosts/docker/").text
+    assert page.count("/take-over/") == page.count("/clusters/late/take-over/") == 1
