@@ -149,3 +149,11 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     panel.succeeded(panel.delete(cluster_name))
     assert shell(f"docker network ls --quiet --filter name={cluster_name}") == ""
     shell(f"docker start {second}")
+
+    shell(
+        guide.backup_and_restore(
+            "With Docker Compose", "Move from SQLite to PostgreSQL"
+        )
+    )
+    until(lambda: panel.request("GET", "/healthz").ok)
+    assert panel.get("/takeover/")["status"] == "awaiting_takeover"
