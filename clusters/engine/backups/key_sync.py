@@ -5,11 +5,13 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from django.core.exceptions import ValidationError
 from django.db import transaction
 from django.db.models import QuerySet
 
 from clusters.backups.destination import SnapshotDestination
 from clusters.models import (
+    AuditEntry,
     CertificateAuthority,
     Cluster,
     DroppedAuthority,
@@ -153,7 +155,12 @@ def _is_foreign(destination: Place, found: _KeyFile) -> bool:
             is_own = epoch > 0 or found.saved_by == Installation.mark()
             return bool(taken_over_by) or not is_own
     is_known = destination.key_copies.filter(cluster_uuid=cluster_uuid).exists()
-    return is_known or found.saved_by != Installation.mark()
+    if is_known or found.saved_by != Installation.mark():
+        return True
+    # The cluster is deleted, or it runs and is newer than this restored database.
+    with suppress(ValidationError):  # not a UUID
+        return not AuditEntry.objects.filter(cluster_id=cluster_uuid).exists()
+    return True
 
 
 def _load(files: SnapshotDestination, cluster_uuid: str) -> _KeyFile | None:

@@ -4,6 +4,7 @@ import json
 import shutil
 
 import pytest
+from django.db.models import QuerySet
 
 from clusters import actions, queries
 from clusters.actions.tls.client_certificates import (
@@ -23,6 +24,7 @@ from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.tls_state import TlsMode, TlsState
 from clusters.engine import wiring
 from clusters.models import (
+    AuditEntry,
     ClientCertificate,
     Cluster,
     KeyCopy,
@@ -237,6 +239,26 @@ def test_keys_are_deleted_with_the_last_snapshot(vault, taken, delete):
     actions.check_destination(ACTOR, "vault")
     sync_destinations()
     assert key_files(vault) == []
+
+
+@pytest.mark.parametrize("is_newer", [True, False])
+def test_keys_of_a_cluster_newer_than_the_database_stay(
+    add, create, finish, delete, is_newer
+):
+    folder = add("vault")
+    actions.approve_destination(ACTOR, "vault")
+    assert finish(create("a", tls=True)).state == "succeeded"
+    sync_destinations()
+    assert key_files(folder)
+    delete("a")
+    KeyCopy.objects.all().delete()
+    if is_newer:  # as after a restore of the panel
+        QuerySet(AuditEntry).delete()
+    Place.objects.update(listed_at=None)
+
+    sync_destinations()
+
+    assert bool(key_files(folder)) == is_newer
 
 
 def test_a_snapshot_from_before_tls_is_restored_with_tls(taken):
