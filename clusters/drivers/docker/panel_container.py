@@ -47,16 +47,16 @@ def find_own_container(client: Client, ids: tuple[str, ...]) -> dict[str, Any] |
 
 
 def find_panel_containers(
-    client: Client, own: Mapping[str, Any], network: str
+    client: Client, own: Mapping[str, Any], network_id: str
 ) -> list[str]:
     """Return the IDs of this panel's worker containers on a network.
 
     These are this container and others with the same image, Compose project and
-    service, including stopped ones.
+    service.
     """
-    listed = client.containers(all=True, filters={"network": network})
+    connected = client.inspect_network(network_id).get("Containers") or {}
     found = []
-    for container in (one["Id"] for one in listed):
+    for container in connected:
         try:
             inspected = client.inspect_container(container)
         except docker.errors.NotFound:  # removed since it was listed
