@@ -16,9 +16,11 @@ from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.notifications.heartbeat import request_heartbeat
 from clusters.actions.outages import check_broker
 from clusters.core.alerts.panel_outages import CHECK_SECONDS
+from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
+from clusters.engine.monitor import worker_networks
 from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
 from etcdpanel import notifier
@@ -43,7 +45,7 @@ class Job(NamedTuple):
 def create_jobs() -> list[Job]:
     scraper, requests = Scraper(), ReadRequestJob()
     database = DatabaseAlert(socket.gethostname(), send)
-    return [
+    jobs = [
         # One call serves until the connection to the broker fails.
         Job("live-reads", 1.0, LiveReadJob(requests.notify).run, hung_after=math.inf),
         Job("read-requests", 0.02, requests.tick),
@@ -61,6 +63,11 @@ def create_jobs() -> list[Job]:
             hung_after=math.inf,
         ),
     ]
+    if wiring.may_run_in_container():
+        join = partial(_run_and_close, worker_networks.join_missing_networks)
+        # Each call to an engine has a timeout.
+        jobs.append(Job("networks", worker_networks.TICK_SECONDS, join, math.inf))
+    return jobs
 
 
 def _run_and_close(tick: Callable[[], object]) -> None:

@@ -107,6 +107,10 @@ class MemoryDriver:
         inside: bool | None = self._call("is_inside", network)
         return inside
 
+    def joined_networks(self) -> frozenset[str] | None:
+        joined = self._call("joined_networks")
+        return None if joined is None else frozenset(joined)
+
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         return tuple(self._call("log_tail", name, lines))
 

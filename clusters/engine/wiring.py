@@ -49,13 +49,14 @@ from clusters.discovery.token_bootstrap import RegistryDiscovery
 from clusters.discovery.v2 import V2Store
 from clusters.discovery.v3 import V3Store
 from clusters.drivers.base import Driver, networks_of
-from clusters.drivers.docker import DockerDriver
+from clusters.drivers.docker import DockerDriver, panel_container
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
 from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import SystemdDriver
 from clusters.drivers.unusable import make_unusable
+from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.engine.host_clients import HostClients, Transport, has_credentials
@@ -120,6 +121,11 @@ def get_worker_identity() -> WorkerIdentity:
     is_shared = connection.vendor != "sqlite"
     home = get_home_id(Path(settings.PANEL_HOME)) if is_shared else ""
     return WorkerIdentity(name=settings.PANEL_WORKER_NAME, home=home)
+
+
+def may_run_in_container() -> bool:
+    """Return False if this process is in no container, without asking an engine."""
+    return bool(panel_container.detect_container_ids())
 
 
 def has_member_data(host: Host, clusters: Iterable[Cluster]) -> bool:
@@ -344,8 +350,11 @@ def _locate_store(store: Store, candidate: StoreCandidate) -> tuple[str, str]:
         )
         tunnel = access.client.tunnel
         return candidate.panel_url, tunnel.socket if tunnel else ""
-    driver = networks_of(driver_for(host)) if candidate.is_on_network else None
-    return resolve_store_url(candidate, driver), ""
+    if not candidate.is_on_network:
+        return candidate.panel_url, ""
+    if hasattr(host, "observation") and host.observation.status == "usable":
+        ClusterNetwork.from_cluster(store.cluster).join(driver_for(host))
+    return resolve_store_url(candidate, networks_of(driver_for(host))), ""
 
 
 # Opened once per process: members register within milliseconds, and the wait for them

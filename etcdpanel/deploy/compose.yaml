@@ -1,4 +1,4 @@
-# The panel in production: nginx with TLS, two web processes, a worker, the scheduler,
+# The panel in production: nginx with TLS, two web processes, two workers, the scheduler,
 # PostgreSQL and Redis. It needs `.env`, `etcdpanel.crt` and `etcdpanel.key` in this
 # folder; the production guide has the steps.
 name: etcdpanel-server
@@ -65,8 +65,7 @@ services:
 
   worker:
     <<: *panel
-    # Do not scale it: only the container that creates a cluster joins its network at
-    # once, so operations in a second one could reach no member.
+    scale: 2
     # Starts as root to read the group of the socket, then runs as the panel's user.
     user: root
     cap_add: [SETUID, SETGID]

@@ -3,6 +3,7 @@
 import json
 import secrets
 import subprocess
+from datetime import UTC, datetime
 from functools import partial
 
 import pytest
@@ -13,10 +14,16 @@ from tests.offline import OFFLINE
 from tests.production import guide
 from tests.production.client import ProxiedPanel
 from tests.scenarios import stack
-from tests.scenarios.panels import NEW_TOKEN, ports, remove_containers, unique
+from tests.scenarios.panels import (
+    NEW_TOKEN,
+    is_healthy,
+    ports,
+    remove_containers,
+    unique,
+)
 from tests.up.panels import until
 
-SERVICES = ["nginx", "postgres", "redis", "scheduler", "web1", "web2", "worker"]
+SERVICES = ["nginx", "postgres", "redis", "scheduler", "web1", "web2", *["worker"] * 2]
 # What differs from a server: the port, the subnet, and no downloads.
 OVERRIDE = """
 services:
@@ -85,6 +92,16 @@ def shell(compose, tmp_path):
     assert compose.left() == []
 
 
+def assert_snapshot_and_check(panel, name):
+    since = datetime.now(UTC)
+    panel.succeeded(panel.submit(f"/clusters/{name}/snapshots/", {}))
+    until(
+        lambda: panel.get(f"/clusters/{name}/"),
+        holds=lambda c: is_healthy(c) and datetime.fromisoformat(c["seen_at"]) > since,
+    )
+    assert panel.get(f"/clusters/{name}/keys/")["results"] == []
+
+
 def test_the_stack_serves_tls_and_runs_a_cluster(
     compose, shell, cluster_name, tmp_path
 ):
@@ -108,6 +125,8 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     panel.assert_admin_can_log_in(guide.first_password(output))
     running = shell("docker compose ps --status running --format '{{.Service}}'")
     assert sorted(running.split()) == SERVICES
+    first, second = shell("docker compose ps --quiet worker").split()
+    shell(f"docker stop {second}")
     version = dependencies.etcd_dir("3.6").name
     created = panel.create(cluster_name, "docker", size=1, version=version, **ports(1))
     panel.succeeded(created)
@@ -115,12 +134,26 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     assert ".11:8000" in log
     assert ".12:8000" in log
 
-    shell("docker compose stop web1; docker compose restart redis postgres")
+    # The second worker alone, which has never been on the cluster's network.
+    shell(f"docker stop {first}; docker compose stop web1")
+    shell(f"docker compose restart redis postgres; docker start {second}")
     until(lambda: panel.request("GET", "/healthz").ok)
-    path = f"/clusters/{cluster_name}/snapshots/"
-    panel.succeeded(panel.submit(path, {}))
+    assert_snapshot_and_check(panel, cluster_name)
 
-    # As in an upgrade of the panel.
-    shell("docker compose stop; docker compose up --detach --wait")
-    panel.succeeded(panel.submit(path, {}))
+    # As in an upgrade of the panel, which replaces the containers.
+    shell(f"docker compose stop; docker rm {first}; docker compose up --detach --wait")
+    shell(f"docker stop {second}")
+    assert_snapshot_and_check(panel, cluster_name)
+
+    # A stopped worker cannot start if it is still connected to a removed network.
     panel.succeeded(panel.delete(cluster_name))
+    assert shell(f"docker network ls --quiet --filter name={cluster_name}") == ""
+    shell(f"docker start {second}")
+
+    shell(
+        guide.backup_and_restore(
+            "With Docker Compose", "Move from SQLite to PostgreSQL"
+        )
+    )
+    until(lambda: panel.request("GET", "/healthz").ok)
+    assert panel.get("/takeover/")["status"] == "awaiting_takeover"

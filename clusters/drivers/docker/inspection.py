@@ -166,8 +166,12 @@ class DockerInspector:
         return {**taken_ports(address, others), **published}
 
     def is_inside(self, network: str) -> bool | None:
+        joined = self.joined_networks()
+        return None if joined is None else network in joined
+
+    def joined_networks(self) -> frozenset[str] | None:
         own = self._own_container()
-        return None if own is None else network in own["NetworkSettings"]["Networks"]
+        return None if own is None else frozenset(own["NetworkSettings"]["Networks"])
 
     def free_bytes(self, volume: str) -> int | None:
         return facts.free_bytes(self._engine, volume)

@@ -1,6 +1,7 @@
 """Docker driver methods that manage networks and their attached containers."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 
 import docker.errors
 import docker.types
@@ -31,12 +32,18 @@ class NetworkMixin(DockerInspector):
             )
 
     def remove_network(self, network_id: str) -> None:
-        with self._engine.use_client() as client:
+        """Disconnect this panel's workers, then remove the network.
+
+        Docker would remove it despite a stopped worker, which then could not start.
+        """
+        with self._engine.use_client() as client, suppress(docker.errors.NotFound):
+            self._disconnect_panel_containers(client, network_id)
             try:
                 client.remove_network(network_id)
             except docker.errors.NotFound:
                 return
             except docker.errors.APIError as error:
+                # A health check that began earlier may have joined again.
                 if not self._disconnect_panel_containers(client, network_id):
                     raise _network_in_use_error(client, network_id, error) from error
                 client.remove_network(network_id)
@@ -44,13 +51,12 @@ class NetworkMixin(DockerInspector):
     def _disconnect_panel_containers(self, client: Client, network_id: str) -> int:
         """Disconnect all of this panel's workers and return how many there were."""
         own = self._own_container()
-        panels = (
-            panel_container.find_panel_containers(client, own, network_id)
-            if own
-            else []
-        )
+        if own is None:
+            return 0
+        name = client.inspect_network(network_id)["Name"]
+        panels = panel_container.find_panel_containers(client, own, name)
         for panel in panels:
-            client.disconnect_container_from_network(panel, network_id)
+            _disconnect(client, panel, network_id)
         return len(panels)
 
     def join_network(self, network: str) -> None:

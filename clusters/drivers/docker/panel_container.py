@@ -47,16 +47,16 @@ def find_own_container(client: Client, ids: tuple[str, ...]) -> dict[str, Any] |
 
 
 def find_panel_containers(
-    client: Client, own: Mapping[str, Any], network_id: str
+    client: Client, own: Mapping[str, Any], network: str
 ) -> list[str]:
     """Return the IDs of this panel's worker containers on a network.
 
     These are this container and others with the same image, Compose project and
-    service.
+    service, including stopped ones.
     """
-    connected = client.inspect_network(network_id).get("Containers") or {}
+    listed = client.containers(all=True, filters={"network": network})
     found = []
-    for container in connected:
+    for container in (one["Id"] for one in listed):
         try:
             inspected = client.inspect_container(container)
         except docker.errors.NotFound:  # removed since it was listed

@@ -4,6 +4,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
+from clusters.engine.cluster_network import join_networks
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.authentication import get_auth_error, no_quorum_auth_error
@@ -36,6 +37,7 @@ def connect_to_serving_member(
                 return backends.etcd(spec), member.name
             if not isinstance(error := denial, Unavailable):
                 raise error
+        join_networks(spec, backends)  # only now, since it may wait for an engine
     raise error
 
 

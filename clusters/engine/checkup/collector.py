@@ -19,6 +19,7 @@ from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.engine import routing, shutdown, wiring
 from clusters.engine.checkup.external import read_external_evidence
 from clusters.engine.checkup.history import read_history
+from clusters.engine.cluster_network import join_networks
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims
 from clusters.etcd.connection import EtcdConnection
@@ -110,7 +111,9 @@ def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
     if member is None:
         return before
     spec = cluster.to_spec()
-    etcd = wiring.build_backends(spec).etcd(spec)
+    backends = wiring.build_backends(spec)
+    join_networks(spec, backends)
+    etcd = backends.etcd(spec)
     if not isinstance(etcd, EtcdConnection):  # fake members have no port to dial
         return before
     return Evidence(history=read_history(etcd.access(member), before.history, now))

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 
 from django.utils import timezone
 
-from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.alarms import corrupt_members, with_quota_advice
 from clusters.core.health.authentication import find_auth_issues
@@ -59,8 +58,9 @@ from clusters.core.observed import (
 )
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
-from clusters.drivers.base import Driver, networks_of
+from clusters.drivers.base import Driver
 from clusters.engine import wiring
+from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
@@ -171,7 +171,10 @@ def inspect_hosts(
     observed = inspect_volume_data(
         cluster, spec, backends, inspection.inspect_responsive_hosts(spec, backends)
     )
-    _rejoin_networks(spec, backends, observed)
+    hosts = observed.hosts.values()
+    network = ClusterNetwork.from_spec(spec, observed.installation)
+    for host in (h for h in hosts if h.panel_inside and not h.panel_on_network):
+        network.join(backends.drivers[host.name])
     return observed
 
 
@@ -308,28 +311,6 @@ def _proxy(
     )
     facts["role"] = Role.PROXY.value
     return Observation(member=row, status=status.value, facts=facts)
-
-
-def _rejoin_networks(
-    spec: ClusterSpec, backends: Backends, observed: ObservedCluster
-) -> None:
-    """Reconnect the panel's own container to the networks of its clusters.
-
-    A recreated container is on none of them and could not reach members by name.
-    """
-    for host in observed.hosts.values():
-        if not host.panel_inside or host.panel_on_network or host.network is None:
-            continue
-        if spec.owns_network and not host.network.belongs_to(
-            observed.installation, spec.name
-        ):
-            continue
-        try:
-            networks_of(backends.drivers[host.name]).join_network(spec.network_name)
-        except BackendError as error:
-            log.warning(
-                "The panel could not join the network of %s: %s", spec.name, error
-            )
 
 
 def _status(

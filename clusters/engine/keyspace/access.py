@@ -9,10 +9,11 @@ from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.health import lost_keys
 from clusters.core.keyspace.errors import unavailable_error
-from clusters.core.spec import Role
+from clusters.core.spec import HostKind, Role
 from clusters.core.text import say
 from clusters.engine import wiring
-from clusters.models import CertificateAuthority, Cluster, Member
+from clusters.engine.cluster_network import ClusterNetwork
+from clusters.models import CertificateAuthority, Cluster, Host, Member
 from clusters.models.authorities import are_keys_lost
 
 if TYPE_CHECKING:
@@ -28,6 +29,7 @@ def prepare_session(cluster: Cluster) -> Callable[[bytes], "KeySession"]:
     """
     members = _managed(cluster) if cluster.is_managed else _external(cluster)
     cluster_id = int(cluster.etcd_id or "0", 16)
+    join_network = _prepare_join(cluster)
 
     def connect(key: bytes) -> "KeySession":
         from clusters.etcd.keyspace.session import open_session
@@ -35,12 +37,25 @@ def prepare_session(cluster: Cluster) -> Callable[[bytes], "KeySession"]:
         try:
             return open_session(members, cluster_id, key)
         except BackendError as error:
+            if join_network():  # only now, since it may wait for an engine
+                return connect(key)
             # During a restore, the members have the new ID before the panel stores it.
             if error.code == OTHER_CLUSTER and cluster.is_managed:
                 raise unavailable_error(error.text) from error
             raise
 
     return connect
+
+
+def _prepare_join(cluster: Cluster) -> Callable[[], bool]:
+    """Return a function that joins the cluster's network; False if there is no need."""
+    if not HostKind(cluster.host_kind).capabilities.networks:
+        return lambda: False
+    network = ClusterNetwork.from_cluster(cluster)
+    hosts = Host.objects.filter(members__cluster=cluster, observation__status="usable")
+    # An iterator, so that each host is tried only once.
+    drivers = iter([wiring.driver_for(host) for host in hosts.distinct()])
+    return lambda: any(map(network.join, drivers))
 
 
 def _managed(cluster: Cluster) -> list[GetAccess]:

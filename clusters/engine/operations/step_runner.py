@@ -17,6 +17,7 @@ from clusters.core.plan.definition import apply_step
 from clusters.core.plan.discovery import DNS_IMAGE, DNS_PIN
 from clusters.core.text import Text, say
 from clusters.engine import failpoints, shutdown, wiring
+from clusters.engine.cluster_network import join_networks
 from clusters.engine.discovery.token_lifecycle import apply_issued_url
 from clusters.engine.external.permission import require_still_permitted
 from clusters.engine.health.outdated_definition import DefinitionGuard
@@ -92,7 +93,7 @@ class StepRunner:
         self.failure: Failed | None = next(map(load_failure, failed), None)
 
     def work(self) -> None:
-        self._rejoin_networks()
+        self._join_networks()
         with ThreadPoolExecutor(max_workers=wiring.get_thread_count()) as pool:
             try:
                 while self._run_round(pool):
@@ -100,15 +101,22 @@ class StepRunner:
             finally:
                 self.stopping.set()
 
-    def _rejoin_networks(self) -> None:
-        """Redo the network joins of earlier claims, which another container may have
-        run.
+    def _join_networks(self) -> None:
+        """Join the network at each claim, since any worker's container may get one.
+
+        Hosts are left out before the plan's own join, and once the plan can leave.
         """
-        for record in self.records:
-            is_done = record.state == StepState.SUCCEEDED
-            by_this_claim = record.fence == self.journal.operation.fence
-            if record.kind == StepKind.JOIN_NETWORK and is_done and not by_this_claim:
-                execute_step(self._job(record))
+        done = self._done_keys()
+        outside = {
+            record.host
+            for record in self.records
+            if (
+                record.kind == StepKind.JOIN_NETWORK
+                and record.state in OPEN_STEP_STATES
+            )
+            or (record.kind == StepKind.LEAVE_NETWORK and done.issuperset(record.needs))
+        }
+        join_networks(self.spec, self.backends, except_on=outside)
 
     def _load(self) -> None:
         operation = self.journal.operation

@@ -1,4 +1,4 @@
-"""Search all hosts for a cluster that the database has no record of. It only reads."""
+"""Search all hosts for a cluster that the database has no record of; change nothing."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -29,6 +29,7 @@ from clusters.core.takeover.survey import (
 from clusters.core.text import say
 from clusters.drivers.base import networks_of
 from clusters.engine import wiring
+from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.hosts.listings import Listing, list_host
 from clusters.engine.takeover.keys import MatchedKeys, match_keys
 from clusters.models import Host
@@ -176,7 +177,9 @@ class _Search:
         etcd = wiring.connection_for(
             spec, self._hosts, Credentials(), authorities=keys.authorities
         )
-        report = etcd.probe(found.instance.member, _PROBE_SECONDS)
+        network = ClusterNetwork(name=found.config.network or spec.network_name)
+        with network.joined(self._drivers[found.host]):
+            report = etcd.probe(found.instance.member, _PROBE_SECONDS)
         return replace(found, report=report) if report.reachable else found
 
     def _with_network(self, spec: ClusterSpec) -> ClusterSpec:

@@ -24,6 +24,7 @@ from clusters.core.text import say
 from clusters.core.tls.files import CLIENT_CA_FILE, PEER_CA_FILE, SERVER_FILE
 from clusters.core.tls_state import TlsState
 from clusters.engine import epochs, routing, wiring
+from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import unknown_cas
 from clusters.engine.health.threads import network_call
@@ -238,10 +239,12 @@ def _is_confirmed(row: TlsDelivery) -> bool:
 
 
 def _find_instance(row: TlsDelivery, target: _Target) -> ObservedInstance | None:
+    """Find the member, and join its network to read the certificate that it serves."""
     driver = wiring.driver_for(row.member.host)
     installation = row.member.cluster.owner_label
     with network_call():
         found = driver.find_instance(target.spec.instance(target.member))
+        ClusterNetwork.from_spec(target.spec, installation).join(driver)
     return found if found and found.belongs_to(installation, target.spec.name) else None
 
 

@@ -189,6 +189,26 @@ def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
         assert driver.is_inside(network) is False
 
 
+def test_a_network_is_removed_despite_running_and_stopped_workers(world, monkeypatch):
+    service = {"com.docker.compose.project": "p", "com.docker.compose.service": "w"}
+    launches = (world.launch(f"w{n}", labels=world.labels | service) for n in range(3))
+    own, running, stopped = map(world.run, launches)
+    network = f"{world.name}-members"
+    world.driver.create_network(network, world.labels)
+    for worker in (own, running, stopped):
+        world.raw.connect_container_to_network(worker.id, network)
+    world.raw.stop(stopped.id, timeout=0)
+    monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (own.id,))
+
+    with another_driver(world) as driver:
+        network_id = driver.find_network(network).id
+        for _ in range(2):
+            driver.remove_network(network_id)
+
+    assert world.driver.find_network(network) is None
+    world.raw.start(stopped.id)
+
+
 def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
     monkeypatch.setattr(
         panel_container, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")

@@ -25,6 +25,7 @@ READ_ONLY_CALLS = frozenset(
         "names_on_network",
         "busy_ports",
         "is_inside",
+        "joined_networks",
         "log_tail",
         "endpoint",
         "probe",

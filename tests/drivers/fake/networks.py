@@ -70,6 +70,9 @@ class NetworkLayer:
     def is_inside(self, network: str) -> bool | None:
         return None if self.panel_networks is None else network in self.panel_networks
 
+    def joined_networks(self) -> list[str] | None:
+        return None if self.panel_networks is None else sorted(self.panel_networks)
+
     # Changes
 
     def create_network(

@@ -2,8 +2,14 @@
 
 import pytest
 
-from clusters import queries
-from clusters.engine import sweep
+from clusters import actions, queries
+from clusters.core.errors import Unavailable
+from clusters.engine import sweep, wiring
+from clusters.engine.auth.members import connect_to_serving_member
+from clusters.engine.monitor.worker_networks import join_missing_networks
+from clusters.engine.tls import delivery
+from clusters.models import Cluster, Host, Member, TlsDelivery
+from tests.engine.conftest import ACTOR
 from tests.engine.operations.test_crashes import advance_with_failpoint
 
 LABELS = {"io.etcdpanel.installation": "another", "io.etcdpanel.cluster": "a"}
@@ -56,4 +62,51 @@ def test_missing_network_is_not_joined(cluster, world):
     world.put_panel_inside()
     world.remove("a-net")
     sweep.check_clusters()
+    assert count_joins(world) == 1
+
+
+def test_another_worker_joins_before_its_first_step(cluster, finish, world):
+    sweep.check_clusters()
+    world.put_panel_inside()
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    assert count_joins(world) == 2
+
+
+def test_a_resumed_delete_does_not_join_after_leaving(cluster, finish, world):
+    operation = actions.delete_cluster(ACTOR, "a", confirm="a")
+    advance_with_failpoint(operation, "leave_network.after_record", "kill")
+    assert finish(operation).state == "succeeded"
+    assert count_joins(world) == 1
+
+
+def test_the_periodic_job_joins_once(cluster, world):
+    world.put_panel_inside()
+    join_missing_networks()
+    join_missing_networks()
+    assert count_joins(world) == 2
+
+
+def test_the_periodic_job_stays_out_during_a_delete(cluster, world):
+    actions.delete_cluster(ACTOR, "a", confirm="a")
+    world.put_panel_inside()
+    join_missing_networks()
+    assert count_joins(world) == 1
+
+
+def test_a_request_about_users_joins_if_no_member_answers(cluster, world):
+    spec = Cluster.objects.get().to_spec()
+    driver = wiring.driver_for(Host.objects.get(name="world"))
+    for member in spec.members:
+        driver.stop_instance(driver.find_instance(spec.instance(member)).id)
+    world.put_panel_inside()
+    with pytest.raises(Unavailable):
+        connect_to_serving_member(spec)
+    assert count_joins(world) == 2
+
+
+def test_a_certificate_delivery_joins(form, world):
+    form(tls=True)
+    world.put_panel_inside()
+    TlsDelivery.mark_pending(Member.objects.values_list("pk", flat=True))
+    delivery.deliver_due()
     assert count_joins(world) == 1

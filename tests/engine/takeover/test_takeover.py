@@ -291,3 +291,13 @@ def test_a_restored_cluster_keeps_its_data_and_ids(cluster, finish):
     observe()
     assert (definition()[0].members, definition()[1]) == (spec.members, cluster_id)
     assert_healthy(3)
+
+
+def test_a_worker_in_a_container_is_on_the_network_only_while_it_probes(cluster, world):
+    start_new_panel()
+    world.put_panel_inside()
+
+    assert survey_takeover(ACTOR, "a").problems == ()
+
+    assert world.counts()[("join_network", "a-net")] == 3
+    assert wiring.driver_for(Host.objects.get(name="world")).joined_networks() == set()

@@ -1,0 +1,36 @@
+"""The periodic job that keeps a worker's container on the networks of all clusters.
+
+The scraper relies on it, because it must never wait for an engine.
+"""
+
+from contextlib import suppress
+
+from clusters.core.errors import BackendError
+from clusters.core.names import network_name
+from clusters.core.spec import HostKind
+from clusters.drivers.base import networks_of
+from clusters.engine import wiring
+from clusters.engine.cluster_network import ClusterNetwork
+from clusters.engine.health.claims import monitored_clusters
+from clusters.models import Host
+
+TICK_SECONDS = 2.0
+
+
+def join_missing_networks() -> None:
+    """Join those of other workers' new clusters, or all in a new container."""
+    kinds = [kind for kind in HostKind if kind.capabilities.networks]
+    for host in Host.objects.filter(kind__in=kinds, observation__status="usable"):
+        with suppress(BackendError):  # the host's check reports it
+            _join_on_host(host)
+
+
+def _join_on_host(host: Host) -> None:
+    driver = wiring.driver_for(host)
+    joined = networks_of(driver).joined_networks()
+    if joined is None:
+        return
+    clusters = monitored_clusters().filter(members__host=host, taken_over_by="")
+    for cluster in clusters.distinct():
+        if (cluster.network or network_name(cluster.name)) not in joined:
+            ClusterNetwork.from_cluster(cluster).join(driver)
