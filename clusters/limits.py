@@ -74,6 +74,10 @@ class Limit:
         """Return the number of slots that are held."""
         return len(self._held)
 
+    def count_waiting(self, user: Hashable) -> int:
+        with self._lock:
+            return sum(slot.user == user for slot in self._waiting)
+
     def release(self, slot: "Slot") -> None:
         with self._lock:
             self._held.discard(slot)

@@ -8,26 +8,29 @@ from http import HTTPStatus
 
 from django.conf import settings  # noqa: TID251 (a cookie's name and a URL)
 from django.core.handlers.asgi import ASGIRequest
-from django.http import HttpRequest, HttpResponse, HttpResponseBase
-from django.template.loader import render_to_string
+from django.http import HttpRequest, HttpResponseBase
 from django.utils import translation
+from rest_framework.permissions import SAFE_METHODS
 
-from clusters.api.error_handlers import API_ROOT, problem_response
-from clusters.api.errors import to_problem
-from clusters.connection_limit import serving
+from clusters.api.error_handlers import too_many_requests
+from clusters.connection_limit import BACKLOGS, serving
 from clusters.core.errors import LimitError
 from clusters.core.text import say
 from clusters.limits import Limit
-from clusters.web.responses import error_context
 from etcdpanel.throttling import client_address
 
 # Each has a thread. A stream or a download counts only until its response starts.
-REQUESTS = Limit(what=say("requests"), per_user=64, total=256)
+# A user's share takes seconds to answer, so an earlier retry would only add load.
+REQUESTS = Limit(what=say("requests"), per_user=64, total=256, retry_seconds=5)
 # By address, since anyone can invent credentials and so count as many clients.
 UNIDENTIFIED = Limit(what=say("requests without a known login"), per_user=96, total=128)
 HEALTH_PATH = "/healthz"
 _ADMITTED = "etcdpanel.admitted"
 _MAX_REMEMBERED = 10_000
+# Enough to store a change, and for a worker on this machine to start its operation.
+_CHANGE_SECONDS = 1.0
+# Other clients' connections are accepted only after those of a burst.
+BURST_SECONDS = 0.03
 
 _users: dict[bytes, int] = {}  # by the digest of their credentials
 _users_lock = threading.Lock()
@@ -52,11 +55,13 @@ class Admission:
             client, slots = admitted or _admit(request)
         except LimitError as error:
             return _refuse(request, error)
-        with slots, serving(client):
+        if is_change := request.method not in SAFE_METHODS:
+            BACKLOGS.pause(_CHANGE_SECONDS)
+        with slots, serving(client, is_change=is_change):
             response = self.get_response(request)
         _remember_user(request, response.status_code)
         if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
-            response.headers.setdefault("Retry-After", str(REQUESTS.retry_seconds))
+            response.headers.setdefault("Retry-After", "1")
         return response
 
 
@@ -72,6 +77,7 @@ def admit_early(request: ASGIRequest, cleanup: ExitStack) -> HttpResponseBase | 
     try:
         client, slots = _admit(request)
     except LimitError as error:
+        BACKLOGS.pause(BURST_SECONDS)
         response = _refuse(request, error)
         response["Cache-Control"] = "no-store"
         response["X-Content-Type-Options"] = "nosniff"
@@ -119,14 +125,7 @@ def _digest_credentials(request: HttpRequest) -> bytes:
 def _refuse(request: HttpRequest, error: LimitError) -> HttpResponseBase:
     """Return the 429, without reading the session."""
     with translation.override(translation.get_language_from_request(request)):
-        if request.path_info.startswith(API_ROOT):
-            response: HttpResponse = problem_response(to_problem(error))
-        else:
-            response = HttpResponse(
-                render_to_string("429.html", error_context(error)),
-                status=HTTPStatus.TOO_MANY_REQUESTS,
-                headers={"Retry-After": str(error.retry_seconds)},
-            )
+        response = too_many_requests(request, error)
     # Django would log each one, and so slow down the refusal of a flood.
     response._has_been_logged = True  # type: ignore[attr-defined]  # noqa: SLF001
     return response

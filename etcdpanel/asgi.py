@@ -35,6 +35,10 @@ logging.getLogger("uvicorn.access").addFilter(logs.mask_access_record)
 import_module("etcdpanel.worker_watch").WorkerWatch().start()  # it imports models
 
 percent_decoding.install()
+if settings.DATABASES["default"]["ENGINE"] == "etcdpanel.limited_postgresql":
+    from etcdpanel.limited_postgresql import pool  # SQLite need not load psycopg
+
+    pool.POOL.size = pool.MAX_IDLE
 
 # It imports models.
 from etcdpanel.asgi_handler import SyncASGIHandler  # noqa: E402

@@ -2,17 +2,21 @@
 
 import gc
 import io
-from contextlib import ExitStack
+from collections.abc import AsyncIterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, asynccontextmanager
 from typing import Any
 
-from asgiref.sync import sync_to_async
+from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.core.handlers.asgi import ASGIHandler
 
+from clusters.connection_limit import BACKLOGS
 from clusters.limits import request_scope
-from etcdpanel.admission import admit_early
+from etcdpanel.admission import BURST_SECONDS, admit_early
 from etcdpanel.streaming import StreamedRequest
 
 _LARGE_BODY_BYTES = 64 * 1024
+_MAX_IDLE_THREADS = 32
 
 
 class SyncASGIHandler(ASGIHandler):
@@ -25,6 +29,10 @@ class SyncASGIHandler(ASGIHandler):
     request_class = StreamedRequest
     _middleware_chain: Any
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._idle_threads: list[ThreadPoolExecutor] = []
+
     async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
         if scope.get("method") not in {"GET", "HEAD"}:
             await self._serve_with_body(scope, receive, send)
@@ -34,7 +42,30 @@ class SyncASGIHandler(ASGIHandler):
             if request and (refusal := admit_early(request, cleanup)):
                 await self.send_response(refusal, send)
             else:
-                await super().__call__(scope, receive, send)
+                async with self._reusing_thread():
+                    await super().__call__(scope, receive, send)
+
+    @asynccontextmanager
+    async def _reusing_thread(self) -> AsyncIterator[None]:
+        """Run a request's synchronous code in the thread of an earlier request.
+
+        Django would start one thread for the request and another to join it. The event
+        loop waits for each start, which takes long while other threads are busy.
+        """
+        idle = self._idle_threads
+        if not idle:
+            BACKLOGS.pause(BURST_SECONDS)
+        thread = idle.pop() if idle else ThreadPoolExecutor(1, "request")
+        is_reusable = False  # after an error, the thread may still be busy
+        try:
+            async with ThreadSensitiveContext(executor=thread):
+                yield
+            is_reusable = len(idle) < _MAX_IDLE_THREADS
+        finally:
+            if is_reusable:
+                idle.append(thread)
+            else:
+                thread.shutdown(wait=False)
 
     async def _serve_with_body(
         self, scope: dict[str, Any], receive: Any, send: Any
@@ -47,7 +78,8 @@ class SyncASGIHandler(ASGIHandler):
             received += len(message.get("body", b""))
             return message
 
-        await super().__call__(scope, count, send)
+        async with self._reusing_thread():
+            await super().__call__(scope, count, send)
         if received > _LARGE_BODY_BYTES:
             # A request is in reference cycles with its parsed body. The collector goes
             # by the number of objects, so it would let many large bodies pile up.

@@ -42,8 +42,9 @@ def from_url(url: str) -> dict[str, object]:
         env.raise_invalid(
             "ETCDPANEL_DATABASE_URL must begin with sqlite:/// or postgres://"
         )
-    # Each ASGI request has its own thread, so persistent connections would never be
-    # reused. Health checks replace a connection that outlived a database restart.
+    # Persistent connections would belong to threads, of which a web process has many;
+    # the backend has a pool instead. Health checks replace a connection that outlived
+    # a database restart.
     given = config.get("OPTIONS")
     return {
         **config,

@@ -6,6 +6,7 @@ from django.contrib.auth.decorators import login_not_required
 from django.db import DatabaseError, connection
 from django.http import HttpRequest, JsonResponse
 
+from clusters.connection_limit import NoFreeConnectionError
 from etcdpanel import home
 from etcdpanel.static import has_static_files
 
@@ -21,6 +22,9 @@ def healthz(_request: HttpRequest) -> JsonResponse:
     try:
         with connection.cursor() as cursor:
             cursor.execute("SELECT 1 FROM django_migrations LIMIT 1")
+    except NoFreeConnectionError as error:
+        headers = {"Retry-After": str(error.refusal.retry_seconds)}
+        return JsonResponse({"status": "busy"}, status=429, headers=headers)
     except DatabaseError:
         return JsonResponse({"status": "unavailable", "why": "database"}, status=503)
     if not has_static_files():

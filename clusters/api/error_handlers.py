@@ -10,6 +10,8 @@ from django.utils.translation import gettext
 from django.views import defaults
 
 from clusters.api.errors import CONTENT_TYPE, ProblemDetails, to_problem
+from clusters.connection_limit import NoFreeConnectionError
+from clusters.core.errors import LimitError
 
 API_ROOT = "/api/"
 # `/new` mimics the public discovery service, which responds in plain text.
@@ -36,10 +38,24 @@ def server_error(request: HttpRequest) -> HttpResponse:
         return problem_response(
             to_problem(error if isinstance(error, Exception) else Exception())
         )
+    if isinstance(error, NoFreeConnectionError):
+        return too_many_requests(request, error.refusal)
     if not isinstance(error, OperationalError | InterfaceError):
         return defaults.server_error(request)
     problem = to_problem(error)
     page = render_to_string("503.html", {"problem": problem})
+    return HttpResponse(page, status=problem.status, headers=problem.headers)
+
+
+def too_many_requests(request: HttpRequest, error: LimitError) -> HttpResponse:
+    """Return a 429 without using the database."""
+    problem = to_problem(error)
+    if request.path_info.startswith(API_ROOT):
+        return problem_response(problem)
+    context = {"status": problem.status, "code": problem.code}
+    page = render_to_string(
+        "429.html", context | {"what": problem.detail, "do": problem.advice}
+    )
     return HttpResponse(page, status=problem.status, headers=problem.headers)
 
 

@@ -14,6 +14,7 @@ from rest_framework import exceptions
 from rest_framework.response import Response
 from rest_framework.settings import api_settings
 
+from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.errors import (
     MAX_PROBLEMS,
     ConflictError,
@@ -271,6 +272,7 @@ _CONVERTERS: tuple[tuple[type[Exception], Callable[[Any], ProblemDetails]], ...]
     (PermissionDenied, _denied),
     (RequestDataTooBig, _too_large),
     (UnreadablePostError, _incomplete_body),
+    (NoFreeConnectionError, lambda error: _limit_reached(error.refusal)),
     (OperationalError, _database_unavailable),
     (InterfaceError, _database_unavailable),
 )

@@ -3,9 +3,12 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from functools import partial
+from types import SimpleNamespace
 
 import pytest
+from asgiref.sync import sync_to_async
 from django.db import OperationalError, connection
 from django.test import Client
 
@@ -14,7 +17,13 @@ from clusters.actions import authentication
 from clusters.actions.provisioning.preflight import UNFINISHED_CHECKS
 from clusters.actions.waiting import WAITING_READS, wait_until
 from clusters.api.streaming import DOWNLOADS
-from clusters.connection_limit import CONNECTIONS, serving
+from clusters.connection_limit import (
+    BACKLOGS,
+    CONNECTIONS,
+    NoFreeConnectionError,
+    release_connection,
+    serving,
+)
 from clusters.models import ApiToken, Check, Host, LoginTrial
 from etcdpanel.admission import REQUESTS, UNIDENTIFIED
 from etcdpanel.asgi_handler import SyncASGIHandler
@@ -46,7 +55,7 @@ def test_a_user_with_too_many_requests_is_refused_without_a_query(
     for client in (api, second):
         with django_assert_num_queries(0):
             response = client.get("/clusters/")
-        assert (response.status_code, response["Retry-After"]) == (429, "1")
+        assert (response.status_code, response["Retry-After"]) == (429, "5")
         assert response.json()["code"] == "throttled"
         assert "your limit of 64 requests" in response.json()["detail"]
     others.found("/clusters/")
@@ -60,7 +69,7 @@ def test_a_refused_page_says_what_to_do(
     use_up(REQUESTS, user.pk)
     with django_assert_num_queries(0):
         response = client.get("/")
-    assert (response.status_code, response["Retry-After"]) == (429, "1")
+    assert (response.status_code, response["Retry-After"]) == (429, "5")
     assert "Try again in a moment." in response.text
 
 
@@ -120,6 +129,26 @@ def test_a_read_that_reaches_no_middleware_frees_its_slot(monkeypatch):
     scope = {"type": "http", "method": "GET", "path": "/"}
     in_thread(asyncio.run, SyncASGIHandler()(scope, None, None))
     assert (held, len(REQUESTS)) == ([1], 0)
+
+
+def test_only_a_request_that_ended_normally_passes_its_thread_on(monkeypatch):
+    threads = []
+
+    async def handle(_, scope, *__):
+        threads.append(await sync_to_async(threading.current_thread)())
+        if scope["path"] == "/fails":
+            raise LookupError
+
+    async def serve(handler):
+        for path in ("/", "/fails", "/"):
+            with suppress(LookupError):
+                await handler(
+                    {"type": "http", "method": "GET", "path": path}, None, None
+                )
+
+    monkeypatch.setattr(SyncASGIHandler, "handle", handle)
+    in_thread(asyncio.run, serve(SyncASGIHandler()))
+    assert threads[0] is threads[1] is not threads[2]
 
 
 def test_a_full_process_is_still_healthy(db, monkeypatch):
@@ -190,11 +219,81 @@ def test_a_client_waits_for_its_own_connections_only(use_up):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_no_free_connection_is_a_database_error(use_up, monkeypatch):
+def test_no_free_connection_is_a_429_and_no_outage(api, user, monkeypatch):
+    browser = Client(raise_request_exception=False)
+    browser.force_login(user)
+    token = {"Authorization": f"Bearer {actions.create_token('ann', 'scraper')}"}
+    assert browser.get("/metrics", headers=token).status_code == 200
     monkeypatch.setattr(connection_limit, "WAIT_SECONDS", 0.0)
-    use_up(CONNECTIONS, "ann")
-    with pytest.raises(OperationalError, match="4 database connections"):
-        in_thread(count_hosts, "ann")
+    monkeypatch.setattr(CONNECTIONS, "total", 0)
+    page, rest, metrics, health = responses = [
+        in_thread(browser.get, "/"),
+        in_thread(api.get, "/clusters/"),
+        in_thread(partial(browser.get, "/metrics", headers=token)),
+        in_thread(Client().get, "/healthz"),
+    ]
+    for response in responses:
+        assert (response.status_code, response["Retry-After"]) == (429, "1")
+    for response in (page, rest, metrics):
+        assert "limit of 0 database connections" in response.text
+    assert rest.json()["code"] == "throttled"
+    assert health.json() == {"status": "busy"}
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_change_that_has_begun_waits_on_for_a_connection(use_up, monkeypatch):
+    def change():
+        with serving("ann", is_change=True):
+            Host.objects.count()
+            release_connection()
+            held.extend(use_up(CONNECTIONS, "ann"))
+            return Host.objects.count()
+
+    held = []
+    monkeypatch.setattr(connection_limit, "WAIT_SECONDS", 0.0)
+    with ThreadPoolExecutor() as threads:
+        waiting = threads.submit(change)
+        until(lambda: held and (CONNECTIONS._waiting or waiting.done()))
+        with pytest.raises(NoFreeConnectionError, match="4 database connections"):
+            in_thread(count_hosts, "ann")
+        held[0].release()
+        assert waiting.result() == 0
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_change_pauses_only_the_reads_of_a_client_with_a_backlog(api, monkeypatch):
+    def change():
+        with serving("ann", is_change=True):
+            return Host.objects.count()
+
+    def wait(seconds):
+        pauses.append(seconds)
+        BACKLOGS._paused_until = 0.0
+
+    pauses, backlogs = [], {"ann": connection_limit.BACKLOG, "bob": 1}
+    clock = SimpleNamespace(monotonic=lambda: 1.0)
+    events = SimpleNamespace(Event=lambda: SimpleNamespace(wait=wait))
+    monkeypatch.setattr(BACKLOGS, "_paused_until", 0.0)
+    monkeypatch.setattr(connection_limit, "time", clock)
+    monkeypatch.setattr(connection_limit, "threading", events)
+    monkeypatch.setattr(CONNECTIONS, "count_waiting", backlogs.get)
+    in_thread(count_hosts, "ann")
+    api.post("/clusters/", {})
+    in_thread(count_hosts, "bob")
+    in_thread(change)
+    assert pauses == []
+    in_thread(count_hosts, "ann")
+    assert pauses == [connection_limit.MAX_PAUSE_SECONDS]
+
+
+def test_a_backlog_counts_the_waiting_requests_of_one_client(use_up):
+    held = use_up(CONNECTIONS, "ann")
+    with ThreadPoolExecutor() as threads:
+        waiting = threads.submit(CONNECTIONS.acquire, "ann", wait=60)
+        until(lambda: CONNECTIONS.count_waiting("ann") == 1)
+        assert CONNECTIONS.count_waiting("bob") == 0
+        held[0].release()
+        waiting.result().release()
 
 
 @pytest.mark.django_db(transaction=True)

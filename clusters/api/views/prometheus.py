@@ -22,6 +22,7 @@ from clusters.api.requests.prometheus import TargetsQuery
 from clusters.api.responses.base import serialize_many
 from clusters.api.responses.prometheus import TargetGroupAnswer
 from clusters.api.views.discovery_url import PlainTextNegotiation
+from clusters.connection_limit import NoFreeConnectionError
 from clusters.queries.prometheus.targets import TargetFilter, member_targets
 
 if TYPE_CHECKING:
@@ -61,7 +62,8 @@ class Metrics(ApiView):
         now = timezone.now()
         expiry = _scrapers.get(digest, now)
         is_known = expiry is None or expiry > now
-        if is_known and isinstance(exc, OperationalError | InterfaceError):
+        is_down = isinstance(exc, OperationalError | InterfaceError)
+        if is_known and is_down and not isinstance(exc, NoFreeConnectionError):
             from clusters.queries.prometheus.components import DatabaseDownCollector
 
             return _encode(self.request, DatabaseDownCollector())

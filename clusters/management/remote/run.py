@@ -14,7 +14,7 @@ from django.utils import timezone, translation
 from django.utils.translation import gettext as _
 
 from clusters.actions.submission import Actor, authorize
-from clusters.connection_limit import release_connection, serving
+from clusters.connection_limit import NoFreeConnectionError, release_connection, serving
 from clusters.core.errors import PanelError
 from clusters.management.base import ExitCode, PanelCommand, shell_language
 from clusters.management.remote.channel import Channel
@@ -26,6 +26,7 @@ from clusters.management.remote.terminal import (
 )
 from clusters.management.terminal.current import use_terminal
 from clusters.models import ApiToken, Cluster
+from clusters.queries.texts import translate
 
 log = logging.getLogger(__name__)
 
@@ -58,7 +59,7 @@ class CommandRun:
         self.channel.send("start", id=str(self.id))
         try:
             with (
-                serving(getattr(self.actor.user, "pk", self.token_id)),
+                serving(getattr(self.actor.user, "pk", self.token_id), is_change=True),
                 use_terminal(terminal),
                 translation.override(shell_language()),
             ):
@@ -77,6 +78,9 @@ class CommandRun:
             return ExitCode.INTERRUPTED
         except InvalidReplyError:
             self._print_error(_("The client sent an invalid reply."))
+        except NoFreeConnectionError as error:
+            self._print_error(translate(error.refusal.text))
+            self._print_error(translate(error.refusal.advice))
         except (OperationalError, InterfaceError) as error:
             log.warning("Request %s failed: %s", self.id.hex, error)
             self._print_error(_("The panel's database does not respond."))

@@ -8,7 +8,8 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 
 import psycopg
 
@@ -31,11 +32,13 @@ def measure(count: int) -> list[Outcome]:
 
 def _measure_size(count: int, clusters: int) -> Outcome:
     """Return the page with the highest ratio, and name the next ones."""
-    with (
-        web_process(clusters, HOSTS) as (panel, sqlite),
-        _new_database() as url,
-        web_process(clusters, HOSTS, ETCDPANEL_DATABASE_URL=url) as (_, postgres),
-    ):
+    with _new_database() as url, ExitStack() as running:
+        sides = (
+            web_process(clusters, HOSTS),
+            web_process(clusters, HOSTS, ETCDPANEL_DATABASE_URL=url),
+        )
+        with ThreadPoolExecutor() as threads:  # the migrations take most of the time
+            (panel, sqlite), (_, postgres) = threads.map(running.enter_context, sides)
         command = [sys.executable, "-m", "tests.bench.page_paths"]
         paths = subprocess.check_output(command, cwd=ROOT, env=panel.environment)
         ratios = {

@@ -87,6 +87,7 @@ def _measure_under_reads(
             timings.append(_time_start(stage, creates))
     starts = [start for _, start in timings]
     answers = [
+        f"the first, during the readers' first requests, took {starts[0]:.1f} s",
         f"the request is stored after at most {max(timings)[0]:.1f} s",
         f"without readers: stored after {alone[0]:.1f} s, started {alone[1]:.1f} s",
         f"the readers' statuses: {dict(Counter(statuses))}",

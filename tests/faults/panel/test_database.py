@@ -154,6 +154,14 @@ def test_requests_get_503_while_the_database_is_down(panel, server, record_prope
     panel.remove(running)
 
 
+@pytest.mark.fault("F23")
+def test_the_first_request_after_a_restart_succeeds(panel, server):
+    query = "SELECT pid FROM pg_stat_activity WHERE query = 'DISCARD ALL'"
+    until(lambda: get_healthz(panel) and panel.rows.ask(query), TIMEOUT)  # it is pooled
+    server.restart()
+    assert get_healthz(panel) == (200, {"status": "ok"})
+
+
 def check_refused(response):
     status, answer, headers = response
     assert (status, answer["code"]) == (503, "database_unavailable")
