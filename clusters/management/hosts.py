@@ -17,6 +17,7 @@ from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
 from clusters.management.files import STANDARD_INPUT, read_file_head
+from clusters.management.progress import explain_delay
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
 from clusters.queries import HostPage
@@ -87,7 +88,7 @@ def report_check(command: PanelCommand, args: Namespace, name: str) -> ExitCode:
         return ExitCode.DONE
     if host.usable is None:
         command.print_error(
-            _("The host is saved, but no worker has checked it. Is the panel running?")
+            explain_delay(_("The host is saved, but no worker has checked it."))
         )
         return ExitCode.TIMED_OUT
     return ExitCode.FAILED

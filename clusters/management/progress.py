@@ -11,6 +11,7 @@ from clusters import queries
 from clusters.management.terminal.current import current_terminal
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
+from clusters.queries.outages import has_run_task_recently
 
 POLL_SECONDS = 0.2
 QUEUED_WARNING_SECONDS = 10.0
@@ -66,8 +67,17 @@ class StallDetector:
             return ""
         self.reported = True
         if is_unclaimed:
-            return _("No worker has started it yet. Is the panel running?")
-        return _("No progress for %d s. Is the panel running?") % elapsed
+            return explain_delay(_("No worker has started it yet."))
+        return explain_delay(_("No progress for %d s.") % elapsed)
+
+
+def explain_delay(message: str) -> str:
+    """Add the likely reason to a message about work that no worker has done."""
+    if has_run_task_recently():
+        reason = _("A worker was active in the last minute, and may be busy.")
+    else:
+        reason = _("Is the panel running?")
+    return f"{message} {reason}"
 
 
 def follow_operation(

@@ -14,6 +14,7 @@ from clusters.queries.texts import translate
 
 # A worker stores an evaluation every 10 s, and runs a periodic task every 5 s.
 WORKER_SILENCE = timedelta(seconds=45)
+_RECENT = (Now() - WORKER_SILENCE, Now() + WORKER_SILENCE)
 
 
 class OutageNotice(NamedTuple):
@@ -52,8 +53,9 @@ def _confirmed() -> QuerySet[Outage]:
 
 def have_workers_stopped() -> bool:
     """Return whether no worker is active. A new panel still awaits its first one."""
-    recent = (Now() - WORKER_SILENCE, Now() + WORKER_SILENCE)
-    return (
-        AlertEvaluation.objects.exclude(evaluated_at__range=recent).exists()
-        and not Installation.objects.filter(last_task_at__range=recent).exists()
-    )
+    is_overdue = AlertEvaluation.objects.exclude(evaluated_at__range=_RECENT).exists()
+    return is_overdue and not has_run_task_recently()
+
+
+def has_run_task_recently() -> bool:
+    return Installation.objects.filter(last_task_at__range=_RECENT).exists()

@@ -1,9 +1,10 @@
 """Commands for backup destinations."""
 
 import pytest
+from django.utils import timezone
 
 from clusters.management import destinations
-from clusters.models import Place
+from clusters.models import Installation, Place
 
 
 @pytest.fixture(autouse=True)
@@ -61,3 +62,9 @@ def test_destination_is_approved_for_keys_only_if_encrypted(manage, db):
     archives = manage("approve_destination", "nas", "--archives").out
     assert "nas is approved for panel archives" in archives
     assert "approved for CA keys" not in archives
+
+
+def test_a_late_check_is_not_blamed_on_a_panel_that_runs(manage, db, tmp_path):
+    assert "Is the panel running?" in manage("add_place", "a", f"{tmp_path}/a").out
+    Installation.objects.update(last_task_at=timezone.now())
+    assert "may be busy" in manage("add_place", "b", f"{tmp_path}/b").out

@@ -96,7 +96,8 @@ class MatchedKeys:
             text = say(
                 "{name} uses TLS, and no destination has its CA keys. Add the "
                 "destination that the other panel approved for them, and try again "
-                "when it is listed as usable.",
+                "when it is listed as usable. If you have added it, the keys are not "
+                "there: restore a snapshot as a new cluster instead.",
                 name=name,
             )
             text = _with_failing_destination(text)

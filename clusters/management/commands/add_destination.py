@@ -19,6 +19,7 @@ from clusters.management.destinations import (
     read_destination_values,
     wait_for_sync,
 )
+from clusters.management.progress import explain_delay
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.texts import translate
 
@@ -71,10 +72,7 @@ class Command(PanelCommand):
                 self.print_line(line)
             if destination.usable is None:
                 self.print_line(
-                    _(
-                        "No worker has checked the destination yet. Is the panel "
-                        "running?"
-                    )
+                    explain_delay(_("No worker has checked the destination yet."))
                 )
         if destination.reason and not args.json:
             self.print_error(f"{destination.reason} {destination.cure}".rstrip())

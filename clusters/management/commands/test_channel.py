@@ -12,6 +12,7 @@ from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
+from clusters.management.progress import explain_delay
 from clusters.queries.notifications.channels import (
     DeliveryRow,
     delivery_log,
@@ -50,9 +51,7 @@ class Command(PanelCommand):
         elif has_ended:
             self.print_error(result.error or channels.state_label(result.state))
         else:
-            self.print_error(
-                _("No worker has sent the test yet. Is the panel running?")
-            )
+            self.print_error(explain_delay(_("No worker has sent the test yet.")))
         if not has_ended:
             return ExitCode.TIMED_OUT
         return ExitCode.DONE if result.state == "delivered" else ExitCode.FAILED
