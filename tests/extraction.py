@@ -9,6 +9,8 @@ import django
 from babel.messages.extract import extract_python
 from django.utils.translation.template import templatize
 
+from clusters.core.operations.kinds import OPERATIONS
+
 # Functions that mark strings for translation. `say_count` has two separate messages
 # instead of a plural pair, because the core has no plural rules.
 PLAIN = {"_", "gettext", "gettext_lazy", "gettext_noop"}
@@ -26,6 +28,12 @@ def python(file, keywords, comment_tags, options):
         if is_call and node.func.id in known:
             for function, words in _marked(node.func.id, node.args):
                 yield node.lineno, function, words, []
+
+
+def codes(file, keywords, comment_tags, options):
+    """Extract the file's literals, and the codes of the kinds of operations."""
+    yield from python(file, keywords, comment_tags, options)
+    yield from ((1, "gettext", kind, []) for kind in OPERATIONS)
 
 
 def _imported_text_functions(module):

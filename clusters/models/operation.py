@@ -13,7 +13,7 @@ from django.db.models.lookups import In
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.operations.kinds import OPERATIONS, OperationRules
+from clusters.core.operations.kinds import OPERATIONS, OperationRules, select_kinds
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.panel_state import require_active_panel
@@ -83,8 +83,7 @@ class OperationKind(models.TextChoices):
     DISCONNECT = "disconnect", _("disconnect")
 
 
-# These only read: the panel starts them automatically, and they block nothing else.
-READ_ONLY_KINDS = (OperationKind.SNAPSHOT.value, OperationKind.PROVE.value)
+READ_ONLY_KINDS = select_kinds(lambda rules: rules.is_read_only)
 
 
 class Via(models.TextChoices):

@@ -2,44 +2,11 @@
 
 from django.utils.translation import gettext, gettext_noop
 
+from clusters.core.operations.kinds import OPERATIONS
+
 _CODES = frozenset(
     (
-        # Kinds of operations
-        gettext_noop("create"),
-        gettext_noop("delete"),
-        gettext_noop("repair"),
-        gettext_noop("replace"),
-        gettext_noop("clean_up"),
-        gettext_noop("add"),
-        gettext_noop("remove"),
-        gettext_noop("resize"),
-        gettext_noop("move"),
-        gettext_noop("align"),
-        gettext_noop("lead"),
-        gettext_noop("stop"),
-        gettext_noop("start"),
-        gettext_noop("restart"),
-        gettext_noop("configure"),
-        gettext_noop("upgrade"),
-        gettext_noop("downgrade"),
-        gettext_noop("enable_tls"),
-        gettext_noop("finish_tls"),
-        gettext_noop("undo_tls"),
-        gettext_noop("rotate_ca"),
-        gettext_noop("finish_rotation"),
-        gettext_noop("undo_rotation"),
-        gettext_noop("replace_ca"),
-        gettext_noop("compact"),
-        gettext_noop("defragment"),
-        gettext_noop("clear_alarms"),
-        gettext_noop("free_space"),
-        gettext_noop("snapshot"),
-        gettext_noop("prove"),
-        gettext_noop("restore"),
-        gettext_noop("restore_keys"),
-        gettext_noop("recover"),
-        gettext_noop("connect"),
-        gettext_noop("disconnect"),
+        *OPERATIONS,
         # States of operations, steps and checks
         gettext_noop("queued"),
         gettext_noop("running"),

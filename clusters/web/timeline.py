@@ -6,84 +6,17 @@ from itertools import groupby
 from typing import Any, TypeVar
 
 from django.template.defaultfilters import filesizeformat
-from django.utils.functional import Promise
 from django.utils.translation import gettext as _
-from django.utils.translation import gettext_lazy, ngettext
+from django.utils.translation import ngettext
 
 from clusters.core.plan import StepKind
+from clusters.core.plan.step_rules import CONFIGURATION, FINAL, STEPS, STORAGE
 from clusters.models.step import StepState
 from clusters.queries import PlanPreview
 from clusters.queries.operations.progress import OperationProgress, StepLine
 from clusters.queries.provisioning.previews import PlannedStep
+from clusters.queries.texts import translate
 from clusters.web.member_steps import member_summary
-
-# In display order: old resources come before those that replace them.
-_PHASES: Mapping[str, str | Promise] = {
-    StepKind.CHECK_HOST: gettext_lazy("Checks"),
-    StepKind.CHECK_DISCOVERY: gettext_lazy("Checks"),
-    StepKind.CHECK_MEMBER: gettext_lazy("Checks"),
-    StepKind.CHECK_CHANGE: gettext_lazy("Checks"),
-    StepKind.EXAMINE_CLUSTER: gettext_lazy("Checks"),
-    StepKind.PULL_IMAGE: gettext_lazy("Downloads"),
-    StepKind.CHECK_PATHS: gettext_lazy("Network paths"),
-    StepKind.CREATE_NETWORK: gettext_lazy("Network and storage"),
-    StepKind.JOIN_NETWORK: gettext_lazy("Network and storage"),
-    StepKind.PREPARE_RESTORE: gettext_lazy("Checks"),
-    StepKind.SAVE_PREVIOUS_DATA: gettext_lazy("Checks"),
-    StepKind.COPY_FIRST: gettext_lazy("Checks"),
-    StepKind.CREATE_VOLUME: gettext_lazy("Network and storage"),
-    StepKind.PREPARE_DISCOVERY: gettext_lazy("Discovery"),
-    StepKind.ATTACH_STORE: gettext_lazy("Discovery"),
-    StepKind.CREATE_DNS: gettext_lazy("Discovery"),
-    StepKind.START_DNS: gettext_lazy("Discovery"),
-    StepKind.AWAIT_DNS: gettext_lazy("Discovery"),
-    StepKind.MOVE_LEADER: gettext_lazy("Members"),
-    StepKind.HAND_OVER: gettext_lazy("Members"),
-    StepKind.STOP_MEMBER: gettext_lazy("Members"),
-    StepKind.COMPACT: gettext_lazy("Members"),
-    StepKind.DEFRAGMENT: gettext_lazy("Members"),
-    StepKind.CLEAR_ALARMS: gettext_lazy("Final steps"),
-    StepKind.TAKE_SNAPSHOT: gettext_lazy("Members"),
-    StepKind.VERIFY_SNAPSHOT: gettext_lazy("Members"),
-    StepKind.RESTORE_KEYS: gettext_lazy("Members"),
-    StepKind.COMMIT_DATA: gettext_lazy("Final steps"),
-    StepKind.COMMIT_OPTIONS: gettext_lazy("Final steps"),
-    StepKind.PREPARE_DOWNGRADE: gettext_lazy("Checks"),
-    StepKind.COMMIT_VERSION: gettext_lazy("Final steps"),
-    StepKind.UNSET_RESTART_POLICY: gettext_lazy("Members"),
-    StepKind.SAVE_RUNNING_DATA: gettext_lazy("Members"),
-    StepKind.REMOVE_MEMBER: gettext_lazy("Members"),
-    StepKind.TAKE_OFFLINE_SNAPSHOT: gettext_lazy("Members"),
-    StepKind.REMOVE_UNKNOWN_MEMBER: gettext_lazy("Members"),
-    StepKind.LEAVE_CLUSTER: gettext_lazy("Members"),
-    StepKind.JOIN_CLUSTER: gettext_lazy("Members"),
-    StepKind.RESTORE_DATA: gettext_lazy("Members"),
-    StepKind.CREATE_MEMBER: gettext_lazy("Members"),
-    StepKind.START_MEMBER: gettext_lazy("Members"),
-    StepKind.AWAIT_REGISTRATION: gettext_lazy("Quorum"),
-    StepKind.AWAIT_HEALTH: gettext_lazy("Quorum"),
-    StepKind.PROMOTE_MEMBER: gettext_lazy("Quorum"),
-    StepKind.AWAIT_MEMBER: gettext_lazy("Quorum"),
-    StepKind.AWAIT_CLIENTS: gettext_lazy("Clients"),
-    StepKind.COMMIT_ADDRESS: gettext_lazy("Members"),
-    StepKind.UPDATE_PEER_URL: gettext_lazy("Members"),
-    StepKind.COMMIT_MOVE: gettext_lazy("Members"),
-    StepKind.COMMIT_TLS: gettext_lazy("Members"),
-    StepKind.INSTALL_TLS: gettext_lazy("Members"),
-    StepKind.START_PROXY: gettext_lazy("Proxies"),
-    StepKind.AWAIT_PROXY: gettext_lazy("Proxies"),
-    StepKind.DETACH_STORE: gettext_lazy("Final steps"),
-    StepKind.SET_RESTART_POLICY: gettext_lazy("Final steps"),
-    StepKind.REMOVE_VOLUME: gettext_lazy("Network and storage"),
-    StepKind.REMOVE_OLD_DATA: gettext_lazy("Network and storage"),
-    StepKind.REMOVE_DNS: gettext_lazy("Network and storage"),
-    StepKind.LEAVE_NETWORK: gettext_lazy("Network and storage"),
-    StepKind.REMOVE_NETWORK: gettext_lazy("Network and storage"),
-    StepKind.VERIFY_WRITES: gettext_lazy("Final steps"),
-    StepKind.FORGET_MEMBER: gettext_lazy("Configuration"),
-    StepKind.FORGET_CLUSTER: gettext_lazy("Configuration"),
-}
-
 
 T = TypeVar("T")
 
@@ -181,7 +114,7 @@ def plan_phases(plan: PlanPreview) -> list[tuple[str, list[PlanLine]]]:
     similar = [list(group) for _key, group in groupby(ordered, _group_key)]
     lines = [_plan_line(steps) for steps in similar]
     phases = _by_title(lines, lambda line: _title(line.kind))
-    storage_title = "" if plan.network else _title(StepKind.CREATE_VOLUME)
+    storage_title = "" if plan.network else translate(STORAGE)
     return [
         (_("Storage") if t == storage_title else t, alike)
         for t, alike in phases.items()
@@ -217,19 +150,18 @@ def _by_title(steps: Iterable[T], title: Callable[[T], str]) -> dict[str, list[T
     found: dict[str, list[T]] = {}
     for step in steps:
         found.setdefault(title(step), []).append(step)
-    for last in (_("Final steps"), _("Configuration")):
+    for last in map(translate, (FINAL, CONFIGURATION)):
         if last in found:
             found[last] = found.pop(last)
     return found
 
 
 def _order(kind: str) -> int:
-    known = list(_PHASES)
-    return known.index(StepKind(kind)) if kind in known else len(known)
+    return list(STEPS).index(kind) if kind in STEPS else len(STEPS)
 
 
 def _title(kind: str) -> str:
-    return str(_PHASES.get(kind, kind.replace("_", " ")))
+    return translate(STEPS[kind].phase) if kind in STEPS else kind.replace("_", " ")
 
 
 def _phase(title: str, steps: tuple[StepLine, ...], *, is_rolling: bool) -> Phase:

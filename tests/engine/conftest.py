@@ -2,6 +2,7 @@
 
 import shutil
 import tempfile
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.actions import Actor
+from clusters.core.plan.step_rules import STEPS
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.engine import sweep, wiring
 from clusters.engine.discovery import store_monitor
@@ -199,3 +201,8 @@ def change(finish):
         return done
 
     return ask
+
+
+def set_step_timeout(monkeypatch, kind, seconds):
+    rules = replace(STEPS[kind], timeout=timedelta(seconds=seconds))
+    monkeypatch.setitem(STEPS, kind, rules)

@@ -31,7 +31,7 @@ from clusters.core.plan import StepKind
 from clusters.core.request import ClusterRequest, DiscoveryRequest, StoreRequest
 from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
-from clusters.engine.operations import dispatch, timeouts
+from clusters.engine.operations import dispatch
 from clusters.engine.operations import step_runner as slices
 from clusters.models import (
     Cluster,
@@ -45,7 +45,7 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.queries import ChangeRequest
 from tests.drivers.world import World
 from tests.engine import invariants
-from tests.engine.conftest import ACTOR
+from tests.engine.conftest import ACTOR, set_step_timeout
 from tests.engine.failpoint_runs import run_in_child, wait_for_status
 from tests.racing import run_concurrently
 from tests.sampling import is_full_run
@@ -370,9 +370,8 @@ PROFILE = settings(
 def impatient(monkeypatch):
     """Shorten timeouts and delays that normally take minutes."""
     monkeypatch.setattr(slices, "MAX_SLICE_SECONDS", 1.0)
-    monkeypatch.setattr(timeouts, "DEFAULT_STEP_TIMEOUT", timedelta(seconds=2))
-    soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=2)}
-    monkeypatch.setattr(timeouts, "STEP_TIMEOUTS", soon)
+    for kind in StepKind:
+        set_step_timeout(monkeypatch, kind, 2)
     monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(0))
     monkeypatch.setattr(sweep, "REPAIR_COOLDOWN", timedelta(0))
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))

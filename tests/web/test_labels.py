@@ -11,6 +11,7 @@ from clusters.core.findings import FindingLevel
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
+from clusters.core.plan.step_rules import STEPS
 from clusters.core.spec import BootstrapMode, HostKind, Role
 from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationKind, OperationState, Via
@@ -18,7 +19,7 @@ from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
 from clusters.queries.exports import FORMATS
 from clusters.queries.operations.progress import PAUSED
-from clusters.queries.step_titles import STEP_TITLES, format_step
+from clusters.queries.step_titles import format_step
 from clusters.web import labels, tags, timeline
 from tests.test_translations import ROOT, collected
 
@@ -33,12 +34,11 @@ from tests.test_translations import ROOT, collected
         (labels.HOST, HostKind),
         (labels.ROLE, Role),
         (OPERATIONS, OperationKind),
-        (STEP_TITLES, StepKind),
+        (STEPS, StepKind),
         (labels.INTERFACES, Via),
         (labels.MODE_TITLES, BootstrapMode),
         (labels.MODE_SENTENCES, BootstrapMode),
         (labels.PROTOCOL_SENTENCES, StoreProtocol),
-        (timeline._PHASES, StepKind),
     ],
 )
 def test_every_state_has_a_label(table, states):
@@ -121,5 +121,5 @@ def test_each_phase_appears_once_per_plan():
     for steps in (StepKind, [*StepKind] * 2):
         titles = timeline._by_title(steps, timeline._title)
         assert sum(map(len, titles.values())) == len([*steps])
-    order = [*timeline._by_title(timeline._PHASES, timeline._title)]
+    order = [*timeline._by_title(STEPS, timeline._title)]
     assert order.index("Discovery") < order.index("Members") < order.index("Quorum")

@@ -6,21 +6,10 @@ from typing import Any
 from clusters.actions.audit.context import CurrentAction, get_current_action
 from clusters.actions.audit.entries import ClusterReference, Requester, record
 from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.models import Operation, Snapshot
 from clusters.models.operation import OperationKind
 
-_ACTIONS: Mapping[str, str] = {
-    OperationKind.ADD: "member.add",
-    OperationKind.REMOVE: "member.remove",
-    OperationKind.REPLACE: "member.replace",
-    OperationKind.MOVE: "member.move",
-    OperationKind.LEAD: "member.move_leader",
-    OperationKind.STOP: "member.stop",
-    OperationKind.START: "member.start",
-    OperationKind.RESTART: "member.restart",
-    OperationKind.ALIGN: "cluster.sync_members",
-    OperationKind.CONFIGURE: "cluster.change_options",
-}
 # The entry's own fields, plans, certificates, and the digest of credentials
 _OMITTED = frozenset(
     {"name", "member", "spec", "ca_certificate", "credentials", "preferred_ports"}
@@ -30,7 +19,8 @@ _IMPLIED = frozenset({BREAKS_QUORUM, "clock_differs"})
 
 
 def get_action_name(kind: str) -> str:
-    return _ACTIONS.get(kind, f"cluster.{kind}")
+    rules = OPERATIONS.get(kind)
+    return rules.audit_action if rules and rules.audit_action else f"cluster.{kind}"
 
 
 def record_operation(actor: Requester, operation: Operation) -> None:

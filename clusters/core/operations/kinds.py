@@ -164,6 +164,8 @@ class OperationRules:
     permission: ClusterPermission
     title: Callable[[str], Text]
     watch_label: Text
+    # The action in the audit log, if it is not `cluster.KIND`.
+    audit_action: str = ""
     # The success message; if empty, the engine describes the result.
     success: Text = NOTHING
     # The cluster state to show while it runs, instead of the observed one.
@@ -181,6 +183,10 @@ class OperationRules:
     # The cluster has already formed, so each member has data that must not be lost.
     has_data: bool = False
     can_cancel_once_begun: bool = True
+    # It only reads: the panel starts it automatically, and it blocks nothing else.
+    is_read_only: bool = False
+    # It may stop a member or cause an election, so alerts allow for a short outage.
+    is_disruptive: bool = True
     # Set if it changes one member at a time and can be paused in between.
     progress_message: Text = NOTHING
     # If the panel started it, it ends at once when a user requests another operation.
@@ -278,6 +284,7 @@ OPERATIONS: dict[str, OperationRules] = {
         has_data=True,
         is_preemptible=True,
         pauses_health_checks=False,
+        is_disruptive=False,  # the outage that it follows was not planned
     ),
     "replace": OperationRules(
         planner=plan_replace,
@@ -286,6 +293,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace a member of {name}", name=name),
         watch_label=say("Watch the replacement"),
+        audit_action="member.replace",
         success=say("The new member is serving."),
         can_cancel_once_begun=False,
         pauses_health_checks=False,
@@ -297,6 +305,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Add a member to {name}", name=name),
         watch_label=say("Watch the new member join"),
+        audit_action="member.add",
         success=say("The new member is serving."),
         rollback=_MEMBERSHIP_ROLLBACK,
         pauses_health_checks=False,
@@ -308,6 +317,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Remove a member of {name}", name=name),
         watch_label=say("Watch the removal"),
+        audit_action="member.remove",
         success=say("The member was removed. Its data is kept for a day."),
         can_cancel_once_begun=False,
         pauses_health_checks=False,
@@ -331,6 +341,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Move members of {name}", name=name),
         watch_label=say("Watch the members move"),
+        audit_action="member.move",
         success=say("The members serve on their new hosts."),
         has_data=True,
         rollback=_MOVE_ROLLBACK,
@@ -346,6 +357,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Sync the members of {name}", name=name),
         watch_label=say("Watch the member sync"),
+        audit_action="cluster.sync_members",
         success=say("etcd's member list matches the configuration."),
         can_cancel_once_begun=False,
         pauses_health_checks=False,
@@ -357,6 +369,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Move the leader of {name}", name=name),
         watch_label=say("Watch the leader move"),
+        audit_action="member.move_leader",
         success=say("The member is now the leader."),
         pauses_health_checks=False,
         on_external=ExternalUse.MAINTENANCE,
@@ -368,6 +381,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Stop a member of {name}", name=name),
         watch_label=say("Watch the member stop"),
+        audit_action="member.stop",
         success=say("The member is stopped. The panel will not restart it."),
         has_data=True,
         pauses_health_checks=False,
@@ -379,6 +393,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Start a member of {name}", name=name),
         watch_label=say("Watch the member start"),
+        audit_action="member.start",
         has_data=True,
         pauses_health_checks=False,
     ),
@@ -389,6 +404,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restart members of {name}", name=name),
         watch_label=say("Watch the restart"),
+        audit_action="member.restart",
         has_data=True,
         can_cancel_once_begun=False,
         progress_message=say("Restarted members: {done} of {total}."),
@@ -401,6 +417,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Change the options of {name}", name=name),
         watch_label=say("Watch the members restart"),
+        audit_action="cluster.change_options",
         success=say("All members have the new options."),
         has_data=True,
         rollback=_OPTIONS_ROLLBACK,
@@ -501,6 +518,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The cluster accepts writes again."),
         pauses_health_checks=False,
         on_external=ExternalUse.MAINTENANCE,
+        is_disruptive=False,
     ),
     "free_space": OperationRules(
         planner=plan_free_space,
@@ -524,6 +542,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The old data is removed."),
         is_preemptible=True,
         pauses_health_checks=False,
+        is_disruptive=False,
     ),
     "snapshot": OperationRules(
         planner=plan_snapshot,
@@ -535,6 +554,8 @@ OPERATIONS: dict[str, OperationRules] = {
         is_preemptible=True,
         pauses_health_checks=False,
         on_external=ExternalUse.ALWAYS,
+        is_read_only=True,
+        is_disruptive=False,
     ),
     "prove": OperationRules(
         planner=plan_verification,
@@ -547,6 +568,8 @@ OPERATIONS: dict[str, OperationRules] = {
         is_preemptible=True,
         pauses_health_checks=False,
         on_external=ExternalUse.ALWAYS,
+        is_read_only=True,
+        is_disruptive=False,
     ),
     "restore": OperationRules(
         planner=plan_restore,
@@ -562,12 +585,13 @@ OPERATIONS: dict[str, OperationRules] = {
     "restore_keys": OperationRules(
         planner=plan_key_restore,
         target=with_snapshot,
-        deadline_minutes=55,
+        deadline_minutes=60,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore keys of {name}", name=name),
         watch_label=say("Watch the keys being restored"),
         pauses_health_checks=False,
         on_external=ExternalUse.KEY_WRITES,
+        is_disruptive=False,
     ),
     "recover": OperationRules(
         planner=plan_recovery,

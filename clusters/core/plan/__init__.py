@@ -14,7 +14,7 @@ PLAN_VERSION = 1
 
 
 class StepKind(StrEnum):
-    """All kinds of steps; each makes one external call."""
+    """All kinds of steps; each makes one external call. `STEPS` has their rules."""
 
     CHECK_HOST = "check_host"
     CHECK_DISCOVERY = "check_discovery"

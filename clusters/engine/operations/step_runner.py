@@ -15,6 +15,7 @@ from clusters.core.outcome import Failed, NotYet, Outcome
 from clusters.core.plan import Step, StepKind
 from clusters.core.plan.definition import apply_step
 from clusters.core.plan.discovery import DNS_IMAGE, DNS_PIN
+from clusters.core.plan.step_rules import STEPS
 from clusters.core.text import Text, say
 from clusters.engine import failpoints, shutdown, wiring
 from clusters.engine.cluster_network import join_networks
@@ -48,20 +49,6 @@ _COLLECT_TIMEOUT = 0.25
 _MAX_POLL_SECONDS = 0.1
 _POLL_BACKOFF_FACTOR = 0.02
 
-# These steps run before anything is changed.
-NON_MUTATING_STEPS = {
-    StepKind.CHECK_HOST,
-    StepKind.CHECK_DISCOVERY,
-    StepKind.CHECK_PATHS,
-    StepKind.CHECK_MEMBER,
-    StepKind.CHECK_CHANGE,
-    StepKind.EXAMINE_CLUSTER,
-    StepKind.PREPARE_RESTORE,
-    StepKind.SAVE_PREVIOUS_DATA,
-    StepKind.SAVE_RUNNING_DATA,
-    StepKind.COPY_FIRST,
-    StepKind.AWAIT_CLIENTS,
-}
 _WAITS = {StepKind.AWAIT_MEMBER, StepKind.AWAIT_PROXY, StepKind.PROMOTE_MEMBER}
 
 
@@ -238,7 +225,7 @@ class StepRunner:
         checks_paths = any(r.kind == StepKind.CHECK_PATHS for r in self.records)
         is_create = self.journal.operation.rules.rolls_back
         harmless = is_pull and (checks_paths or not is_create)
-        return not harmless and record.kind not in NON_MUTATING_STEPS
+        return not harmless and not STEPS[record.kind].is_preparation
 
     def _done_keys(self) -> set[str]:
         return {

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 from clusters.core.etcd.topology import quorum
 from clusters.core.plan import StepKind
+from clusters.core.plan.step_rules import STEPS
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.health import WAITS_FOR_QUORUM
@@ -12,23 +13,6 @@ from clusters.engine.steps.lost_hosts import find_absent_members, find_unusable_
 from clusters.models import Operation, StepRecord
 
 DEFAULT_STEP_TIMEOUT = timedelta(seconds=90)
-STEP_TIMEOUTS: dict[StepKind, timedelta] = {
-    StepKind.CHECK_HOST: timedelta(seconds=20),
-    StepKind.CHECK_DISCOVERY: timedelta(seconds=20),
-    StepKind.PULL_IMAGE: timedelta(minutes=40),
-    StepKind.PROMOTE_MEMBER: timedelta(minutes=45),
-    StepKind.COMPACT: timedelta(minutes=10),
-    StepKind.DEFRAGMENT: timedelta(minutes=30),
-    StepKind.TAKE_SNAPSHOT: timedelta(minutes=60),
-    StepKind.COPY_FIRST: timedelta(minutes=60),
-    StepKind.VERIFY_SNAPSHOT: timedelta(minutes=60),
-    StepKind.PREPARE_RESTORE: timedelta(minutes=60),
-    StepKind.SAVE_PREVIOUS_DATA: timedelta(minutes=60),
-    StepKind.SAVE_RUNNING_DATA: timedelta(minutes=60),
-    StepKind.TAKE_OFFLINE_SNAPSHOT: timedelta(minutes=60),
-    StepKind.RESTORE_KEYS: timedelta(minutes=60),
-    StepKind.RESTORE_DATA: timedelta(minutes=60),
-}
 # The wait for registrations times out first: it knows which members are missing.
 REGISTRATION_SHARE = 0.9
 ROLLBACK_STEP_TIMEOUT = timedelta(minutes=10)
@@ -37,14 +21,6 @@ ROLLBACK_STEP_TIMEOUT = timedelta(minutes=10)
 LOST_HOST_TIMEOUT = timedelta(minutes=1)
 # A create blocks no repair, so it outlasts a slow restart of an engine.
 _CREATE_LOST_HOST_TIMEOUT = timedelta(minutes=3)
-_NEEDS_ALL_HOSTS = {
-    StepKind.PREPARE_RESTORE,
-    StepKind.TAKE_OFFLINE_SNAPSHOT,
-    StepKind.STOP_MEMBER,
-    StepKind.AWAIT_HEALTH,
-    StepKind.COMMIT_VERSION,
-    StepKind.PREPARE_DOWNGRADE,
-}
 
 
 def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
@@ -55,7 +31,8 @@ def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
         return bootstrap * REGISTRATION_SHARE
     if record.kind in WAITS_FOR_QUORUM:
         return bootstrap
-    return STEP_TIMEOUTS.get(StepKind(record.kind), DEFAULT_STEP_TIMEOUT)
+    timeout = STEPS[record.kind].timeout
+    return timeout if timeout is not None else DEFAULT_STEP_TIMEOUT
 
 
 def has_lost_host(job: Job, operation: Operation, *, is_cancelled: bool) -> bool:
@@ -74,7 +51,7 @@ def has_lost_host(job: Job, operation: Operation, *, is_cancelled: bool) -> bool
     if job.waited < patience.total_seconds():
         return False
     lost = find_unusable_hosts({*job.spec.hosts, job.step.host}, patience)
-    is_needed = job.step.kind in _NEEDS_ALL_HOSTS or job.step.host in lost
+    is_needed = STEPS[job.step.kind].needs_all_hosts or job.step.host in lost
     will_skip = job.skips is not None
     if lost and is_needed and not will_skip:
         return True

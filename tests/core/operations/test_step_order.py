@@ -12,7 +12,8 @@ from clusters.core.plan.lifecycle import (
     plan_removal,
     plan_repair,
 )
-from clusters.core.plan.order import PREREQUISITES, in_sequence, with_dependencies
+from clusters.core.plan.order import in_sequence, with_dependencies
+from clusters.core.plan.step_rules import STEPS
 from clusters.core.spec import HostKind
 from clusters.core.text import say
 from tests.builders import (
@@ -67,13 +68,11 @@ def keys(plan, *kinds):
 
 
 def test_every_step_kind_is_in_the_order_table():
-    assert set(PREREQUISITES) == set(StepKind)
+    assert set(STEPS) == set(StepKind)
 
 
 def test_the_table_has_no_cycle():
-    graph = {
-        kind: {other for other, _ in needs} for kind, needs in PREREQUISITES.items()
-    }
+    graph = {kind: {other for other, _ in rules.needs} for kind, rules in STEPS.items()}
     assert len(list(graphlib.TopologicalSorter(graph).static_order())) == len(StepKind)
 
 

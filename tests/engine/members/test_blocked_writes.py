@@ -1,7 +1,5 @@
 """Operations when writes stay blocked or the disk is too full to defragment."""
 
-from datetime import timedelta
-
 import pytest
 
 from clusters import actions, queries
@@ -9,11 +7,10 @@ from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
 from clusters.core.text import quote
 from clusters.engine.hosts.volume_data import has_formed
-from clusters.engine.operations import timeouts
 from clusters.engine.steps import space
 from clusters.etcd.fake_connection import FakeMaintenance
 from clusters.models import Cluster, Snapshot
-from tests.engine.conftest import ACTOR
+from tests.engine.conftest import ACTOR, set_step_timeout
 
 pytestmark = pytest.mark.guarantee
 
@@ -43,7 +40,7 @@ def test_other_options_can_change_while_writes_are_blocked(cluster, change, worl
 
 
 def test_a_write_that_times_out_counts_as_blocked(cluster, change, world, monkeypatch):
-    monkeypatch.setitem(timeouts.STEP_TIMEOUTS, StepKind.VERIFY_WRITES, timedelta(0))
+    set_step_timeout(monkeypatch, StepKind.VERIFY_WRITES, 0)
     world.refuse("member_test_write", code="members_unavailable")
     assert change("clear_alarms").code == "writes_blocked"
 

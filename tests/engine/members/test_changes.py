@@ -1,7 +1,5 @@
 """Adding, removing, stopping and starting members, and moving the leader."""
 
-from datetime import timedelta
-
 import pytest
 
 from clusters import actions, queries
@@ -9,13 +7,12 @@ from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.core.plan import StepKind
 from clusters.engine import sweep
 from clusters.engine.health import full_check
-from clusters.engine.operations import timeouts
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.fake_connection import FakeConnection, FakeMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
-from tests.engine.conftest import ACTOR
+from tests.engine.conftest import ACTOR, set_step_timeout
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
@@ -284,8 +281,7 @@ def test_member_on_an_unknown_host_cannot_be_adopted(cluster, etcdctl):
 def test_learner_that_never_catches_up_is_rolled_back(
     cluster, change, world, monkeypatch
 ):
-    soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=1)}
-    monkeypatch.setattr(timeouts, "STEP_TIMEOUTS", soon)
+    set_step_timeout(monkeypatch, StepKind.PROMOTE_MEMBER, 1)
     world.refuse("member_promote", code="members_changing", times=10_000)
     assert change("add", accept=["size_even"]).state == "failed"
     assert_healthy(3)

@@ -7,6 +7,7 @@ from clusters.core.operations.kinds import OPERATIONS, ClusterPermission, Operat
 from clusters.core.outcome import Done
 from clusters.core.plan import StepKind, member_step
 from clusters.core.plan.order import in_sequence
+from clusters.core.plan.step_rules import STEPS, StepRules
 from clusters.core.text import say
 from clusters.engine.operations.executor import HANDLERS
 from clusters.engine.steps.base import StepHandler
@@ -57,6 +58,8 @@ def test_new_operation_runs_with_a_new_step_kind(
         success=say("All are awake."),
     )
     monkeypatch.setitem(OPERATIONS, "wake", rules)
+    step = StepRules(say("Wake {name}"), say("Members"))
+    monkeypatch.setitem(STEPS, new_step_kind, step)
     monkeypatch.setitem(HANDLERS, new_step_kind, WakeMember())
 
     assert finish(create()).state == "succeeded"

@@ -9,21 +9,13 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
-from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.operations.kinds import select_kinds
 from clusters.models import Operation, StepRecord
 from clusters.models.compiled import compiled_once
-from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind
+from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.queries.alerts.conditions.context import Context
 
-# These stop no member and cause no election. A repair follows an unplanned outage.
-_HARMLESS_KINDS = (
-    *READ_ONLY_KINDS,
-    OperationKind.REPAIR,
-    OperationKind.CLEAN_UP,
-    OperationKind.CLEAR_ALARMS,
-    OperationKind.RESTORE_KEYS,
-)
-DISRUPTIVE_KINDS = tuple(kind for kind in OPERATIONS if kind not in _HARMLESS_KINDS)
+DISRUPTIVE_KINDS = select_kinds(lambda rules: rules.is_disruptive)
 # For any outage during an operation, such as an election.
 _SIDE_EFFECT = timedelta(seconds=30)
 # For a member while a step for it runs, and after that step.
