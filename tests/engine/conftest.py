@@ -204,5 +204,5 @@ def change(finish):
 
 
 def set_step_timeout(monkeypatch, kind, seconds):
-    rules = replace(STEPS[kind], timeout=timedelta(seconds=seconds))
+    rules = replace(STEPS[kind], timeout_seconds=seconds)
     monkeypatch.setitem(STEPS, kind, rules)

@@ -1,7 +1,6 @@
 """The table of step kinds and their rules. Their handlers are in the engine."""
 
 from dataclasses import KW_ONLY, dataclass
-from datetime import timedelta
 from enum import Enum
 
 from clusters.core.plan import StepKind
@@ -30,7 +29,7 @@ class StepRules:
     # Only for plans that run in parallel; `in_sequence` and `in_phases` ignore it.
     needs: Prerequisites = ()
     # Across all attempts; None for the engine's default.
-    timeout: timedelta | None = None
+    timeout_seconds: int | None = None
     # It changes nothing in the cluster, so it does not count as a first change.
     is_preparation: bool = False
     # It cannot succeed while any host of the cluster is lost.
@@ -55,7 +54,8 @@ _CHECKED = (*_HOSTS_CHECKED, *_every(StepKind.CHECK_PATHS))
 _PULLED = _every(StepKind.PULL_IMAGE)
 _NETWORK = _on_host(StepKind.CREATE_NETWORK)
 
-_COPY = timedelta(minutes=60)
+_MINUTE = 60
+_COPY = 60 * _MINUTE
 
 _CHECKS = say("Checks")
 STORAGE = say("Network and storage")
@@ -69,10 +69,10 @@ CONFIGURATION = say("Configuration")
 # In display order: old resources come before those that replace them.
 STEPS: dict[str, StepRules] = {
     StepKind.CHECK_HOST: StepRules(
-        say("Check {name}"), _CHECKS, timeout=timedelta(seconds=20), is_preparation=True
+        say("Check {name}"), _CHECKS, timeout_seconds=20, is_preparation=True
     ),
     StepKind.CHECK_DISCOVERY: StepRules(
-        say("Check {name}"), _CHECKS, timeout=timedelta(seconds=20), is_preparation=True
+        say("Check {name}"), _CHECKS, timeout_seconds=20, is_preparation=True
     ),
     StepKind.CHECK_MEMBER: StepRules(
         say("Check that {name} can be replaced"), _CHECKS, is_preparation=True
@@ -89,7 +89,7 @@ STEPS: dict[str, StepRules] = {
         say("Fetch etcd {name}"),
         say("Downloads"),
         needs=_HOSTS_CHECKED,
-        timeout=timedelta(minutes=40),
+        timeout_seconds=40 * _MINUTE,
     ),
     StepKind.CHECK_PATHS: StepRules(
         say("Check the network paths of {name}"),
@@ -107,20 +107,20 @@ STEPS: dict[str, StepRules] = {
         say("Prepare the restore of {name}"),
         _CHECKS,
         needs=(*_CHECKED, *_PULLED),
-        timeout=_COPY,
+        timeout_seconds=_COPY,
         is_preparation=True,
         needs_all_hosts=True,
     ),
     StepKind.SAVE_PREVIOUS_DATA: StepRules(
         say("Save the data of {name} from before the previous restore"),
         _CHECKS,
-        timeout=_COPY,
+        timeout_seconds=_COPY,
         is_preparation=True,
     ),
     StepKind.COPY_FIRST: StepRules(
         say("Take a snapshot of {name} first"),
         _CHECKS,
-        timeout=_COPY,
+        timeout_seconds=_COPY,
         is_preparation=True,
     ),
     StepKind.CREATE_VOLUME: StepRules(
@@ -153,20 +153,20 @@ STEPS: dict[str, StepRules] = {
     StepKind.HAND_OVER: StepRules(say("Transfer leadership from {name}"), _MEMBERS),
     StepKind.STOP_MEMBER: StepRules(say("Stop {name}"), _MEMBERS, needs_all_hosts=True),
     StepKind.COMPACT: StepRules(
-        say("Compact {name}"), _MEMBERS, timeout=timedelta(minutes=10)
+        say("Compact {name}"), _MEMBERS, timeout_seconds=10 * _MINUTE
     ),
     StepKind.DEFRAGMENT: StepRules(
-        say("Defragment {name}"), _MEMBERS, timeout=timedelta(minutes=30)
+        say("Defragment {name}"), _MEMBERS, timeout_seconds=30 * _MINUTE
     ),
     StepKind.CLEAR_ALARMS: StepRules(say("Clear the alarms of {name}"), FINAL),
     StepKind.TAKE_SNAPSHOT: StepRules(
-        say("Take a snapshot of {name}"), _MEMBERS, timeout=_COPY
+        say("Take a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
     StepKind.VERIFY_SNAPSHOT: StepRules(
-        say("Verify a snapshot of {name}"), _MEMBERS, timeout=_COPY
+        say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
     StepKind.RESTORE_KEYS: StepRules(
-        say("Restore keys of {name}"), _MEMBERS, timeout=_COPY
+        say("Restore keys of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
     StepKind.COMMIT_DATA: StepRules(say("Record the restored data of {name}"), FINAL),
     StepKind.COMMIT_OPTIONS: StepRules(say("Save the new options of {name}"), FINAL),
@@ -184,7 +184,7 @@ STEPS: dict[str, StepRules] = {
     StepKind.SAVE_RUNNING_DATA: StepRules(
         say("Take a snapshot of a running member of {name}"),
         _MEMBERS,
-        timeout=_COPY,
+        timeout_seconds=_COPY,
         is_preparation=True,
     ),
     StepKind.REMOVE_MEMBER: StepRules(
@@ -193,7 +193,7 @@ STEPS: dict[str, StepRules] = {
     StepKind.TAKE_OFFLINE_SNAPSHOT: StepRules(
         say("Save the data of the most advanced member of {name}"),
         _MEMBERS,
-        timeout=_COPY,
+        timeout_seconds=_COPY,
         needs_all_hosts=True,
     ),
     StepKind.REMOVE_UNKNOWN_MEMBER: StepRules(
@@ -213,7 +213,7 @@ STEPS: dict[str, StepRules] = {
         say("Restore the data of {name}"),
         _MEMBERS,
         needs=(*_CHECKED, *_PULLED, *_every(StepKind.PREPARE_RESTORE)),
-        timeout=_COPY,
+        timeout_seconds=_COPY,
     ),
     StepKind.CREATE_MEMBER: StepRules(
         say("Create {name}"),
@@ -257,7 +257,7 @@ STEPS: dict[str, StepRules] = {
         say("Promote {name} once it has caught up"),
         _QUORUM,
         needs=_of_target(StepKind.START_MEMBER),
-        timeout=timedelta(minutes=45),
+        timeout_seconds=45 * _MINUTE,
     ),
     StepKind.AWAIT_MEMBER: StepRules(
         say("Wait until {name} is healthy"),

@@ -31,8 +31,8 @@ def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
         return bootstrap * REGISTRATION_SHARE
     if record.kind in WAITS_FOR_QUORUM:
         return bootstrap
-    timeout = STEPS[record.kind].timeout
-    return timeout if timeout is not None else DEFAULT_STEP_TIMEOUT
+    seconds = STEPS[record.kind].timeout_seconds
+    return DEFAULT_STEP_TIMEOUT if seconds is None else timedelta(seconds=seconds)
 
 
 def has_lost_host(job: Job, operation: Operation, *, is_cancelled: bool) -> bool:
