@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.text import Text, say
+from clusters.core.tls.expiry import NOTICE_DAYS
 
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 # The slow-disk rule's threshold for commits, as a share of that for fsync.
@@ -168,7 +169,7 @@ _DEFAULTS = (
         RuleName.CERTIFICATE_EXPIRING,
         say("Certificate expiring"),
         5 * _MINUTE,
-        Threshold(30, Unit.DAYS, 1, 365),
+        Threshold(NOTICE_DAYS, Unit.DAYS, 1, 365),
         repeat=_DAY,
     ),
     _warning(RuleName.OPERATION_FAILED, say("Operation failed"), 0, repeat=_DAY),

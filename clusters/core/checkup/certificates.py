@@ -14,11 +14,7 @@ from clusters.core.checkup.results import (
     panel_fix,
 )
 from clusters.core.text import Text, say, say_count
-
-NOTICE_DAYS = 30
-# A new CA needs new certificates for every client, which can take weeks.
-CA_NOTICE_DAYS = 90
-CRITICAL_DAYS = 7
+from clusters.core.tls.expiry import CA_NOTICE_DAYS, CRITICAL_DAYS, NOTICE_DAYS
 
 _NOT_READ = Unchecked(say("The panel has not read the certificates yet."))
 

@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 from django.utils import timezone
 
 from clusters.core.alerts.rules import RuleName
-from clusters.core.checkup.certificates import CA_NOTICE_DAYS, NOTICE_DAYS
 from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.tls.expiry import CA_NOTICE_DAYS, NOTICE_DAYS
 from clusters.models import CheckupEvidence, ExternalCluster
 from clusters.models.alert import AlertState
 from clusters.models.credentials import LoginLostError

@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from clusters.core.health.reachability import HostWarning
 from clusters.core.text import Text, say, say_count
+from clusters.core.tls.expiry import CA_NOTICE_DAYS, NOTICE_DAYS
 from clusters.core.tls_state import TlsState
 from clusters.models import (
     CertificateAuthority,
@@ -20,9 +21,8 @@ from clusters.models import (
 )
 from clusters.models.member_files import RENEW_BEFORE
 
-CLIENT_NOTICE = timedelta(days=30)
-# A rotation needs new certificates for every client, which can take weeks.
-CA_NOTICE = timedelta(days=90)
+CLIENT_NOTICE = timedelta(days=NOTICE_DAYS)
+CA_NOTICE = timedelta(days=CA_NOTICE_DAYS)
 DELIVERY_GRACE = timedelta(minutes=1)
 RENEWAL_GRACE = timedelta(days=1)
 # A single failure may only have met a member that an operation was recreating.

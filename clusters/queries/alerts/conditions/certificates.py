@@ -7,9 +7,10 @@ from datetime import UTC, datetime, timedelta
 
 from clusters.core.alerts.conditions import Absence, list_names
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.checkup.certificates import CRITICAL_DAYS, external_ca_advice
+from clusters.core.checkup.certificates import external_ca_advice
 from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.text import Text, say
+from clusters.core.tls.expiry import CA_NOTICE_FACTOR, CRITICAL_DAYS
 from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, CheckupEvidence, Cluster, TlsDelivery
 from clusters.queries.alerts.conditions.context import Context, cluster_condition
@@ -17,8 +18,6 @@ from clusters.queries.health.certificate_warnings import ca_warning, client_warn
 
 _RULE = RuleName.CERTIFICATE_EXPIRING
 RULES = (_RULE,)
-# A new CA needs new certificates for every client, so it gets more notice.
-CA_NOTICE_FACTOR = 3
 
 
 def find_expiring_certificates(context: Context) -> None:
