@@ -12,8 +12,6 @@ from etcdpanel import __version__
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import ignore_broken_pipes
 
-HELP_ARGUMENTS: tuple[list[str], ...] = ([], ["help"], ["--help"], ["-h"])
-
 
 def main() -> int:
     ignore_broken_pipes()
@@ -55,10 +53,10 @@ def get_help_or_version(name: str, args: list[str]) -> str:
 
     Does not load Django, so it works even with invalid settings.
     """
-    if args in HELP_ARGUMENTS:
+    if args[:1] in ([], ["help"], ["--help"], ["-h"]):
         from etcdpanel.help_page import render_help
 
-        return render_help(name)
+        return render_help(name, args)
     # `manage.py --version` prints Django's version, as usual.
     if args == ["--version"] and name == "etcdpanel":
         from importlib.metadata import version

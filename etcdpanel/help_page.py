@@ -1,4 +1,4 @@
-"""The first page of help: the panel's commands by subject, with a line each.
+"""The pages of help: the everyday commands, and all of them by subject.
 
 The lines come from the declared actions and the commands' source, without Django.
 That is quick, and works while a setting is wrong or the panel has no home yet.
@@ -7,14 +7,14 @@ That is quick, and works while a setting is wrong or the panel has no home yet.
 import ast
 import gettext as gettext_module
 import os
-from collections.abc import Callable, Iterator
+import textwrap
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from etcdpanel import __version__
 from etcdpanel.home import from_environment
 from etcdpanel.installation import ROOT
 
 CLUSTERS_DIR = ROOT / "clusters"
-NAME_COLUMN_WIDTH = 24
 
 
 def _(message: str) -> str:
@@ -84,30 +84,62 @@ SUBJECT_ORDER = (
     *(_("Panel"), "Command line", "Clusters", "Keys", "Members", "Maintenance"),
     *("Backups", "Alerts", "Security", "Hosts and operations", "Discovery", "Users"),
 )
+# The words after `help`, with their subjects. None is the name of a command.
+TOPICS = {
+    **{s.lower().replace(" ", "-"): (s,) for s in SUBJECT_ORDER if " and " not in s},
+    **dict.fromkeys(("hosts", "operations"), ("Hosts and operations",)),
+    "all": SUBJECT_ORDER,
+}
+# With them, the first page fits a terminal of 24 lines.
+EVERYDAY_COMMANDS = (
+    *("run", "stop", "login", "create-cluster", "list-clusters", "show-cluster"),
+    *("etcdctl", "logs", "list-alerts", "snapshot-cluster", "restore-cluster"),
+    "delete-cluster",
+)
 
 
-def render_help(program: str) -> str:
-    """Return the complete help page."""
-    translate = get_translator()
-    lines = [
+def render_help(program: str, args: list[str]) -> str:
+    """Return the page that `args` ask for, or "" if they ask for none."""
+    match args:
+        case [] | ["help" | "--help" | "-h"]:
+            lines = _overview(program, get_translator())
+        case ["help", topic] if topic.lower() in TOPICS:
+            lines = _topic(TOPICS[topic.lower()], get_translator())
+        case _:
+            return ""
+    return "\n".join([*lines, ""])
+
+
+def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
+    summaries = PANEL_COMMANDS | STANDALONE_COMMANDS | LOGIN_COMMANDS
+    summaries |= iter_panel_commands(EVERYDAY_COMMANDS)
+    return [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
         "",
-        f"  {program} {translate(_('COMMAND [OPTIONS]'))}",
-        f"  {program} {translate(_('COMMAND --help'))}",
-        f"  {program} --url URL {translate(_('COMMAND [OPTIONS]'))}",
-    ]
-    for subject, commands in group_by_subject().items():
-        lines += ["", translate(subject)]
-        lines += [
-            f"  {name:<{NAME_COLUMN_WIDTH}}{translate(summary)}"
-            for name, summary in commands.items()
-        ]
-    lines += [
+        f"  {program} [--url URL] {translate(_('COMMAND [OPTIONS]'))}",
         "",
+        *_rows({name: summaries[name] for name in EVERYDAY_COMMANDS}, translate),
+        "",
+        translate(_("A command's options: %s help COMMAND")) % program,
+        translate(_("More commands: %s help TOPIC, with one of")) % program,
+        *textwrap.wrap(" ".join(TOPICS), initial_indent="  ", subsequent_indent="  "),
         translate(_("Django's own commands: %s")) % f"{program} help --all",
         translate(_("Home of this panel: %s")) % from_environment().path,
     ]
-    return "\n".join([*lines, ""])
+
+
+def _topic(subjects: Iterable[str], translate: Callable[[str], str]) -> list[str]:
+    grouped, lines = group_by_subject(), []
+    for subject in subjects:
+        lines += ["", translate(subject), *_rows(grouped[subject], translate)]
+    return lines[1:]
+
+
+def _rows(summaries: dict[str, str], translate: Callable[[str], str]) -> list[str]:
+    width = max(map(len, summaries)) + 2
+    return [
+        f"  {name:<{width}}{translate(summary)}" for name, summary in summaries.items()
+    ]
 
 
 def group_by_subject() -> dict[str, dict[str, str]]:
@@ -128,14 +160,16 @@ def get_subject(name: str) -> str:
     return next(known, "Keys" if "key" in words else _("Other commands"))
 
 
-def iter_panel_commands() -> Iterator[tuple[str, str]]:
-    """Yield the name and summary of each command, without the old names."""
+def iter_panel_commands(only: Collection[str] = ()) -> Iterator[tuple[str, str]]:
+    """Yield the name and summary of these or all commands, without the old names."""
     # Imported here: the launcher also imports this module, and must stay small.
     from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
     from clusters.core.old_names import OLD_COMMANDS
 
     for path in sorted((CLUSTERS_DIR / "management/commands").glob("[!_]*.py")):
         name = path.stem.replace("_", "-")
+        if only and name not in only:
+            continue
         if action := ACTION_BY_COMMAND.get(path.stem):
             yield name, str(action.summary)
         elif path.stem not in OLD_COMMANDS:

@@ -327,6 +327,8 @@ def _error_lines(error: PanelError) -> Iterator[str]:
         yield f"{problem.field}: {translate(problem.text)}"
         if problem.can_accept:
             yield "  " + _("To accept it: --accept %s") % problem.code
+        elif problem.field == "confirm":
+            yield "  " + _("Give it with --confirm.")
 
 
 def _error_json(error: PanelError) -> dict[str, Any]:

@@ -17,6 +17,12 @@ from etcdpanel.up.console import print_error, say
 def run_remotely(program: str, args: list[str]) -> int | None:
     """Return the exit code, or None if the command is to run on this machine."""
     url, rest = split_url_option(args)
+    if url is not None and rest[:1] in ([], ["help"], ["--help"], ["-h"]):
+        from etcdpanel.help_page import render_help
+
+        if page := render_help(program, rest):
+            say(page.rstrip())
+            return 0
     if rest[:1] == ["help"] and rest[1:] and not rest[1].startswith("-"):
         rest = [rest[1], "--help"]
     command, *arguments = rest or ["help"]
@@ -40,11 +46,6 @@ def _run(
 
         run = login if command == "login" else logout
         return run(program, arguments if url is None else [url, *arguments])
-    if url is not None and command in {"help", "--help", "-h"} and not arguments:
-        from etcdpanel.help_page import render_help
-
-        say(render_help(program).rstrip())
-        return 0
     target = select_target(url, command)
     if target is None:
         return None

@@ -66,5 +66,5 @@ def test_destination_is_approved_for_keys_only_if_encrypted(manage, db):
 
 def test_a_late_check_is_not_blamed_on_a_panel_that_runs(manage, db, tmp_path):
     assert "Is the panel running?" in manage("add_place", "a", f"{tmp_path}/a").out
-    Installation.objects.update(last_task_at=timezone.now())
+    Installation.objects.update_or_create(defaults={"last_task_at": timezone.now()})
     assert "may be busy" in manage("add_place", "b", f"{tmp_path}/b").out

@@ -62,7 +62,8 @@ def test_a_stopped_member_is_started(manage, cluster):
 def test_removal_is_confirmed_with_a_flag(manage, cluster):
     arguments = ["remove_member", "a", "etcd3", "--accept", "size_even"]
     refused = manage(*arguments)
-    assert (refused.code, refused.err) == (2, "confirm: Type etcd3 to confirm.\n")
+    assert refused.code == 2
+    assert refused.err == "confirm: Type etcd3 to confirm.\n  Give it with --confirm.\n"
     assert manage(*arguments, "--confirm", "etcd3").code == 0
 
 

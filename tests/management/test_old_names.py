@@ -22,7 +22,7 @@ def test_an_old_name_runs_the_current_command(old, current):
 
 def test_help_lists_only_current_names():
     for text in (
-        help_page.render_help("etcdpanel"),
+        help_page.render_help("etcdpanel", ["help", "all"]),
         PanelManagementUtility(["etcdpanel"]).main_help_text(),
     ):
         words = set(text.replace("-", "_").split())

@@ -10,7 +10,7 @@ import pytest
 from django.core.management import get_commands
 
 from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel import __version__, help_page
+from etcdpanel import __version__, help_page, suggestions
 from etcdpanel.home import ROOT
 from etcdpanel.suggestions import suggest_commands
 from tests.offline import OFFLINE
@@ -40,18 +40,37 @@ def etcdpanel(tmp_path):
 
 
 @pytest.mark.parametrize("words", [[], ["help"], ["--help"], ["-h"]])
-def test_help_lists_every_panel_command_with_a_summary(etcdpanel, tmp_path, words):
+def test_help_fits_one_screen(etcdpanel, tmp_path, words):
     done = etcdpanel(*words, ETCDPANEL_PORT="wrong")
 
     assert done.returncode == 0
-    for name in ("run", "demo", "stop", "demo-clean", *PANEL_COMMANDS):
-        row = re.search(
-            rf"^  {name.replace('_', '-')} +(.+)$", done.stdout, re.MULTILINE
-        )
-        assert row, name
+    *lines, home = done.stdout.splitlines()
+    assert len(lines) < 23
+    assert max(map(len, lines)) <= 80
+    assert re.search("^  create-cluster +Create a cluster", done.stdout, re.MULTILINE)
+    assert set(help_page.TOPICS) <= set(done.stdout.split())
     assert "etcdpanel help --all" in done.stdout
-    assert f"Home of this panel: {tmp_path}/home" in done.stdout
+    assert home == f"Home of this panel: {tmp_path}/home"
     assert not (tmp_path / "home").exists()
+
+
+def test_the_topics_list_every_command_with_a_summary():
+    def commands(topic):
+        page = help_page.render_help("etcdpanel", ["help", topic.title()])
+        return set(re.findall(r"^  ([\w-]+) +\S", page, re.MULTILINE))
+
+    everything = commands("all")
+
+    assert everything >= {"run", *(name.replace("_", "-") for name in PANEL_COMMANDS)}
+    assert everything == set().union(*map(commands, help_page.TOPICS.keys() - {"all"}))
+    assert help_page.TOPICS.keys().isdisjoint({*everything, *get_commands()})
+
+
+@pytest.mark.parametrize("before", [(), ("--url", "http://127.0.0.1:1")])
+def test_a_topic_needs_no_panel(etcdpanel, before):
+    done = etcdpanel(*before, "help", "backups", ETCDPANEL_PORT="wrong")
+
+    assert done.stdout.startswith("Backups\n  add-destination ")
 
 
 def test_every_command_has_a_group_and_a_summary():
@@ -103,6 +122,16 @@ def test_partial_name_suggests_matching_commands():
     snapshots = ["pin-snapshot", "snapshot-cluster"]
     assert suggest_commands("snapshot", snapshots) == snapshots[::-1]
     assert suggest_commands("xyz", names) == []
+
+
+def test_synonyms_name_commands_and_hide_none():
+    names = {name for group in help_page.group_by_subject().values() for name in group}
+
+    for words, meant in suggestions._SYNONYMS.items():
+        assert names >= set(meant)
+        assert set(words).isdisjoint({*names, *get_commands()})
+    assert suggest_commands("list-members", sorted(names)) == ["show-cluster"]
+    assert suggest_commands("show", sorted(names))[0] == "show-cluster"
 
 
 def test_invalid_setting_prints_one_line(etcdpanel):

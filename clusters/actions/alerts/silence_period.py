@@ -39,8 +39,10 @@ def parse_period(
 
 def _parse_duration(duration: int | str) -> timedelta:
     # Whoever types "2" means hours or days, and would get a silence of two seconds.
-    lacks_unit = isinstance(duration, str) and parse_integer(duration) is not None
-    seconds = None if lacks_unit else parse_seconds(duration)
+    if isinstance(duration, str) and parse_integer(duration) is not None:
+        text = say("Give the duration a unit, such as 30 min, 2h or 7d.")
+        raise _error("duration", text)
+    seconds = parse_seconds(duration)
     if seconds is None or not 0 < seconds <= _LIMIT.total_seconds():
         text = say(
             "Use a duration of at most {days} days, such as 30 min, 2h or 7d.",
