@@ -73,6 +73,11 @@ CONDITION: Mapping[str, StateStyle] = {
     ),
 }
 
+HOST_STATUS: Mapping[str, StateStyle] = {
+    "usable": StateStyle(_("usable"), "good", "check"),
+    "unusable": StateStyle(_("cannot be used"), "bad", "block"),
+}
+
 OPERATION: Mapping[str, StateStyle] = {
     OperationState.QUEUED: StateStyle(OperationState.QUEUED.label, "idle", "clock"),
     OperationState.RUNNING: StateStyle(OperationState.RUNNING.label, "busy", "turning"),

@@ -1,13 +1,14 @@
 """The cluster page's tabs, heading, banner, Actions menu and Connect drawer."""
 
 import subprocess
+from datetime import timedelta
 
 import pytest
 from django.utils import timezone
 
 from clusters import queries
 from clusters.core.health.status import MemberStatus
-from clusters.models import Cluster, Observation, Restriction
+from clusters.models import Cluster, Observation, Restriction, StateTransition
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import PAGE_SIZE
 from tests import builders
@@ -165,6 +166,30 @@ def test_the_activity_tab_pages_through_this_cluster_only(visitor, cluster):
     older = visitor.get(links(first.one("nav"))[0]).root.id("tab-activity")
     assert "demo-2" not in first.text
     assert [a.text for a in older.one("tbody").all("a")] == ["Create demo"]
+
+
+def test_the_activity_tab_lists_state_changes_newest_first(visitor, cluster):
+    member = cluster.members.get(name="etcd2")
+    other = builders.cluster_row("other", host=member.host, first_port=21_000)
+    StateTransition.objects.all().delete()
+    early = cluster.created_at - timedelta(seconds=1)
+    for row in (
+        {"host": member.host, "status": "usable", "at": early},
+        {"host": member.host, "status": "unusable", "code": "host_unreachable"},
+        {"cluster": cluster, "member_name": "etcd2", "status": "lost"},
+        {"cluster": other, "status": "no_quorum"},
+        {"host": builders.host_row("spare"), "status": "unusable"},
+        {"cluster": cluster, "status": "degraded"},
+    ):
+        StateTransition.objects.create(**{"at": timezone.now(), **row})
+
+    table = visitor.get(TABS["Activity"]).root.id("transitions").one("tbody")
+
+    assert [(row.one("th").text, row.all("td")[0].text) for row in table.all("tr")] == [
+        ("demo Cluster", "degraded"),
+        ("etcd2 Member", "lost"),
+        ("docker Host", "cannot be used host_unreachable"),
+    ]
 
 
 def test_the_docker_commands_avoid_a_member_that_is_down(cluster):

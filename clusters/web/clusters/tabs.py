@@ -21,6 +21,7 @@ from clusters.queries.exports import FORMATS
 from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.health.links import broken_links
+from clusters.queries.health.transitions import recent_transitions
 from clusters.queries.key_access import key_writes_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
@@ -36,6 +37,7 @@ from clusters.web.responses import handle_panel_errors, is_partial_request
 Context = dict[str, Any]
 
 _RECENT_OPERATIONS = 4
+_TRANSITIONS = 50
 _RECENT_AUTH_EVENTS = 20
 # A member's detail row spans all columns of the member table.
 _MEMBER_COLUMNS = 9
@@ -170,6 +172,7 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
         "more": more,
         "before": before,
         "auth_events": events,
+        "transitions": () if before else recent_transitions(cluster.name, _TRANSITIONS),
         **({} if before else cluster_cards.history_context(cluster)),
         "maintenance": maintenance_view(cluster.name)
         if cluster.external and not before
