@@ -1,5 +1,6 @@
 """The snapshot interval and retention rule of a cluster."""
 
+from datetime import datetime, timedelta
 from typing import ClassVar
 
 from django.db import models
@@ -7,6 +8,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.retention import RetentionRule
 from clusters.models.cluster import Cluster
+from clusters.models.snapshot import Snapshot
 
 
 class SnapshotSchedule(models.Model):
@@ -41,6 +43,21 @@ class SnapshotSchedule(models.Model):
 
     def __str__(self) -> str:
         return str(self.cluster)
+
+    def find_due_time(self) -> datetime | None:
+        """Return when the next snapshot is due, or None for at once.
+
+        The first is due one interval after a create, and at once after a connect or a
+        takeover.
+        """
+        cluster = self.cluster
+        snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
+        last = snapshots.aggregate(at=models.Max("taken_at"))["at"]
+        if cluster.epoch:
+            last = last if last and last >= cluster.created_at else None
+        elif last is None and cluster.is_managed:
+            last = cluster.created_at
+        return last + timedelta(hours=self.hours) if last else None
 
     @property
     def rule(self) -> RetentionRule:

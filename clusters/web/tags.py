@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from django import template
@@ -228,6 +228,18 @@ def majority(size: int) -> int:
 @register.filter
 def survived(size: int) -> int:
     return failures_survived(size)
+
+
+@register.filter
+def local_time(moment: datetime, timespec: str = "minutes") -> SafeString:
+    """Render a time in UTC, which the page's script converts to the browser's zone."""
+    clock = moment.astimezone(UTC).replace(tzinfo=None)
+    return format_html(
+        '<time datetime="{}" title="{} UTC" data-local-time>{} UTC</time>',
+        moment.isoformat(),
+        clock.isoformat(" ", "seconds"),
+        clock.isoformat(" ", timespec),
+    )
 
 
 @register.simple_tag

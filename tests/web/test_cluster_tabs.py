@@ -128,8 +128,9 @@ def test_the_actions_menu_has_restore_and_one_entry_for_space(visitor, cluster):
 
 def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
     record_restore(cluster)
-    for banner in banners(visitor):
-        assert links(banner) == ["/clusters/demo/undo-restore/"]
+    banner = visitor.get(TABS["Overview"]).root.id("banner")
+    assert links(banner) == ["/clusters/demo/undo-restore/"]
+    assert "Undo restore" not in visitor.get(TABS["Members"]).text
 
     record_degraded(cluster)
     down = cluster.members.get(name="etcd3")
@@ -232,7 +233,7 @@ def test_the_commands_for_processes_need_no_etcdctl_on_the_path(db):
     ("undos", "text"),
     [
         (0, "Restored on"),
-        (1, "undoing again returns to the restored data"),
+        (1, "undoing again returns to the restored data. Redo restore…"),
         (2, "Restored on"),
     ],
 )

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from django.db import IntegrityError, transaction
-from django.db.models import Max, Q, QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from clusters.core.backups.manifest import SnapshotReason
@@ -169,19 +169,8 @@ _all_schedules = compiled_once(_schedules)
 
 
 def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
-    """Return whether a snapshot is due.
-
-    The first is due one interval after a create, and at once after a connect or a
-    takeover.
-    """
-    cluster = schedule.cluster
-    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
-    last = snapshots.aggregate(at=Max("taken_at"))["at"]
-    if cluster.epoch:
-        last = last if last and last >= cluster.created_at else None
-    elif last is None and cluster.is_managed:
-        last = cluster.created_at
-    if last is not None and now - last < timedelta(hours=schedule.hours):
+    cluster, due = schedule.cluster, schedule.find_due_time()
+    if due is not None and now < due:
         return False
     return _is_serving(cluster) and _may_try(cluster, OperationKind.SNAPSHOT, now)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from django.utils import timezone
 
@@ -45,14 +45,13 @@ def snapshot_schedule(name: str) -> ScheduleView:
         return ScheduleView(
             hours=None, hourly=rule.hourly, daily=rule.daily, weekly=rule.weekly
         )
-    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    last = snapshots.order_by("-taken_at").values_list("taken_at", flat=True).first()
+    row.cluster = cluster  # saves a query
     return ScheduleView(
         hours=row.hours,
         hourly=row.hourly,
         daily=row.daily,
         weekly=row.weekly,
-        next_at=(last or cluster.created_at) + timedelta(hours=row.hours),
+        next_at=row.find_due_time() or cluster.created_at,
     )
 
 

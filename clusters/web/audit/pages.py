@@ -45,7 +45,7 @@ def audit_log(request: HttpRequest) -> HttpResponse:
         "retention_days": get_retention_days(),
     }
     try:
-        selection = parse_filter(given)
+        context["selection"] = selection = parse_filter(given)
     except SpecError as error:
         context |= {"error": translate(error.text), "invalid": error.problems[0].field}
         status = HTTPStatus.UNPROCESSABLE_ENTITY

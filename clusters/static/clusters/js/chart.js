@@ -86,7 +86,6 @@ export class Chart {
       ...this.size(),
       padding: [14, 16, 0, 0],
       legend: { show: false },
-      tzDate: (time) => uPlot.tzDate(new Date(time * 1000), "Etc/UTC"),
       cursor: {
         y: false,
         drag: { setScale: false, dist: MIN_DRAG_PIXELS },

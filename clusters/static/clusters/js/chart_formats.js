@@ -1,4 +1,4 @@
-// Formats values and times in the page's language. Like the rest of the panel, it uses UTC.
+// Formats values and times in the page's language and the browser's time zone.
 
 const language = document.documentElement.lang;
 const DAY = 86400;
@@ -14,14 +14,13 @@ const oneDecimal = new Intl.NumberFormat(language, {
 // Ticks can be closer together than the precision of other values.
 const exact = new Intl.NumberFormat(language, { maximumSignificantDigits: 4 });
 
-const inUtc = (options) =>
-  new Intl.DateTimeFormat(language, { timeZone: "UTC", hourCycle: "h23", ...options });
+const timeFormat = (options) => new Intl.DateTimeFormat(language, { hourCycle: "h23", ...options });
 const monthDay = { month: "short", day: "numeric" };
 const hourMinute = { hour: "2-digit", minute: "2-digit" };
-const dates = inUtc(monthDay);
-const minutes = inUtc(hourMinute);
-const seconds = inUtc({ ...hourMinute, second: "2-digit" });
-const moments = inUtc({ ...monthDay, ...hourMinute, second: "2-digit" });
+const dates = timeFormat(monthDay);
+const minutes = timeFormat(hourMinute);
+const seconds = timeFormat({ ...hourMinute, second: "2-digit" });
+const moments = timeFormat({ ...monthDay, ...hourMinute, second: "2-digit" });
 
 const rounded = (value) => decimals[value < 10 ? 2 : value < 100 ? 1 : 0].format(value);
 
@@ -43,7 +42,8 @@ export function valueFormat(unit, rate, { isTick = false } = {}) {
 }
 
 export function formatTick(time, spacing) {
-  if (spacing >= DAY || time % DAY === 0) return dates.format(time * 1000);
+  const isMidnight = new Date(time * 1000).setHours(0, 0, 0, 0) === time * 1000;
+  if (spacing >= DAY || isMidnight) return dates.format(time * 1000);
   return (spacing < 60 ? seconds : minutes).format(time * 1000);
 }
 

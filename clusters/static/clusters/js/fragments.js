@@ -2,6 +2,8 @@
 // focus, selection, scroll position and open <details>. An element with `data-keep` belongs to
 // a script, and is left as it is.
 
+import { showLocalTimes } from "./local_times.js";
+
 const keyOf = (node) => node.id || node.dataset?.key || "";
 const alike = (one, other) => one.nodeName === other.nodeName && keyOf(one) === keyOf(other);
 
@@ -50,6 +52,7 @@ export function morph(old, fresh) {
 // Returns the parsed response.
 export function apply(html) {
   const response = new DOMParser().parseFromString(html, "text/html");
+  showLocalTimes(response);
   for (const fresh of [...response.body.children]) {
     const old = fresh.id && document.getElementById(fresh.id);
     if (!old) continue;

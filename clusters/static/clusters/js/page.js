@@ -4,6 +4,7 @@ import { updateAges } from "./ages.js";
 import { enableCopyButtons } from "./copy.js";
 import { issueCertificates } from "./issue_certificate.js";
 import { pollForUpdates } from "./live.js";
+import { enterLocalTimes, showLocalTimes } from "./local_times.js";
 import { showNewestLines } from "./logs.js";
 import { closeMenusOnLeave } from "./menus.js";
 import { submitOnce } from "./submit_once.js";
@@ -11,6 +12,8 @@ import { switchTheme } from "./theme.js";
 
 document.documentElement.classList.add("scripted");
 updateAges();
+showLocalTimes(document);
+enterLocalTimes();
 enableCopyButtons();
 showNewestLines();
 closeMenusOnLeave();

@@ -1,0 +1,42 @@
+// Shows times in the browser's time zone. The server writes and reads them in UTC.
+
+const MINUTE = 60000;
+const UTC_TIME = /(\d{4}-\d\d-\d\d) (\d\d:\d\d(?::\d\d)?) UTC/;
+
+// The date and time on a local clock, such as 2030-01-31T18:00:00.
+const localClock = (moment) =>
+  new Date(moment - moment.getTimezoneOffset() * MINUTE).toISOString().slice(0, 19);
+
+// Such as UTC, UTC+8 or UTC-3:30. Daylight saving time makes it depend on the moment.
+function zoneAt(moment) {
+  const offset = -moment.getTimezoneOffset();
+  if (!offset) return "UTC";
+  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60];
+  return `UTC${offset < 0 ? "-" : "+"}${hours}${minutes ? `:${minutes}` : ""}`;
+}
+
+function toLocal(_match, day, time) {
+  const moment = new Date(`${day}T${time}Z`);
+  const [localDay, localTime] = localClock(moment).split("T");
+  return `${localDay} ${localTime.slice(0, time.length)} ${zoneAt(moment)}`;
+}
+
+// Converts HTML from the server. Call it once for each document, before any morph.
+export function showLocalTimes(root) {
+  for (const element of root.querySelectorAll("[data-local-time]")) {
+    element.textContent = element.textContent.replace(UTC_TIME, toLocal);
+  }
+  for (const label of root.querySelectorAll("[data-local-zone]")) {
+    label.textContent = label.textContent.replace("UTC", zoneAt(new Date()));
+  }
+}
+
+export function enterLocalTimes() {
+  for (const input of document.querySelectorAll("input[type=datetime-local]")) {
+    // Only the default changes, so a value that the browser restored is not converted twice.
+    if (input.defaultValue) input.defaultValue = localClock(new Date(`${input.defaultValue}Z`));
+    input.form.addEventListener("formdata", ({ formData }) => {
+      if (input.value) formData.set(input.name, new Date(input.value).toISOString());
+    });
+  }
+}

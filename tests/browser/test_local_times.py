@@ -1,0 +1,66 @@
+"""Pages show and read times in the browser's time zone."""
+
+from datetime import UTC, datetime
+
+import pytest
+from playwright.sync_api import expect
+
+from clusters.models import StateTransition
+from clusters.models.audit import AuditEntry
+from tests.web.test_cluster_tabs import cluster
+
+__all__ = ["cluster"]
+
+
+@pytest.mark.parametrize(
+    ("zone", "winter", "summer"),
+    [
+        ("UTC", "2026-01-31 20:00:00 UTC", "2026-07-31 20:00:00 UTC"),
+        ("Europe/London", "2026-01-31 20:00:00 UTC", "2026-07-31 21:00:00 UTC+1"),
+        ("Asia/Shanghai", "2026-02-01 04:00:00 UTC+8", "2026-08-01 04:00:00 UTC+8"),
+        (
+            "America/St_Johns",
+            "2026-01-31 16:30:00 UTC-3:30",
+            "2026-07-31 17:30:00 UTC-2:30",
+        ),
+    ],
+)
+def test_a_page_and_its_updates_are_local(tab_with, cluster, zone, winter, summer):
+    def record(month):
+        at = datetime(2026, month, 31, 20, tzinfo=UTC)
+        StateTransition.objects.create(cluster=cluster, status="degraded", at=at)
+
+    StateTransition.objects.all().delete()
+    record(1)
+    page = tab_with(timezone_id=zone).open("/clusters/demo/activity/")
+    times = page.locator("#transitions time")
+    expect(times).to_have_text([winter])
+
+    record(7)
+
+    expect(times).to_have_text([summer, winter])
+    expect(times.last).to_have_attribute("title", "2026-01-31 20:00:00 UTC")
+
+
+@pytest.mark.parametrize(
+    ("has_script", "start", "end"),
+    [
+        (True, "2026-02-01T04:10", "2026-02-01T04:30"),
+        (False, "2026-01-31T20:10", "2026-01-31T20:30"),
+    ],
+)
+def test_the_audit_log_filters_by_time_of_day(tab_with, ann, has_script, start, end):
+    for minute in (0, 20, 40):
+        at = datetime(2026, 1, 31, 20, minute, tzinfo=UTC)
+        AuditEntry.objects.create(user_id=ann.pk, at=at, target=f"/minute/{minute}")
+    tab = tab_with(timezone_id="Asia/Shanghai", java_script_enabled=has_script)
+    page = tab.open("/audit/")
+    zone = "UTC+8" if has_script else "UTC"
+
+    page.get_by_label(f"Start ({zone})").fill(start)
+    page.get_by_label(f"End ({zone})").fill(end)
+    page.get_by_role("button", name="Show", exact=True).click()
+
+    expect(page.locator(".audit tbody tr")).to_have_count(1)
+    expect(page.locator(".audit tbody")).to_contain_text("/minute/20")
+    expect(page.get_by_label(f"Start ({zone})")).to_have_value(start)
