@@ -20,7 +20,8 @@ from clusters.limits import Limit, Slot
 
 CONNECTIONS = Limit(what=say("database connections"), per_user=4, total=16)
 WAIT_SECONDS = 30.0
-# A 429 says that nothing has changed, so a change that has begun waits much longer.
+# A 429 says that nothing has changed, so a change that has begun waits much longer,
+# and then fails as in an outage.
 RESUME_SECONDS = 600.0
 # A client with this many requests waiting for a connection has a backlog.
 BACKLOG = 24
@@ -43,7 +44,9 @@ class _Backlogs:
     def wait_if_paused(self, client: Hashable) -> None:
         deadline = time.monotonic() + MAX_PAUSE_SECONDS
         while (left := min(self._paused_until, deadline) - time.monotonic()) > 0:
-            if CONNECTIONS.count_waiting(client) < BACKLOG:
+            # A paused read keeps its slot, which the urgent work may be waiting for.
+            is_full = len(CONNECTIONS) >= CONNECTIONS.total
+            if is_full or CONNECTIONS.count_waiting(client) < BACKLOG:
                 return
             threading.Event().wait(left)
 
@@ -73,6 +76,8 @@ class _Request:
         try:
             slot = CONNECTIONS.acquire(self.client, wait=seconds)
         except LimitError as error:
+            if has_begun:
+                raise OperationalError(str(error)) from error
             raise NoFreeConnectionError(error) from error
         self.has_connected = True
         if not self.is_change:

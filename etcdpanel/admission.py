@@ -29,7 +29,8 @@ _ADMITTED = "etcdpanel.admitted"
 _MAX_REMEMBERED = 10_000
 # Enough to store a change, and for a worker on this machine to start its operation.
 _CHANGE_SECONDS = 1.0
-# Other clients' connections are accepted only after those of a burst.
+# Each refusal pauses backlogs this long, so that the event loop gets through a burst
+# and reaches the requests of other clients.
 BURST_SECONDS = 0.03
 
 _users: dict[bytes, int] = {}  # by the digest of their credentials

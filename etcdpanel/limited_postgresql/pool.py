@@ -10,6 +10,8 @@ restart it pauses for seconds between the dead connections that it finds.
 
 import selectors
 import threading
+import time
+from weakref import WeakKeyDictionary
 
 import psycopg
 from psycopg.pq import ExecStatus
@@ -18,6 +20,8 @@ from psycopg.pq.abc import PGconn, PGresult
 # One user's share. Behind PgBouncer, each also keeps a server connection.
 MAX_IDLE = 4
 ANSWER_SECONDS = 5.0
+# After a switchover, the former primary may still answer.
+MAX_AGE_SECONDS = 60.0
 
 
 class Pool:
@@ -27,12 +31,16 @@ class Pool:
         self.size = 0
         self._lock = threading.Lock()
         self._idle: list[psycopg.Connection] = []
+        self._first_kept = WeakKeyDictionary[psycopg.Connection, float]()
 
     def take(self) -> psycopg.Connection | None:
         """Return a connection that has just answered, if there is one."""
         with self._lock:
             connection = self._idle.pop() if self._idle else None
-        if connection is None or _run(connection, b"SELECT 1"):
+            if connection is None:
+                return None
+            age = time.monotonic() - self._first_kept[connection]
+        if age < MAX_AGE_SECONDS and _run(connection, b"SELECT 1"):
             return connection
         connection.close()
         self.clear()  # the others have been idle for longer
@@ -45,6 +53,7 @@ class Pool:
             return False
         with self._lock:
             if has_room := len(self._idle) < self.size:
+                self._first_kept.setdefault(connection, time.monotonic())
                 self._idle.append(connection)
         return has_room
 

@@ -281,9 +281,27 @@ def test_a_change_pauses_only_the_reads_of_a_client_with_a_backlog(api, monkeypa
     api.post("/clusters/", {})
     in_thread(count_hosts, "bob")
     in_thread(change)
+    with monkeypatch.context() as last_slot:
+        last_slot.setattr(CONNECTIONS, "total", 1)
+        in_thread(count_hosts, "ann")
     assert pauses == []
     in_thread(count_hosts, "ann")
     assert pauses == [connection_limit.MAX_PAUSE_SECONDS]
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_change_that_has_begun_is_never_reported_as_throttled(use_up, monkeypatch):
+    def change():
+        with serving("ann", is_change=True):
+            Host.objects.count()
+            connection_limit.release_connection()
+            use_up(CONNECTIONS, "ann")
+            Host.objects.count()
+
+    monkeypatch.setattr(connection_limit, "RESUME_SECONDS", 0)
+    with pytest.raises(OperationalError) as raised:
+        in_thread(change)
+    assert not isinstance(raised.value, NoFreeConnectionError)
 
 
 def test_a_backlog_counts_the_waiting_requests_of_one_client(use_up):

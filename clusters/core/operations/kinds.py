@@ -284,7 +284,7 @@ OPERATIONS: dict[str, OperationRules] = {
         has_data=True,
         is_preemptible=True,
         pauses_health_checks=False,
-        is_disruptive=False,  # the outage that it follows was not planned
+        is_disruptive=False,  # the member was down already, so alerts must fire
     ),
     "replace": OperationRules(
         planner=plan_replace,

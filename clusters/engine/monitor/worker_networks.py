@@ -18,7 +18,7 @@ TICK_SECONDS = 2.0
 
 
 def join_missing_networks() -> None:
-    """Join those of other workers' new clusters, or all in a new container."""
+    """Join every cluster network that this worker's container is not in."""
     kinds = [kind for kind in HostKind if kind.capabilities.networks]
     for host in Host.objects.filter(kind__in=kinds, observation__status="usable"):
         with suppress(BackendError):  # the host's check reports it

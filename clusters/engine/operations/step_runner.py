@@ -91,7 +91,7 @@ class StepRunner:
     def _join_networks(self) -> None:
         """Join the network at each claim, since any worker's container may get one.
 
-        Hosts are left out before the plan's own join, and once the plan can leave.
+        It skips hosts whose join step is still open, or whose leave step is ready.
         """
         done = self._done_keys()
         outside = {

@@ -87,6 +87,12 @@ def test_an_unfit_connection_is_not_reused(request_of, leave):
         assert get_pid(second) != pid
 
 
+def test_an_old_connection_is_not_reused(request_of, monkeypatch):
+    pids = open_at_once(request_of, 2)
+    monkeypatch.setattr(pool, "MAX_AGE_SECONDS", 0)
+    assert not pids & open_at_once(request_of, 2)
+
+
 def test_only_a_few_connections_stay_open(request_of):
     first, second = (open_at_once(request_of, CONNECTIONS.total) for _ in range(2))
     assert len(first & second) == pool.MAX_IDLE
