@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
+from clusters.core.observed import HostFacts
 from clusters.core.spec import MANAGED_KINDS, BootstrapMode
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -135,6 +137,15 @@ def messages():
 
 def values_of(call):
     return {keyword.arg for keyword in call.keywords}
+
+
+def test_every_fact_that_is_read_is_declared():
+    """mypy checks neither a lookup of the ORM, nor the key in a TypedDict's `get`."""
+    read = re.compile(r'(?:facts|start\.previous)(?:\.get\("|\["|__)(\w+?)(?:__|\b)')
+    found = {key for path in SOURCES for key in read.findall(path.read_text("utf-8"))}
+    kinds = ClusterHealthFacts, MemberHealthFacts, HostFacts
+    assert "serves" in found
+    assert not found - {key for kind in kinds for key in kind.__annotations__}
 
 
 def test_every_message_is_an_extractable_literal():

@@ -1,7 +1,7 @@
 """The last observed state of a cluster, member, host or discovery store."""
 
 import uuid
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from django.db import models, transaction
 from django.db.models import Q
@@ -11,6 +11,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.health import unknown_cas
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.models.cluster import Cluster, Member
@@ -28,7 +29,7 @@ def _only(subject: str) -> Q:
 _ONE_SUBJECT = _only("cluster") | _only("member") | _only("host") | _only("store")
 
 
-def _condition(status: str, facts: dict[str, Any]) -> tuple[Any, ...]:
+def _condition(status: str, facts: MemberHealthFacts) -> tuple[Any, ...]:
     """Return the values whose change resets `since`.
 
     A member stays `started` when it stops serving, and across a quick restart.
@@ -96,7 +97,7 @@ class Observation(models.Model):
         """Return the differences if the last check found the definition outdated."""
         row = cls.objects.filter(cluster=cluster).first()
         return (
-            OutdatedDefinition.from_facts(row.facts, cluster.generation)
+            OutdatedDefinition.from_facts(row.cluster_facts, cluster.generation)
             if row
             else None
         )
@@ -129,8 +130,8 @@ class Observation(models.Model):
 
     def has_same_condition(self, previous: "Observation") -> bool:
         """Return whether the condition is unchanged, so that `since` stays."""
-        return _condition(self.status, self.facts) == _condition(
-            previous.status, previous.facts
+        return _condition(self.status, self.member_facts) == _condition(
+            previous.status, previous.member_facts
         )
 
     def transition_from(self, previous: "Observation | None") -> StateTransition | None:
@@ -147,6 +148,16 @@ class Observation(models.Model):
             status=self.status,
             code=self.code,
         )
+
+    @property
+    def cluster_facts(self) -> ClusterHealthFacts:
+        """Return `facts`, typed for the observation of a cluster."""
+        return cast("ClusterHealthFacts", self.facts)
+
+    @property
+    def member_facts(self) -> MemberHealthFacts:
+        """Return `facts`, typed for the observation of a member."""
+        return cast("MemberHealthFacts", self.facts)
 
     @property
     def code(self) -> str:

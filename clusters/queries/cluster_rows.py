@@ -10,6 +10,7 @@ from django.db.models import Prefetch, QuerySet
 
 from clusters.core.errors import NotFoundError
 from clusters.core.etcd.releases import Version, get_advisories
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import HostKind
@@ -168,9 +169,9 @@ def active_operations(names: set[str]) -> dict[str, Operation]:
     return {row.cluster_name: row for row in _read_active_operations(frozenset(names))}
 
 
-def observed_facts(cluster: Cluster) -> Mapping[str, Any]:
+def observed_facts(cluster: Cluster) -> ClusterHealthFacts:
     observation = getattr(cluster, "observation", None)
-    return observation.facts if observation else {}
+    return observation.cluster_facts if observation else {}
 
 
 def row_fields(

@@ -13,7 +13,7 @@ def find_last_before_reset(row: Snapshot) -> Snapshot | None:
     observed = Observation.objects.filter(cluster__name=row.cluster_name).first()
     if observed is None or str(observed.cluster_id) != row.cluster_uuid:
         return None
-    watermark = RevisionWatermark.from_facts(observed.facts)
+    watermark = RevisionWatermark.from_facts(observed.cluster_facts)
     if not (watermark.went_back and _follows_reset(row, watermark)):
         return None
     earlier = _earlier(row).iterator()

@@ -38,8 +38,8 @@ def _accept(
     actor: Actor, cluster: Cluster, observation: Observation, shown: str
 ) -> None:
     found, reached = (
-        observation.facts.get("found_id", ""),
-        RevisionWatermark.from_facts(observation.facts),
+        observation.cluster_facts.get("found_id", ""),
+        RevisionWatermark.from_facts(observation.cluster_facts),
     )
     reported = found or (_get_expected_id(cluster) if reached.fell_to else "")
     wanted = shown or reported
@@ -62,7 +62,7 @@ def _accept(
     if found:
         Cluster.objects.filter(pk=cluster.pk).update(etcd_id=found)
         cluster.etcd_id = found
-    facts = observation.facts | reached.accepted().as_facts()
+    facts = observation.cluster_facts | reached.accepted().as_facts()
     Observation.objects.filter(pk=observation.pk).update(facts=facts)
 
 

@@ -2,11 +2,11 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember, member_specs
 from clusters.core.external.survey import EndpointAnswer, Survey
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
 from clusters.core.health.status import READ_TIMEOUTS, MemberStatus
@@ -45,9 +45,9 @@ class CheckedMember:
     def is_unchecked(self) -> bool:
         return self.diagnosis.cause == IssueCode.NOT_REACHABLE
 
-    def as_facts(self) -> dict[str, Any]:
+    def as_facts(self) -> MemberHealthFacts:
         diagnosis, report = self.diagnosis, self.report
-        facts = {
+        facts: MemberHealthFacts = {
             "id": self.id,
             "name": self.name,
             "role": "learner" if self.is_learner else "voter",

@@ -1,8 +1,8 @@
 """Detection of members whose host has another address than they were given."""
 
 from collections.abc import Sequence
-from typing import Any
 
+from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.network.urls import is_loopback
 from clusters.core.spec import ANY_ADDRESS
 from clusters.core.text import Text, say, say_count
@@ -18,7 +18,7 @@ def find_new_address(used: str, host_address: str) -> str:
     return host_address if is_usable and has_changed else ""
 
 
-def diagnose_changed_address(host: str, old: str, new: str) -> dict[str, Any]:
+def diagnose_changed_address(host: str, old: str, new: str) -> MemberHealthFacts:
     """Return the facts for a member that does not answer at its former address."""
     why = say(
         "It uses the address {old}, but {host} now has {new}.",
@@ -30,7 +30,7 @@ def diagnose_changed_address(host: str, old: str, new: str) -> dict[str, Any]:
         "Replace the member, or recover the cluster if it has no quorum. Both use the "
         "new address."
     )
-    return {"cause": ADDRESS_CHANGED, "why": why.as_json(), "advice": advice.as_json()}
+    return build_diagnosis(ADDRESS_CHANGED, why, advice)
 
 
 def changed_address_advice(names: Sequence[str], *, has_quorum: bool) -> Text:

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any
 
+from clusters.core.health.facts import IssueFacts
 from clusters.core.text import NOTHING, Text
 
 
@@ -40,7 +40,7 @@ class HealthIssue:
     commands: tuple[str, ...] = ()
     is_threat: bool = True
 
-    def as_json(self) -> dict[str, Any]:
+    def as_json(self) -> IssueFacts:
         return {
             "code": self.code.value,
             "what": self.what.as_json(),

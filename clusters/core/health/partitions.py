@@ -9,9 +9,9 @@ followers answer each heartbeat.
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import reduce
-from typing import Any
 
 from clusters.core.etcd.access import Endpoint
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
@@ -104,7 +104,9 @@ def confirm_links(
     return [link for link in links if link in earlier]
 
 
-def link_facts(links: Sequence[Link], previous: Mapping[str, Any]) -> dict[str, Any]:
+def link_facts(
+    links: Sequence[Link], previous: ClusterHealthFacts
+) -> ClusterHealthFacts:
     """Return the facts to store about broken links, given those of the last check."""
     confirmed = confirm_links(links, previous.get("broken_links", ()))
     return {

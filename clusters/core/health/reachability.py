@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.observed import NO_ANSWER, HostFacts, MemberReport, ObservedCluster
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say, say_count
@@ -40,7 +41,7 @@ def diagnose_unreachable_member(
     report: MemberReport,
     *,
     has_peers: bool,
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return facts for a member that does not answer because of its host or network.
 
     `has_peers` means that all answering members report a connection to it.
@@ -48,7 +49,7 @@ def diagnose_unreachable_member(
     host = observed.hosts[member.host].facts
     # A member that is starting accepts the panel's connection but does not answer yet.
     if has_peers and not (host.usable and report.error == NO_ANSWER):
-        return _build_facts(
+        return build_diagnosis(
             cause=PANEL_CUT_OFF,
             why=say("The other members are connected to it, but the panel is not."),
             advice=say(
@@ -59,7 +60,7 @@ def diagnose_unreachable_member(
         )
     if host.usable:
         return {}
-    return _build_facts(
+    return build_diagnosis(
         cause=HOST_UNREACHABLE,
         why=say(
             "Neither the member nor its host {host} is reachable. {reason}",
@@ -68,10 +69,6 @@ def diagnose_unreachable_member(
         ),
         advice=host.cure,
     )
-
-
-def _build_facts(*, cause: str, why: Text, advice: Text) -> dict[str, Any]:
-    return {"cause": cause, "why": why.as_json(), "advice": advice.as_json()}
 
 
 def find_host_warnings(

@@ -7,10 +7,10 @@ alarm or quota blocks writes, and that nothing threatens the data.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
-from typing import Any
 
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED, changed_address_advice
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.lost_data import (
     choose_data_loss_remedy,
@@ -93,7 +93,7 @@ class HealthSummary:
     commands: tuple[str, ...] = ()
     notes: tuple[HealthIssue, ...] = ()
 
-    def as_json(self) -> dict[str, Any]:
+    def as_json(self) -> ClusterHealthFacts:
         """Serialize for storage; the state is stored separately."""
         return {
             "what": self.what.as_json(),

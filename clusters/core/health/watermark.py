@@ -4,11 +4,10 @@ etcd's revision only rises. If it falls, the data was reset or restored, even if
 names, the token and therefore all IDs are unchanged.
 """
 
-from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
-from typing import Any, Self
+from typing import Self
 
-WATERMARK_KEY = "reached"
+from clusters.core.health.facts import ClusterHealthFacts
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,12 +24,12 @@ class RevisionWatermark:
     fell_at: str = ""
 
     @classmethod
-    def from_facts(cls, facts: Mapping[str, Any]) -> Self:
+    def from_facts(cls, facts: ClusterHealthFacts) -> Self:
         """Load the watermark from a cluster's stored facts."""
-        return cls(**facts.get(WATERMARK_KEY, {}))
+        return cls(**facts.get("reached", {}))
 
-    def as_facts(self) -> dict[str, Any]:
-        return {WATERMARK_KEY: asdict(self)}
+    def as_facts(self) -> ClusterHealthFacts:
+        return {"reached": asdict(self)}
 
     @property
     def went_back(self) -> bool:

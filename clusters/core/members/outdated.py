@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Self
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.labels import spec_hash
 from clusters.core.members.adoption import (
@@ -75,7 +76,7 @@ class OutdatedDefinition:
         }
 
     @classmethod
-    def from_facts(cls, facts: Mapping[str, Any], generation: int) -> Self | None:
+    def from_facts(cls, facts: ClusterHealthFacts, generation: int) -> Self | None:
         """Load it from a cluster's observation; None if the definition has changed."""
         stored = facts.get("outdated")
         if not stored or stored["generation"] != generation:

@@ -12,6 +12,7 @@ from django.utils import timezone
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
@@ -205,7 +206,7 @@ def _is_serving(cluster: Cluster) -> bool:
     A down cluster is already reported, and its existing snapshots are what matters.
     """
     observation = getattr(cluster, "observation", None)
-    facts = observation.facts if observation else {}
+    facts: ClusterHealthFacts = observation.cluster_facts if observation else {}
     # A gRPC proxy hides how many members serve, but only a served read has a revision.
     has_read = not cluster.is_managed and facts.get("revision")
     return bool(facts.get("serving") or has_read)

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.discovery.builder import discovery_url_path
 from clusters.core.discovery_config import ObservedStore, StoreProtocol
 from clusters.core.errors import BackendError
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.engine import routing, wiring
 from clusters.engine.discovery import token_lifecycle
@@ -66,7 +67,7 @@ def _get_cluster_problem(store: Store) -> dict[str, Any]:
     A foreign process may answer on its port, or it may not accept writes.
     """
     observation = getattr(store.cluster, "observation", None)
-    facts = observation.facts if observation else {}
+    facts: ClusterHealthFacts = observation.cluster_facts if observation else {}
     if facts.get("code") not in _UNUSABLE_CODES:
         return {}
     return {

@@ -85,7 +85,7 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
     serving = {
         observation.member.name
         for observation in observations
-        if observation.member and observation.facts.get("serves")
+        if observation.member and observation.member_facts.get("serves")
     }
     if any(replace_problems(spec, spec.member(name), serving, is_lost=True)):
         return False
@@ -109,7 +109,7 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
         "member"
     )
     facts = {
-        observation.member.name: observation.facts
+        observation.member.name: observation.member_facts
         for observation in observations
         if observation.member
     }

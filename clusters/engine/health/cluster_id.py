@@ -88,7 +88,9 @@ def _get_own_ids(cluster: Cluster, spec: ClusterSpec) -> set[int]:
 def get_unexpected_cluster_id(cluster: Cluster) -> int:
     """Return the different ID that all members last reported, or 0."""
     observation = Observation.objects.filter(cluster=cluster).first()
-    return int(observation.facts.get("found_id") or "0", 16) if observation else 0
+    return (
+        int(observation.cluster_facts.get("found_id") or "0", 16) if observation else 0
+    )
 
 
 def _find_occupied_ports(

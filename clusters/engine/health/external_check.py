@@ -19,6 +19,7 @@ from clusters.core.external.summary import (
 from clusters.core.health.alarms import find_alarm_issues
 from clusters.core.health.authentication import find_auth_issues
 from clusters.core.health.detection import find_data_reset_issues, most_severe_first
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.partitions import link_facts
 from clusters.core.health.reachability import HostWarning
@@ -72,8 +73,10 @@ def observe_external(
         reports=reports,
     )
     result = _evaluate(cluster, start, settings, found)
-    result.observation.facts["metrics_at"] = scraped.time
-    result.observation.facts.update(link_facts(scraped.broken_links, start.previous))
+    result.observation.cluster_facts["metrics_at"] = scraped.time
+    result.observation.cluster_facts.update(
+        link_facts(scraped.broken_links, start.previous)
+    )
     results.store([result], wait=True)
 
 
@@ -178,7 +181,9 @@ def _as_warning(issue: HealthIssue) -> dict[str, Any]:
     return warning.as_json()
 
 
-def _member_facts(found: Findings, start: CheckStart, now: str) -> dict[str, Any]:
+def _member_facts(
+    found: Findings, start: CheckStart, now: str
+) -> dict[str, MemberHealthFacts]:
     """Return the facts by member ID; `since` is when each condition began."""
     stored = {}
     for member in found.members:

@@ -1,8 +1,8 @@
 """The state changes of an external cluster's members, which have no observations."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import MemberStatus
 from clusters.models import Observation, StateTransition
@@ -15,10 +15,10 @@ _NO_PROBLEM = {
 
 
 def member_transitions(
-    new: Observation, stored: Mapping[str, Any]
+    new: Observation, stored: ClusterHealthFacts
 ) -> Iterator[StateTransition]:
     """Yield unsaved transitions between a cluster's `stored` facts and `new` ones."""
-    for key, facts in new.facts.get("members", {}).items():
+    for key, facts in new.cluster_facts.get("members", {}).items():
         before = stored.get("members", {}).get(key, {})
         states = {(one.get("status"), one.get("cause")) for one in (before, facts)}
         if len(states) > 1 and states != _NO_PROBLEM:

@@ -5,7 +5,7 @@ import zlib
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from django.utils import timezone
 
@@ -21,6 +21,7 @@ from clusters.core.health.drift import (
     find_members_without_restart,
     find_membership_drift,
 )
+from clusters.core.health.facts import ManualChanges, MemberHealthFacts
 from clusters.core.health.host_losses import describe_host_losses
 from clusters.core.health.lost_data import DATA_REMOVED, find_data_volume
 from clusters.core.health.partitions import (
@@ -272,14 +273,14 @@ def instance_signature(observed: ObservedCluster) -> int:
     return zlib.crc32(repr(details).encode())
 
 
-def _get_last_reported_id(row: Member) -> dict[str, Any]:
+def _get_last_reported_id(row: Member) -> MemberHealthFacts:
     """Return the stored ID as `last_id`; only a member that answers has an `id`."""
     stored = Observation.objects.filter(member=row).first()
-    facts = stored.facts if stored else {}
+    facts: MemberHealthFacts = stored.member_facts if stored else {}
     return {"last_id": facts.get("id") or facts.get("last_id", "")}
 
 
-def _stopped_by_user_facts(row: Member) -> dict[str, Any]:
+def _stopped_by_user_facts(row: Member) -> MemberHealthFacts:
     """Return the facts of a member stopped by a user, in place of a diagnosis."""
     when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
     reason = say(
@@ -342,10 +343,10 @@ def _member_facts(
     member: MemberSpec,
     observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     report = reports[member.name]
     instance = _instance(spec, member, observed)
-    facts: dict[str, Any] = {
+    facts: MemberHealthFacts = {
         "started_at": instance.started_at if instance else "",
         "exit_code": _exit_code(instance),
         "instance": instance.id if instance else "",
@@ -385,7 +386,7 @@ def _exit_code(instance: ObservedInstance | None) -> int | None:
 
 
 def _build_member_state(
-    name: str, status: MemberStatus, report: MemberReport, facts: Mapping[str, Any]
+    name: str, status: MemberStatus, report: MemberReport, facts: MemberHealthFacts
 ) -> MemberHealth:
     return MemberHealth(
         name=name,
@@ -516,7 +517,7 @@ def _next_version(cluster: Cluster, spec: ClusterSpec, verified: CheckedReports)
     return rows.values_list("version", flat=True).first() or ""
 
 
-def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
+def _serialize_external_changes(found: MembershipDrift) -> ManualChanges:
     """List externally added or removed members, for an align operation."""
     unknown_members = [
         {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}

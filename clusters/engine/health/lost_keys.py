@@ -21,7 +21,7 @@ def is_blocked(operation: Operation) -> bool:
 
 def explain_refusals(result: CheckResult) -> CheckResult:
     """Report members as unknown if they refuse the panel only for its lost keys."""
-    serves = any(member.facts.get("serves") for member in result.members)
+    serves = any(member.member_facts.get("serves") for member in result.members)
     if serves or not are_keys_lost(result.cluster):
         return result
     not_running = []
@@ -30,13 +30,15 @@ def explain_refusals(result: CheckResult) -> CheckResult:
             not_running.append(str(member.member))
             continue
         member.status = MemberStatus.UNKNOWN.value
-        member.facts |= {
-            "why": lost_keys.MEMBER_CAUSE.as_json(),
-            "advice": None,
-            "cause": lost_keys.CODE,
-            "evidence": [],
-        }
+        member.member_facts.update(
+            {
+                "why": lost_keys.MEMBER_CAUSE.as_json(),
+                "advice": None,
+                "cause": lost_keys.CODE,
+                "evidence": [],
+            }
+        )
     summary = lost_keys.summarize(not_running)
     result.observation.status = summary.state.value
-    result.observation.facts |= summary.as_json() | {"brief": None}
+    result.observation.cluster_facts.update(summary.as_json() | {"brief": None})
     return result

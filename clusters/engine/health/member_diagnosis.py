@@ -6,7 +6,7 @@ crashing member is observed every few seconds.
 """
 
 from datetime import datetime, timedelta
-from typing import Any
+from typing import cast
 
 from django.utils import timezone
 
@@ -24,6 +24,7 @@ from clusters.core.health.diagnosis import (
     select_evidence,
 )
 from clusters.core.health.diagnosis.exits import describe_exit
+from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import FROZEN, MemberStatus
@@ -37,8 +38,7 @@ from clusters.models import Member, Observation
 LOG_READ_INTERVAL = timedelta(seconds=30)
 # The time for which a known cause is kept when later reads do not show it.
 CAUSE_LIFETIME = timedelta(seconds=60)
-_READ_AT = "log_read_at"
-_FACTS = ("why", "advice", "cause", "remedy", "evidence", _READ_AT)
+_FACTS = ("why", "advice", "cause", "remedy", "evidence", "log_read_at")
 _NOT_ABOUT_ADDRESSES = {
     *(FROZEN, PANEL_CUT_OFF, IssueCode.FOREIGN_PROCESS, "disk_full", "port_in_use"),
     *lost_data.DATA_LOSS_CAUSES,
@@ -52,7 +52,7 @@ def diagnose_member_data(
     observed: ObservedCluster,
     *,
     hands_off: bool,
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return facts for a member whose data is gone or unreadable, else nothing."""
     host, volume = (
         observed.hosts[member.host],
@@ -63,28 +63,24 @@ def diagnose_member_data(
     if volume is not None:
         next_step = lost_data.describe_next_start(hands_off)
         advice = say("{first} {then}", first=volume.advice, then=next_step)
-        return _build_facts(volume.read_error, advice, lost_data.DATA_UNREADABLE)
+        return build_diagnosis(lost_data.DATA_UNREADABLE, volume.read_error, advice)
     instance = host.instances.get(spec.instance(member))
     if instance is not None and instance.state == RunState.RUNNING:
-        return _build_facts(
+        return build_diagnosis(
+            lost_data.DATA_REMOVED,
             lost_data.describe_removed_data(spec, member),
             lost_data.save_snapshot_advice(spec, member),
-            lost_data.DATA_REMOVED,
         )
-    return _build_facts(
+    return build_diagnosis(
+        lost_data.CODE,
         lost_data.describe_lost_data(spec, member),
         lost_data.REPLACE_ADVICE,
-        lost_data.CODE,
     )
-
-
-def _build_facts(reason: Text, advice: Text, cause: str) -> dict[str, Any]:
-    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}
 
 
 def diagnose_member_address(
     row: Member, member: MemberSpec, observed: ObservedCluster, cause: str
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return facts for a silent member whose host has another address by now.
 
     `cause` is the diagnosis so far, which stays if it is specific: the host may have
@@ -107,7 +103,7 @@ def diagnose_member_address(
 
 def diagnose_down_member(
     row: Member, status: MemberStatus, instance: ObservedInstance | None, driver: Driver
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return the facts that a down member's log yields; empty if it is up."""
     if instance is None or (status not in _DOWN and instance.state != RunState.EXITED):
         return {}
@@ -130,32 +126,33 @@ def diagnose_down_member(
     loops = status == MemberStatus.CRASH_LOOP
     if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
         return cached  # a restarting member has not logged it yet
-    return facts | {_READ_AT: timezone.now().isoformat()}
+    return facts | {"log_read_at": timezone.now().isoformat()}
 
 
 def _get_cached_diagnosis(
     row: Member, status: MemberStatus, instance: ObservedInstance
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return the earlier diagnosis if nothing has changed since."""
     before = Observation.objects.filter(member=row, status=status.value).first()
-    facts = before.facts if before else {}
+    facts: MemberHealthFacts = before.member_facts if before else {}
     if facts.get("cause") == ADDRESS_CHANGED:
         return {}  # not from the log, and the address may have changed back
-    if not (facts.get("cause") and facts.get(_READ_AT)):
+    if not (facts.get("cause") and facts.get("log_read_at")):
         return {}  # it may have been read while the member was just starting
     ran_again = facts.get("started_at") != instance.started_at
     if ran_again and status != MemberStatus.CRASH_LOOP:
         return {}  # the log now describes another exit
-    return {name: facts[name] for name in _FACTS if name in facts}
+    kept = {name: value for name, value in facts.items() if name in _FACTS}
+    return cast("MemberHealthFacts", kept)
 
 
-def _age(cached: dict[str, Any]) -> timedelta:
-    return timezone.now() - datetime.fromisoformat(cached[_READ_AT])
+def _age(cached: MemberHealthFacts) -> timedelta:
+    return timezone.now() - datetime.fromisoformat(cached["log_read_at"])
 
 
 def _diagnose_log(
     status: MemberStatus, instance: ObservedInstance, lines: tuple[str, ...]
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     found = explain_log(lines)
     if found and found.is_wait and instance.state != RunState.RUNNING:
         found = None  # an exited member is not waiting

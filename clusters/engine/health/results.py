@@ -2,14 +2,15 @@
 
 import logging
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Self
+from typing import Self
 
 from django.db import transaction
 from django.db.models.functions import Now
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.space import SpaceUsage
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import space_samples
@@ -33,7 +34,7 @@ class CheckStart:
 
     time: float
     generation: int
-    previous: Mapping[str, Any]
+    previous: ClusterHealthFacts
     is_quick: bool = False
 
     @classmethod
@@ -45,7 +46,7 @@ class CheckStart:
 
     @classmethod
     def at(
-        cls, now: datetime, generation: int, facts: Mapping[str, Any] | None
+        cls, now: datetime, generation: int, facts: ClusterHealthFacts | None
     ) -> Self:
         return cls(time=now.timestamp(), generation=generation, previous=facts or {})
 
@@ -54,13 +55,13 @@ class CheckStart:
         """The start of the full check that `previous` is based on, or 0."""
         return float(self.previous.get("began_at", 0))
 
-    def as_facts(self) -> dict[str, float]:
+    def as_facts(self) -> ClusterHealthFacts:
         """Return the start of the latest full check (`began_at`) and of the latest
         check of either kind (`probed_at`)."""
         full_check = self.last_full_check if self.is_quick else self.time
         return {"began_at": full_check, "probed_at": self.time}
 
-    def is_superseded_by(self, stored: Mapping[str, Any]) -> bool:
+    def is_superseded_by(self, stored: ClusterHealthFacts) -> bool:
         """Return whether this check must not replace the stored facts.
 
         A quick check replaces only the facts that it started from. A full check yields
@@ -136,7 +137,7 @@ class _Batch:
         """Queue the writes of one result, and return False if it is dropped."""
         cluster_id, start = result.cluster.pk, result.start
         old = self._clusters.get(cluster_id)
-        stored = old.facts if old else {}
+        stored: ClusterHealthFacts = old.cluster_facts if old else {}
         if cluster_id in self._busy or start.is_superseded_by(stored):
             return False
         if (age := self._now.timestamp() - start.time) > MAX_AGE_SECONDS:
@@ -148,7 +149,7 @@ class _Batch:
             RevisionWatermark.from_facts(stored),
             RevisionWatermark.from_facts(start.previous),
         )
-        result.observation.facts |= start.as_facts() | reached.as_facts()
+        result.observation.cluster_facts.update(start.as_facts() | reached.as_facts())
         self._replace(old, result.observation)
         self._transitions += member_transitions(result.observation, stored)
         if result.space and space_samples.is_due(old.seen_at if old else None):

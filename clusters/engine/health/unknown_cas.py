@@ -99,7 +99,7 @@ def explain_refusals(
     stopped = [
         str(one.member)
         for one in result.members
-        if one.status in _STOPPED or one.facts.get("cause") == FROZEN
+        if one.status in _STOPPED or one.member_facts.get("cause") == FROZEN
     ]
     if not (is_refused or stopped) or any(report.reachable for report in reports):
         return result
@@ -112,7 +112,7 @@ def explain_refusals(
     if is_unknown is None:  # the files were removed with the instances
         is_unknown = bool(stopped) and Observation.has_unknown_cas(result.cluster)
     if is_unknown:
-        facts = result.observation.facts
+        facts = result.observation.cluster_facts
         summary = unknown_cas.summarize(is_outdated=bool(facts.get("outdated")))
         result.observation.status = summary.state.value
         facts |= summary.as_json() | {"brief": None}

@@ -1,8 +1,7 @@
 """Diagnose an unresponsive member: its port is taken, or it is frozen."""
 
-from typing import Any
-
 from clusters.core.health.detection import describe_port_holders
+from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import FROZEN
 from clusters.core.observed import (
@@ -13,7 +12,7 @@ from clusters.core.observed import (
     RunState,
 )
 from clusters.core.spec import MemberSpec
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
 
 def diagnose_unresponsive_member(
@@ -22,13 +21,13 @@ def diagnose_unresponsive_member(
     instance: ObservedInstance | None,
     *,
     peer_port_hangs: bool,
-) -> dict[str, Any]:
+) -> MemberHealthFacts:
     """Return the diagnosis of a member whose port is taken or whose process is frozen.
 
     The result is empty for any other member.
     """
     if report.port_holder:
-        return _build_facts(
+        return build_diagnosis(
             IssueCode.FOREIGN_PROCESS,
             describe_port_holders(
                 [member.client_port], [PortHolder(report.port_holder)]
@@ -38,7 +37,7 @@ def diagnose_unresponsive_member(
     is_running = instance is not None and instance.state == RunState.RUNNING
     if report.error != NO_ANSWER or not is_running or not peer_port_hangs:
         return {}
-    return _build_facts(
+    return build_diagnosis(
         FROZEN,
         say(
             "It is running but does not answer on any of its ports. The process is "
@@ -46,7 +45,3 @@ def diagnose_unresponsive_member(
         ),
         say("Restart the member. It keeps its data."),
     )
-
-
-def _build_facts(cause: str, reason: Text, advice: Text) -> dict[str, Any]:
-    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}

@@ -85,7 +85,7 @@ def _managed(cluster: Cluster) -> list[GetAccess]:
 
 def _was_serving(member: Member) -> bool:
     is_observed = hasattr(member, "observation")
-    return is_observed and bool(member.observation.facts.get("serves"))
+    return is_observed and bool(member.observation.member_facts.get("serves"))
 
 
 def _external(cluster: Cluster) -> list[GetAccess]:

@@ -4,10 +4,11 @@ import uuid
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from clusters.core.etcd.access import Credentials
 from clusters.core.external.survey import PROXY_ID
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.status import MemberStatus
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
@@ -103,7 +104,9 @@ def _load_managed(
     )
     targets, generations = defaultdict(list), {}
     for pk, generation, checked, name, role, status, observed in rows:
-        generations[pk], check, facts = generation, checked or {}, observed or {}
+        check: ClusterHealthFacts = checked or ClusterHealthFacts()
+        facts: MemberHealthFacts = observed or MemberHealthFacts()
+        generations[pk] = generation
         quota = (check.get("space") or {}).get("quota")
         target = Target(
             name=name,
@@ -136,7 +139,7 @@ def _external_targets(due: DueCluster) -> Iterator[Target]:
 
 
 def _sizes(
-    age: float, facts: Mapping[str, Any], quota: int | None
+    age: float, facts: MemberHealthFacts, quota: int | None
 ) -> dict[Series, float]:
     """Return the sizes that a health check found `age` seconds ago."""
     if abs(age) > _MAX_CHECK_AGE_SECONDS or not facts.get("db_size"):

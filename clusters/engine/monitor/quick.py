@@ -202,7 +202,7 @@ def run(
     start = replace(due.start, is_quick=True)
     check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
     result = full_check.evaluate(check, baseline.observed, probes)
-    facts = result.observation.facts
+    facts = result.observation.cluster_facts
     needs_diagnosis = (
         facts["serving"] != start.previous.get("serving")
         or facts["found_id"]

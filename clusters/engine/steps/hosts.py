@@ -28,7 +28,7 @@ class ForgetCluster(StepHandler):
             return Done(message=say("the endpoints and credentials were deleted"))
         # Members left on an unreachable host are later compared with this revision.
         last = Observation.objects.filter(cluster__name=job.spec.name).first()
-        reached = RevisionWatermark.from_facts(last.facts if last else {})
+        reached = RevisionWatermark.from_facts(last.cluster_facts if last else {})
         return Done(
             message=say("the configuration was deleted and its ports released"),
             result={"revision": reached.revision},

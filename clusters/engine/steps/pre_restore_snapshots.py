@@ -203,7 +203,7 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
         deleted_at=None,
         revision__gt=saved.revision,
         revision__lte=RevisionWatermark.from_facts(
-            observed.facts if observed else {}
+            observed.cluster_facts if observed else {}
         ).revision,
     )
     for row in rows.order_by("-taken_at", "-revision"):

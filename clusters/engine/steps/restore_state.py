@@ -96,7 +96,9 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
     )
     is_foreign = not old.formed and source is not None and _is_foreign(source)
     return max(
-        RevisionWatermark.from_facts(observed.facts if observed else {}).revision,
+        RevisionWatermark.from_facts(
+            observed.cluster_facts if observed else {}
+        ).revision,
         _highest_from_snapshots(snapshots, commits, is_foreign=is_foreign),
         *(report.revision for report in _reports(old).values()),
         *(int(step.result.get(HIGHEST_REVISION_KEY, 0)) for step in commits),

@@ -13,6 +13,7 @@ from clusters.core.backups.recovery_messages import (
 from clusters.core.errors import Problem
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
@@ -225,7 +226,7 @@ def _relocation(
         machines={host.name: _machine(host, spec) for host in rows},
         has_lost_bind_address=not spec.is_published
         and any(
-            row.observation.facts.get("cause") == ADDRESS_CHANGED
+            row.observation.member_facts.get("cause") == ADDRESS_CHANGED
             for row in peers
             if hasattr(row, "observation")
         ),
@@ -247,7 +248,7 @@ def _machine(host: Host, spec: ClusterSpec) -> str:
 
 def _survivor(row: Member) -> SurvivorView:
     observation = getattr(row, "observation", None)
-    facts = observation.facts if observation else {}
+    facts: MemberHealthFacts = observation.member_facts if observation else {}
     is_damaged = facts.get("cause") == "data_damaged"
     answers = bool(facts.get("id"))
     # A member whose files were deleted can give its data only while it answers.

@@ -123,7 +123,9 @@ def _paused_operations(
 
 def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
     for cluster in clusters:
-        facts = cluster.observation.facts if vars(cluster).get("is_fresh") else {}
+        facts = (
+            cluster.observation.cluster_facts if vars(cluster).get("is_fresh") else {}
+        )
         for stored in facts.get("host_warnings", ()):
             texts = (Text.from_json(stored[key]) for key in ("label", "what", "do"))
             yield cluster, _warning(stored["code"], *texts)

@@ -1,9 +1,8 @@
 """Differences between an outdated definition and the running members."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.queries.texts import translate
 
@@ -16,7 +15,7 @@ class OutdatedView:
     fingerprint: str
 
 
-def outdated_view(facts: Mapping[str, Any], generation: int) -> OutdatedView | None:
+def outdated_view(facts: ClusterHealthFacts, generation: int) -> OutdatedView | None:
     outdated = OutdatedDefinition.from_facts(facts, generation)
     if outdated is None:
         return None

@@ -22,6 +22,7 @@ from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
 from django.utils import timezone
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.operations.kinds import OPERATIONS
@@ -139,7 +140,7 @@ def get_health_summary(
         what = translate(running.rules.state_message)
         return HealthSummaryView(state=state.value, what=what, why="", do="")
     observation = getattr(cluster, "observation", None)
-    facts = observation.facts if observation else {}
+    facts: ClusterHealthFacts = observation.cluster_facts if observation else {}
     if observation is not None and not vars(cluster)["is_fresh"]:
         return _stale_summary(facts, running)
     return HealthSummaryView(
@@ -163,7 +164,7 @@ def _note(note: Mapping[str, Any]) -> NoteView:
 
 
 def _stale_summary(
-    facts: Mapping[str, Any], running: Operation | None
+    facts: ClusterHealthFacts, running: Operation | None
 ) -> HealthSummaryView:
     seconds = int(STALE_AFTER.total_seconds())
     what = say("Last checked more than {seconds} s ago.", seconds=seconds)

@@ -100,7 +100,7 @@ def _member(member: Member) -> HostMember:
         cluster=member.cluster.name,
         name=member.name,
         status=observation.status if observation else MemberStatus.UNKNOWN.value,
-        is_leader=bool(observation and observation.facts.get("is_leader")),
+        is_leader=bool(observation and observation.member_facts.get("is_leader")),
         client_port=member.client_port,
         peer_port=member.peer_port,
     )

@@ -310,7 +310,9 @@ def _hosts_missing_image(
 def _observed_members(cluster: Cluster) -> ObservedMembers:
     rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
     observations = {row.member.name: row for row in rows if row.member is not None}
-    serving = {name for name, row in observations.items() if row.facts.get("serves")}
+    serving = {
+        name for name, row in observations.items() if row.member_facts.get("serves")
+    }
     return ObservedMembers(
         serving=frozenset(serving),
         running=frozenset(
@@ -319,12 +321,13 @@ def _observed_members(cluster: Cluster) -> ObservedMembers:
         lost=frozenset(
             name
             for name, row in observations.items()
-            if name not in serving and is_lost(row.status, row.facts.get("cause", ""))
+            if name not in serving
+            and is_lost(row.status, row.member_facts.get("cause", ""))
         ),
         absent=frozenset(
             name
             for name, row in observations.items()
-            if is_absent(row.status, row.facts.get("cause", ""))
+            if is_absent(row.status, row.member_facts.get("cause", ""))
         ),
         leaderless=frozenset(
             name
@@ -334,13 +337,15 @@ def _observed_members(cluster: Cluster) -> ObservedMembers:
         emptied=frozenset(
             n
             for n, row in observations.items()
-            if row.facts.get("cause") == DATA_REMOVED
+            if row.member_facts.get("cause") == DATA_REMOVED
         ),
-        leader=next((n for n in serving if observations[n].facts.get("is_leader")), ""),
+        leader=next(
+            (n for n in serving if observations[n].member_facts.get("is_leader")), ""
+        ),
         releases=frozenset(
-            row.facts["version"]
+            row.member_facts["version"]
             for row in observations.values()
-            if row.facts.get("version")
+            if row.member_facts.get("version")
         ),
     )
 

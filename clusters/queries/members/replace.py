@@ -117,7 +117,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
     serving = {
         one
         for one, observation in observations.items()
-        if observation.facts.get("serves")
+        if observation.member_facts.get("serves")
     }
     has_lost = member in observations and _has_lost_data(observations[member])
     old, candidates = spec.member(member), host_candidates()
@@ -141,7 +141,9 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         compute_fault_tolerance(spec, target, serving, steps),
         now=compute_fault_tolerance(spec, spec, serving, ()).now,  # on the old host
     )
-    cause = observations[member].facts.get("cause") if member in observations else ""
+    cause = (
+        observations[member].member_facts.get("cause") if member in observations else ""
+    )
     problems = replace_problems(
         spec,
         old,
@@ -198,7 +200,10 @@ def _observations(cluster: Cluster) -> dict[str, Observation]:
 
 def _has_lost_data(observation: Observation) -> bool:
     """Return whether only a fresh copy of the data can bring the member back."""
-    serves, cause = observation.facts.get("serves"), observation.facts.get("cause", "")
+    serves, cause = (
+        observation.member_facts.get("serves"),
+        observation.member_facts.get("cause", ""),
+    )
     return not serves and is_lost(observation.status, cause)
 
 
@@ -206,7 +211,9 @@ def _is_renumbered(
     member: MemberSpec, observations: Mapping[str, Observation], host: HostCandidate
 ) -> bool:
     """Return whether the member is silent at an address that its host had before."""
-    answers = member.name in observations and observations[member.name].facts.get("id")
+    answers = member.name in observations and observations[
+        member.name
+    ].member_facts.get("id")
     return (
         host.is_usable
         and not answers

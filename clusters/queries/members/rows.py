@@ -1,14 +1,14 @@
 """Member table rows: each definition with its last observed state."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Self
+from typing import Self
 
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.external.members import ExternalMember
 from clusters.core.health.diagnosis.causes import Remedy
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.lost_data import (
     DataLossRemedy,
     choose_data_loss_remedy,
@@ -130,16 +130,16 @@ def _as_unknown(row: MemberRow) -> MemberRow:
     )
 
 
-def _facts(member: Member) -> Mapping[str, Any]:
+def _facts(member: Member) -> MemberHealthFacts:
     observation: Observation | None = getattr(member, "observation", None)
-    return observation.facts if observation else {}
+    return observation.member_facts if observation else {}
 
 
 def _is_lost(member: Member) -> bool:
     observation: Observation | None = getattr(member, "observation", None)
-    if observation is None or observation.facts.get("serves"):
+    if observation is None or observation.member_facts.get("serves"):
         return False
-    return is_lost(observation.status, observation.facts.get("cause", ""))
+    return is_lost(observation.status, observation.member_facts.get("cause", ""))
 
 
 def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
@@ -152,7 +152,7 @@ def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
 
 def _row(member: Member, spec: ClusterSpec) -> MemberRow:
     observation: Observation | None = getattr(member, "observation", None)
-    facts: dict[str, Any] = observation.facts if observation else {}
+    facts: MemberHealthFacts = observation.member_facts if observation else {}
     planned = spec.member(member.name)
     reported_id = facts.get("id") or facts.get("last_id", "")
     return MemberRow(
@@ -189,8 +189,8 @@ def _external_row(
 ) -> MemberRow:
     """Return the row of a member whose facts are part of its cluster's observation."""
     observation: Observation | None = getattr(cluster, "observation", None)
-    stored = observation.facts.get("members", {}) if observation else {}
-    facts: dict[str, Any] = stored.get(listed.id, {})
+    stored = observation.cluster_facts.get("members", {}) if observation else {}
+    facts = stored.get(listed.id, {})
     return MemberRow(
         name=member.name,
         id=listed.id,
@@ -218,7 +218,7 @@ def _external_row(
     )
 
 
-def _external_condition(facts: Mapping[str, Any]) -> str:
+def _external_condition(facts: MemberHealthFacts) -> str:
     status: str = facts.get("status", MemberStatus.UNKNOWN.value)
     if facts.get("cause") == Condition.NOT_REACHABLE:
         return Condition.NOT_REACHABLE.value
@@ -232,7 +232,7 @@ def _condition(member: Member, observation: Observation | None) -> str:
         return Condition.JOINING.value
     if observation is None:
         return MemberStatus.UNKNOWN.value
-    status, facts = observation.status, observation.facts
+    status, facts = observation.status, observation.member_facts
     if status == MemberStatus.STARTED and facts.get("serves") is False:
         return Condition.NOT_SERVING.value
     if status != MemberStatus.UNSTARTED or not facts.get("started_at"):

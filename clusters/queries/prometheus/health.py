@@ -1,10 +1,10 @@
 """Metrics from the last health check of each cluster."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
 
 from prometheus_client.core import Metric
 
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Operation
 from clusters.queries.cluster_rows import observed_facts, serving_count
@@ -49,7 +49,7 @@ def health_metrics(
         )
 
 
-def fresh_facts(cluster: Cluster) -> Mapping[str, Any]:
+def fresh_facts(cluster: Cluster) -> ClusterHealthFacts:
     """Return what the last check found, or nothing if it is too old to be trusted."""
     return observed_facts(cluster) if vars(cluster)["is_fresh"] else {}
 

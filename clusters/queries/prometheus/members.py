@@ -1,11 +1,12 @@
 """Metrics of each member, as the panel last saw it."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from prometheus_client.core import Metric
 
 from clusters.core.external.members import member_specs
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.spec import Role
 from clusters.models import Cluster
@@ -33,7 +34,7 @@ class _Member(NamedTuple):
 
     cluster: str
     name: str
-    facts: Mapping[str, Any]
+    facts: MemberHealthFacts
     host: str = ""
     zone: str = ""
     is_stopped: bool = False
@@ -96,7 +97,9 @@ def _managed(cluster: Cluster) -> Iterator[_Member]:
             yield _Member(
                 cluster=cluster.name,
                 name=member.name,
-                facts=observation.facts if observation and fresh_facts(cluster) else {},
+                facts=observation.member_facts
+                if observation and fresh_facts(cluster)
+                else {},
                 host=member.host.name,
                 zone=member.host.zone,
                 is_stopped=member.stopped_at is not None,

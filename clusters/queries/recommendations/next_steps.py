@@ -12,6 +12,7 @@ from django.utils import timezone
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.members.outdated import OutdatedDefinition
@@ -221,7 +222,7 @@ def _situation(
     history: Counter[tuple[str, str, bool]],
 ) -> ClusterSituation:
     name, observation = cluster.name, getattr(cluster, "observation", None)
-    facts = observation.facts if observation else {}
+    facts: ClusterHealthFacts = observation.cluster_facts if observation else {}
     is_primary = summary.code not in {note.code for note in summary.notes}
     found = facts.get("found_id", "")
     never_created = (
@@ -261,7 +262,7 @@ def _votes(member: Member) -> bool:
 
 def _voter(member: Member) -> ObservedVoter:
     observation, host = getattr(member, "observation", None), member.host
-    facts = observation.facts if observation else {}
+    facts: MemberHealthFacts = observation.member_facts if observation else {}
     host_observation = getattr(host, "observation", None)
     is_usable = host_observation is None or host_observation.status == "usable"
     return ObservedVoter(

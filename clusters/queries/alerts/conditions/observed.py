@@ -10,6 +10,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 
 from clusters.core.etcd.topology import quorum
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState, MemberStatus
@@ -35,7 +36,7 @@ class Voter:
 
     name: str
     status: str
-    facts: Mapping[str, Any]
+    facts: MemberHealthFacts
     since: datetime
     host_id: int | None = None
     is_stopped: bool = False
@@ -80,7 +81,7 @@ class ObservedCluster:
         return str(self.row.pk)
 
     @property
-    def facts(self) -> Mapping[str, Any]:
+    def facts(self) -> ClusterHealthFacts:
         return observed_facts(self.row)
 
     @property
@@ -181,7 +182,7 @@ def _load_voters(
             Voter(
                 name=name,
                 status=status or MemberStatus.UNKNOWN,
-                facts=facts or {},
+                facts=facts or MemberHealthFacts(),
                 since=since or now,
                 host_id=host_id,
                 is_stopped=stopped_at is not None,

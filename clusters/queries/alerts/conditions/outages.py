@@ -129,9 +129,9 @@ def _report_unavailable(
     findings.mark(Absence.UNKNOWN, cluster.scope, *_AVAILABILITY_RULES)
     if hosts.awaits_check(cluster):
         return
-    what, why, do = (
-        Text.from_json(cluster.facts.get(k)) for k in ("what", "why", "do")
-    )
+    facts = cluster.facts
+    stored = facts.get("what"), facts.get("why"), facts.get("do")
+    what, why, do = map(Text.from_json, stored)
     disks = (slow_disks.get((cluster.scope, v.name), NOTHING) for v in cluster.voters)
     advice = do or say("Check the hosts first, then the members' last log lines.")
     if stopped := [voter.name for voter in cluster.down if voter.is_stopped]:

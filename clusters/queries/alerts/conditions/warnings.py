@@ -207,7 +207,7 @@ def _report_other(
 def _report_issues(context: Context, cluster: Cluster) -> None:
     """Report the health issues that need no response at once."""
     issues, facts = find_issues(cluster), observed_facts(cluster)
-    if unknown := (facts.get("by_hand") or {}).get("strangers"):
+    if (by_hand := facts.get("by_hand")) and (unknown := by_hand["strangers"]):
         issues["unknown_members"] = (
             say(
                 "Members that were added outside the panel: {names}.",

@@ -1,0 +1,104 @@
+"""The facts that health checks store, as JSON, about clusters and their members.
+
+The keys are a stored format. Any of them may be missing: an earlier panel did not write
+it, or the check could not observe it. For hosts, see `HostFacts`.
+"""
+
+from collections.abc import Sequence
+from typing import Any, TypedDict
+
+from clusters.core.text import Text
+
+# The result of an object's `as_json`, which only its `from_json` reads.
+Serialized = dict[str, Any]
+
+
+class MemberHealthFacts(TypedDict, total=False):
+    serves: bool
+    role: str
+    # The diagnosis; `cause` is its code.
+    cause: str
+    why: Serialized | None
+    advice: Serialized | None
+    remedy: str
+    evidence: list[str]
+    log_read_at: str
+    # Its container, unit or process, and the operation that created it.
+    instance: str
+    operation: str
+    started_at: str
+    exit_code: int | None
+    # Reported by a member that answers. A silent one has `last_id` instead.
+    id: str
+    last_id: str
+    cluster_id: str
+    is_leader: bool
+    version: str
+    db_size: int
+    db_size_in_use: int | None
+    raft_index: int
+    revision: int
+    alarms: list[str]
+    peer_urls: list[str]
+    client_urls: list[str]
+    # Only for members of external clusters, which have no observation of their own.
+    name: str
+    status: str
+    since: str
+    quota: int | None
+
+
+class IssueFacts(TypedDict):
+    code: str
+    what: Serialized
+    do: Serialized
+    commands: list[str]
+
+
+class ManualChanges(TypedDict):
+    """The members that were added (`strangers`) or removed without the panel."""
+
+    strangers: list[dict[str, str]]
+    missing: list[str]
+
+
+class ClusterHealthFacts(TypedDict, total=False):
+    # The summary: the most severe issue, and the others as `notes`.
+    code: str
+    what: Serialized
+    why: Serialized
+    do: Serialized
+    commands: list[str]
+    notes: list[IssueFacts]
+    brief: Serialized | None
+    host_warnings: list[Serialized]
+    # Unix times of the latest full check, and of the latest check of either kind.
+    began_at: float
+    probed_at: float
+    serving: int | None
+    authentication: bool | None
+    db_size: int | None
+    space: Serialized | None
+    proposed_quota: int | None
+    reached: Serialized  # a RevisionWatermark
+    found_id: str  # an unexpected cluster ID
+    broken_links: list[list[str]]
+    confirmed_broken_links: list[list[str]]
+    # Only for managed clusters.
+    drift: list[Serialized]
+    by_hand: ManualChanges
+    outdated: Serialized | None
+    instances: int  # a checksum
+    no_restart: list[str]  # members without a restart policy
+    odd: Sequence[str]  # members whose data diverges
+    corrupt: Sequence[str]
+    # Only for external clusters.
+    members: dict[str, MemberHealthFacts]  # by member ID
+    unchecked: int
+    revision: int | None
+    is_quota_known: bool
+    metrics_at: float
+
+
+def build_diagnosis(cause: str, why: Text, advice: Text) -> MemberHealthFacts:
+    return {"why": why.as_json(), "advice": advice.as_json(), "cause": cause}
