@@ -41,13 +41,13 @@ _EFFECTS = {
 }
 NO_BROKER = say("The panel's workers cannot reach its broker.")
 CHECK_BROKER = say(
-    "Check the Redis server in ETCDPANEL_REDIS_URL or, without that setting, read "
+    "Check the Redis server that ETCDPANEL_REDIS_URL names. If that is not set, read "
     "log/broker.log in the panel's home. The panel reconnects by itself."
 )
 NO_WORKER = say("No worker of the panel is active.")
 START_WORKER = say(
-    "Start the worker's service, or run “etcdpanel worker”. If a worker is running, "
-    "read its log."
+    "Start the workers' services, or “etcdpanel worker” with this panel's user and "
+    "settings. If a worker is running, read its log."
 )
 CHECK_DATABASE = say(
     "Check the server or file in ETCDPANEL_DATABASE_URL. The panel reconnects by "

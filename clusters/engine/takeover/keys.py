@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from clusters.core.errors import Problem
 from clusters.core.members.adoption import FoundMember
 from clusters.core.observed import RunState
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.core.tls.files import CLIENT_CA_FILE, CRL_FILE, PEER_FILE, SERVER_FILE
 from clusters.core.tls_state import NO_TLS, TlsMode, TlsState
 from clusters.drivers.base import Driver
@@ -96,11 +96,15 @@ class MatchedKeys:
             text = say(
                 "{name} uses TLS, and no destination has its CA keys. Add the "
                 "destination that the other panel approved for them, and try again "
-                "when it is listed as usable. If you have added it, the keys are not "
-                "there: restore a snapshot as a new cluster instead.",
+                "when it is listed as usable.",
                 name=name,
             )
-            text = _with_failing_destination(text)
+            give_up = say(
+                "If you have added it, the keys are not there: restore a snapshot as a "
+                "new cluster instead."
+            )
+            why = _describe_unread_destination() or give_up
+            text = say("{first} {then}", first=text, then=why)
             return [Problem(field="name", code="ca_keys_missing", text=text)]
         text = say(
             "The CA keys of {name} at {destinations} did not sign the certificates of "
@@ -109,7 +113,8 @@ class MatchedKeys:
             destinations=", ".join(self.destinations),
             members=", ".join(unmatched),
         )
-        text = _with_failing_destination(text)
+        if why := _describe_unread_destination():
+            text = say("{first} {then}", first=text, then=why)
         return [Problem(field="name", code="ca_keys_mismatch", text=text)]
 
 
@@ -170,17 +175,18 @@ def _compare(
     )
 
 
-def _with_failing_destination(text: Text) -> Text:
-    """Add why a destination cannot be read, such as a wrong passphrase."""
-    failing = Place.objects.exclude(code="").first()
-    if failing is None:
-        return text
-    why = say(
-        "The backup destination {name} is failing. {why}",
-        name=failing.name,
-        why=Text.from_json(failing.reason),
-    )
-    return say("{first} {then}", first=text, then=why)
+def _describe_unread_destination() -> Text:
+    """Return why a destination may have keys that the panel has not seen, if any."""
+    if failing := Place.objects.exclude(code="").first():
+        reason, cure = Text.from_json(failing.reason), Text.from_json(failing.cure)
+        return say(
+            "The backup destination {name} is failing. {why}",
+            name=failing.name,
+            why=say("{first} {then}", first=reason, then=cure),
+        )
+    if new := Place.objects.filter(listed_at=None).first():
+        return say("The backup destination {name} is not checked yet.", name=new.name)
+    return NOTHING
 
 
 def _has_signed(keys: AuthorityKeys, server: str, peer: str) -> bool:

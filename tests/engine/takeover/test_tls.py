@@ -238,10 +238,15 @@ def test_a_rotation_that_was_interrupted_between_members_skips_no_round(
 
 def test_the_refusal_names_a_destination_that_cannot_be_read(new_panel):
     new_panel("")
-    why = say("The passphrase is wrong.")
-    Place.objects.create(name="vault", where={}, code="any", reason=why.as_json())
+    assert refusal()[1].endswith("restore a snapshot as a new cluster instead.")
 
-    assert f"vault is failing. {why}" in refusal()[1]
+    Place.objects.create(name="vault", where={})
+    assert refusal()[1].endswith("vault is not checked yet.")
+
+    why, cure = say("The passphrase is wrong."), say("Add it again.")
+    Place.objects.update(code="any", reason=why.as_json(), cure=cure.as_json())
+    assert refusal()[1].endswith(f"vault is failing. {why} {cure}")
+    assert "new cluster" not in refusal()[1]
 
 
 def list_destination():
