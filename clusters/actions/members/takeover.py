@@ -211,3 +211,5 @@ def _install_keys(cluster: Cluster, copy_id: int, revoked: Mapping[str, str]) ->
     backup = backup.with_revocations(revoked, expiry.isoformat())
     cluster.server_names = list(backup.server_names)
     install_backup(cluster, backup)
+    # CAs that are newer than their copy would be reported as not saved.
+    cluster.authorities.update(created_at=KeyCopy.objects.get(pk=copy_id).saved_at)

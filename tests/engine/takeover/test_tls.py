@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 from clusters import actions
+from clusters.actions.backups.destinations import approve_destination
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
@@ -101,6 +102,16 @@ def test_a_rotation_is_finished_by_the_new_panel(new_panel, change):
     observe()
     assert change("finish_rotation", **AT_ONCE).state == "succeeded"
     assert_healthy(3)
+
+
+def test_keys_that_have_not_changed_count_as_saved(new_panel):
+    new_panel("vault")
+
+    take_over()
+    approve_destination(ACTOR, "vault")
+    sync_destinations()
+
+    assert clusters_without_key_copy("a") == ()
 
 
 def test_it_is_refused_without_the_keys(new_panel, world):
