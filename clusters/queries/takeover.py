@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from clusters.core.epochs import PanelStatus
-from clusters.models import AuditEntry, Host, Place
+from clusters.models import AuditEntry, Host, Installation, Place
 from clusters.models.panel_state import get_panel_state
 from clusters.queries.texts import translate
 
@@ -36,6 +36,11 @@ class Takeover:
 def takeover_notice() -> str:
     """Return why the panel makes no changes, or "" if it does."""
     return translate(get_panel_state().cause)
+
+
+def panel_id() -> str:
+    """Return the ID that labels this panel's objects; empty before its first use."""
+    return str(Installation.objects.values_list("id", flat=True).first() or "")
 
 
 def restored_archive_time() -> datetime | None:

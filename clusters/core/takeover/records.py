@@ -25,7 +25,7 @@ _EPOCH_LABEL = f"{LABEL}.takeover-epoch"
 _CHANGES = frozenset(
     {
         *("cluster", "member", "etcd_auth", "certificate"),
-        *("key.put", "key.delete", "key.delete_prefix"),
+        *("key.put", "key.delete", "key.delete_prefix", "snapshot.change_schedule"),
     }
 )
 _NO_CHANGES = frozenset(
@@ -93,8 +93,9 @@ def epoch_at(unix_time: float) -> int:
 def advice_for(cluster: str, manager: str) -> Text:
     """Return the next step in the panel that has lost the cluster."""
     return say(
-        "Use the panel with the ID {panel}. To remove the cluster from this panel and "
-        "leave it running, run: etcdpanel disconnect-cluster {name}",
+        "Use the panel whose Hosts page shows the ID {panel}. If that panel is lost, "
+        "disconnect the cluster here and take it over again. To disconnect it, which "
+        "leaves it running, run: etcdpanel disconnect-cluster {name}",
         panel=manager,
         name=cluster,
     )

@@ -10,7 +10,7 @@ from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
 from clusters.core.takeover.records import TakeoverRecord, epoch_at, newest_records
 from clusters.drivers.base import Driver
-from clusters.models import Cluster, Installation, KeyCopy
+from clusters.models import Cluster, Installation, KeyCopy, SnapshotSchedule
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -41,6 +41,8 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
             KeyCopy.objects.filter(cluster_uuid=str(cluster.pk)).update(
                 is_foreign=True, is_written=True, is_withdrawn=False
             )
+            # Retention would delete copies that the new panel relies on.
+            SnapshotSchedule.objects.filter(cluster=cluster).delete()
         cluster.taken_over_by = record.manager
 
 

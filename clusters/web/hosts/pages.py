@@ -9,6 +9,7 @@ from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
 from clusters.core.hosts.commands import SHOW_FINGERPRINTS, authorize_key_command
+from clusters.queries.takeover import panel_id
 from clusters.web.parameters import return_url
 from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 
@@ -18,7 +19,7 @@ from clusters.web.responses import get_actor, handle_panel_errors, is_partial_re
 def host_list(request: HttpRequest) -> HttpResponse:
     """List the hosts, with the reason for each unusable one."""
     template = "hosts/_live.html" if is_partial_request(request) else "hosts/list.html"
-    return render(request, template, {"hosts": queries.host_list()})
+    return render(request, template, {"hosts": queries.host_list(), "panel_id": panel_id})
 
 
 @require_safe

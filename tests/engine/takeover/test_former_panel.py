@@ -8,7 +8,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.takeover.records import TakeoverRecord
 from clusters.engine import sweep
 from clusters.engine.tls import delivery
-from clusters.models import Installation, Member, TlsDelivery
+from clusters.models import Installation, Member, SnapshotSchedule, TlsDelivery
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
@@ -44,11 +44,13 @@ def test_it_stops_for_that_cluster_only(cluster, create, finish, world):
     assert (page.verdict.state, page.verdict.code) == ("unknown", "taken_over")
     assert manager in page.verdict.do
     assert page.next_act.offer == "nothing"
+    assert [str(row) for row in SnapshotSchedule.objects.all()] == ["b"]
     assert sweep.check_clusters() == 0
     for request in (
         lambda: actions.take_snapshot(ACTOR, "a"),
         lambda: actions.adopt_members(ACTOR, "a"),
         lambda: issue_certificate(ACTOR, "a", name="app"),
+        lambda: actions.change_schedule(ACTOR, "a", {"hours": 2}),
         restart,
     ):
         with pytest.raises(ConflictError) as refused:
