@@ -19,7 +19,9 @@ from clusters.web.responses import get_actor, handle_panel_errors, is_partial_re
 def host_list(request: HttpRequest) -> HttpResponse:
     """List the hosts, with the reason for each unusable one."""
     template = "hosts/_live.html" if is_partial_request(request) else "hosts/list.html"
-    return render(request, template, {"hosts": queries.host_list(), "panel_id": panel_id})
+    return render(
+        request, template, {"hosts": queries.host_list(), "panel_id": panel_id}
+    )
 
 
 @require_safe
