@@ -14,6 +14,8 @@ Serialized = dict[str, Any]
 
 
 class MemberHealthFacts(TypedDict, total=False):
+    """The facts of a member or proxy."""
+
     serves: bool
     role: str
     # The diagnosis; `cause` is its code.
@@ -49,6 +51,8 @@ class MemberHealthFacts(TypedDict, total=False):
 
 
 class IssueFacts(TypedDict):
+    """A stored `HealthIssue`."""
+
     code: str
     what: Serialized
     do: Serialized
@@ -63,6 +67,8 @@ class ManualChanges(TypedDict):
 
 
 class ClusterHealthFacts(TypedDict, total=False):
+    """The facts of a managed or external cluster."""
+
     # The summary: the most severe issue, and the others as `notes`.
     code: str
     what: Serialized
