@@ -24,8 +24,8 @@ WAIT_SECONDS = 30.0
 # and then fails as in an outage.
 RESUME_SECONDS = 600.0
 # A client with this many requests waiting for a connection has a backlog.
-BACKLOG = 24
-MAX_PAUSE_SECONDS = 0.5
+BACKLOG = 16
+MAX_PAUSE_SECONDS = 1.0
 
 
 class _Backlogs:

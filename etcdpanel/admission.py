@@ -31,7 +31,7 @@ _MAX_REMEMBERED = 10_000
 _CHANGE_SECONDS = 1.0
 # Each refusal pauses backlogs this long, so that the event loop gets through a burst
 # and reaches the requests of other clients.
-BURST_SECONDS = 0.03
+BURST_SECONDS = 0.3
 
 _users: dict[bytes, int] = {}  # by the digest of their credentials
 _users_lock = threading.Lock()
