@@ -16,6 +16,7 @@ from django.test import Client
 from clusters import log_notifications
 from clusters.api import stream
 from clusters.models import ApiToken, Operation
+from etcdpanel.asgi_handler import _MAX_IDLE_THREADS
 from tests.api.servers import Broker, WebServer, follow, in_threads
 from tests.api.test_operations import add_steps
 from tests.ports import free_port
@@ -386,9 +387,10 @@ def test_idle_streams_hold_no_database_connection(web, log, token):
 
 
 def test_stream_ends_when_the_client_disconnects(web, log, token):
-    streams = [web.stream(log, token) for _ in range(10)]
-    for opened in streams:
-        opened.until(1)
+    streams = []
+    for _ in range(_MAX_IDLE_THREADS + 10):  # only the threads beyond those end
+        streams.append(web.stream(log, token))
+        streams[-1].until(1)
     streaming = web.threads()
 
     for opened in streams:
