@@ -1,15 +1,15 @@
 """The slow test files that `make test` samples.
 
 A file that starts its own panel, machines or browser costs as much as a hundred unit
-tests, so a run takes one in `ONE_IN`, and at least one, of each of the `GROUPS`. Files
-about data safety are not listed. A data safety test in a listed file needs a name that
-`SAFETY_TEST` matches, or the mark `siblings(one_in=1)`.
+tests, so a run takes one in `ONE_IN` of each of the `GROUPS`. Files about data safety
+are not listed. A data safety test in a listed file needs a name that `SAFETY_TEST`
+matches, or the mark `siblings(one_in=1)`.
 """
 
 import re
 from pathlib import Path
 
-ONE_IN = 12
+ONE_IN = 4
 # In the names of the test files about data safety.
 SAFETY_FILE = re.compile(
     "restor|recover|undo|snapshot|backup|lost_data|lost_machines|superseded"
@@ -50,14 +50,6 @@ GROUPS = [
     [f"tests/{folder}/test_{name}.py" for name in names.split()]
     for folder, names in _NAMES.items()
 ]
-# Each installs the panel in another way. The systemd layout runs every time.
-GROUPS.append(
-    [
-        "tests/production/test_compose.py",
-        "tests/scenarios/test_compose_stack.py",
-        "tests/scenarios/test_demo.py",
-    ]
-)
 
 
 def is_safety_file(file: Path) -> bool:

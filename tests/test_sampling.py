@@ -209,7 +209,7 @@ def test_some_slow_files_are_run_and_every_data_safety_test(tmp_path, run):
     for file in files:
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / file).write_text(SLOW_FILE)
-    assert run(*files)[0] == {"passed": 1 + 6 * 3, "deselected": 5}
+    assert run(*files)[0] == {"passed": 2 + 6 * 3, "deselected": 4}
     assert run(*files, ETCDPANEL_TEST_ALL="yes")[0] == {"passed": 6 * 4}
 
 

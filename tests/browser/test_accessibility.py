@@ -176,8 +176,8 @@ def test_no_page_has_serious_accessibility_violations(
     chromium, web, root, samples, display_options
 ):
     routes = PAGES + ADMIN
-    if is_sampled():  # every tenth page, varying with the seed
-        routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 10 :: 10]
+    if is_sampled():  # every fifth page, varying with the seed
+        routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
     urls = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(urls) > len(routes) / 2
     tab = Tab(chromium, web, root, **display_options)

@@ -18,6 +18,8 @@ from tests.scenarios.stack import BASE, Compose, Stack
 from tests.up.panels import until
 
 LINE = "3.6"
+pytestmark = pytest.mark.siblings
+quick = pytest.mark.siblings(one_in=1)
 
 
 @pytest.fixture(scope="module")
@@ -83,6 +85,7 @@ def list_objects(name):
     return sorted(thing.name for thing in found if thing.name.startswith(name))
 
 
+@quick
 def test_every_service_is_healthy_and_the_first_login_is_in_the_log(compose):
     wanted = {
         "postgres": "healthy",
@@ -101,6 +104,7 @@ def health(compose):
     return {row["Service"]: row["Health"] or row["State"] for row in rows}
 
 
+@quick
 @pytest.mark.parametrize("service", ["web", "worker", "beat"])
 def test_no_process_of_the_panel_runs_as_root(compose, service):
     samples = []
@@ -118,6 +122,7 @@ def owners(compose, service):
     return [row.split()[column] for row in rows if "docker-init" not in row]
 
 
+@quick
 def test_only_the_worker_has_the_docker_socket(compose):
     command = ("sh", "-c", "test -S /var/run/docker.sock && echo yes || echo no")
     found = {
@@ -128,6 +133,7 @@ def test_only_the_worker_has_the_docker_socket(compose):
     assert found == {"web": "no", "worker": "yes", "beat": "no"}
 
 
+@quick
 def test_etcdpanel_command_works_in_the_container(compose):
     inside = ("exec", "-T", "web", "etcdpanel")
 
