@@ -148,14 +148,14 @@ def test_notices_name_a_lost_key_stalled_sending_and_a_silence_of_everything(
     )
     end = store_silence().ends_at
 
-    page = visitor.get("/alerts/").text
+    page = visitor.get("/alerts/").text.replace(" .", ".")  # a space follows </time>
     printed = " ".join(notice_lines(notices.alerting_notices()))
 
     assert "The URL of the channel on-call cannot be decrypted." in page
     assert "Notifications to on-call are failing." in printed
     for output in (page, printed):
         assert "No worker is sending notifications." in output
-        assert f"All alerts are silenced until {end:%Y-%m-%d %H:%M} UTC" in output
+        assert f"All alerts are silenced until {end:%Y-%m-%d %H:%M} UTC." in output
 
 
 def test_the_history_is_paged(visitor):
