@@ -9,7 +9,13 @@ from django.db.models import F
 from django.db.models.functions import Now
 
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, concurrent_change_error, start_operation
+from clusters.actions.submission import (
+    Actor,
+    concurrent_change_error,
+    get_active_operation,
+    start_operation,
+)
+from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models import Cluster, Event, Operation, StepRecord
 from clusters.models.event import LogLine
@@ -26,7 +32,10 @@ def start_preempting(
     *,
     details: Sequence[LogLine] = (),
 ) -> Operation:
-    """Start an operation, canceling the running one if it is preemptible."""
+    """Start an operation, canceling the running one if it is preemptible.
+
+    A scheduled snapshot that began after the caller read `running` is canceled too.
+    """
     try:
         with transaction.atomic():
             free_at = preempt_operation(actor, running) if running is not None else None
@@ -36,7 +45,16 @@ def start_preempting(
     except IntegrityError as error:  # a delete just finished
         find_cluster(cluster.name)
         raise concurrent_change_error(cluster.name) from error
+    except ConflictError:
+        late = get_active_operation(cluster.name)
+        if late is None or late == running or not _is_scheduled_read(late):
+            raise
+        return start_preempting(actor, kind, cluster, request, late, details=details)
     return operation
+
+
+def _is_scheduled_read(operation: Operation) -> bool:
+    return operation.via == Via.PANEL and operation.rules.is_read_only
 
 
 def preempt_operation(actor: Actor, running: Operation) -> datetime | None:

@@ -7,6 +7,7 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions.provisioning import lifecycle
 from clusters.core.errors import SpecError
 from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
@@ -63,6 +64,18 @@ def test_user_request_preempts_a_scheduled_snapshot(old, finish):
     delete = actions.delete_cluster(ACTOR, "a", confirm="a")
     taken.refresh_from_db()
     assert (taken.state, delete.state) == ("cancelled", "queued")
+
+
+def test_user_request_preempts_a_snapshot_that_begins_during_it(old, monkeypatch):
+    start = lifecycle.start_preempting
+
+    def start_late(*arguments):
+        scheduler.start_due_snapshots()
+        return start(*arguments)
+
+    monkeypatch.setattr(lifecycle, "start_preempting", start_late)
+    delete = actions.delete_cluster(ACTOR, "a", confirm="a")
+    assert (scheduled_operations().get().state, delete.state) == ("cancelled", "queued")
 
 
 def test_schedule_runs_while_repair_is_paused(old):
