@@ -4,11 +4,11 @@ Django takes many times longer to generate the SQL of a small write than the dat
 takes to execute it, and the journal repeats the same few writes for every step.
 """
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cache
 from typing import Any
 
-from django.db import DEFAULT_DB_ALIAS, connections, transaction
+from django.db import DEFAULT_DB_ALIAS, connection, connections, transaction
 from django.db.models import Expression, Field, Model, QuerySet
 from django.db.models.sql.subqueries import InsertQuery, UpdateQuery
 
@@ -57,14 +57,29 @@ class CompiledWrite:
 
     def __call__(self, *arguments: Hashable, **values: Any) -> int:
         """Execute it with these values of its parameters; return the rows changed."""
-        connection = connections[DEFAULT_DB_ALIAS]
-        sql, template = self._compile(connection.vendor, arguments)
-        prepared = [
-            value.output_field.get_db_prep_save(values[value.name], connection)
-            if isinstance(value, Parameter)
-            else value
-            for value in template
-        ]
+        sql, (prepared,) = self._prepare(arguments, [values])
         with transaction.mark_for_rollback_on_error(), connection.cursor() as cursor:
             cursor.execute(sql, prepared)
             return int(cursor.rowcount)
+
+    def many(self, rows: Sequence[Mapping[str, Any]]) -> None:
+        """Execute it with each of these sets of values."""
+        if not rows:
+            return
+        with transaction.mark_for_rollback_on_error(), connection.cursor() as cursor:
+            cursor.executemany(*self._prepare((), rows))
+
+    def _prepare(
+        self, arguments: Hashable, rows: Sequence[Mapping[str, Any]]
+    ) -> tuple[str, list[list[Any]]]:
+        database = connections[DEFAULT_DB_ALIAS]
+        sql, template = self._compile(database.vendor, arguments)
+        return sql, [
+            [
+                value.output_field.get_db_prep_save(values[value.name], database)
+                if isinstance(value, Parameter)
+                else value
+                for value in template
+            ]
+            for values in rows
+        ]

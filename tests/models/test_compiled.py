@@ -1,6 +1,7 @@
 """Queries that are compiled once."""
 
 from concurrent.futures import ThreadPoolExecutor
+from uuid import uuid4
 
 import pytest
 from django.db import connection
@@ -10,7 +11,7 @@ from django.db.models.sql.compiler import SQLCompiler
 from clusters.actions.alerts.evaluation import evaluate_alerts
 from clusters.actions.notifications.attempts import due_channels
 from clusters.engine.health import claims
-from clusters.models import AlertEvaluation, Host
+from clusters.models import AlertEvaluation, Host, Operation
 from clusters.models.compiled import compiled_once
 from clusters.tasks import enqueue_pending
 
@@ -52,6 +53,29 @@ def test_other_arguments_or_another_key_get_another_statement(db):
     assert read() == [a]
     names[0] = "b"
     assert read() == [b]
+
+
+def test_one_statement_serves_all_uuids(db, compilations):
+    a, b, c, d = (Operation.objects.create(cluster_name=name) for name in "abcd")
+
+    @compiled_once
+    def read(ids, left_out):
+        rows = Operation.objects.filter(pk__in=ids).exclude(pk=left_out)
+        return rows.order_by("cluster_name")
+
+    compilations.clear()
+    assert read(frozenset({a.pk, b.pk, c.pk}), b.pk) == [a, c]
+    assert read(frozenset({a.pk, b.pk, c.pk, d.pk}), a.pk) == [b, c, d]
+    assert read(frozenset({b.pk, c.pk, d.pk}), uuid4()) == [b, c, d]
+    assert compilations == [Operation]
+    assert read(frozenset(), a.pk) == []
+    assert read(frozenset({d.pk, *(uuid4() for _ in range(2000))}), a.pk) == [d]
+
+
+def test_a_uuid_that_is_used_as_text_is_refused(db):
+    read = compiled_once(lambda pk: named(str(pk)))
+    with pytest.raises(ValueError, match="not compared with a UUID column"):
+        read(uuid4())
 
 
 def test_each_thread_uses_its_own_connection(db):
