@@ -82,10 +82,13 @@ def watch_hosts(*, forwarded: bool = False) -> None:
 def watch_clusters() -> None:
     """Check all clusters, their TLS files and the discovery stores.
 
-    A worker leaves to the health monitors what they claim in time.
+    A worker leaves to the health monitors what they claim in time, and a large
+    fleet altogether: there, a task would compete with a monitor that is catching up,
+    which then repeats each full check to get its baseline.
     """
     if _is_delivered(watch_clusters):
-        sweep.check_unclaimed()
+        if Cluster.objects.count() <= sweep.MAX_UNCLAIMED:
+            sweep.check_unclaimed()
         delivery.deliver_due(delivery.MONITOR_GRACE)
     else:
         delivery.deliver_due()

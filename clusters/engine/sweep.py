@@ -217,13 +217,18 @@ def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
 
     Returns None if the cluster is deleted, its checks are paused, or the check failed.
     """
-    for cluster in claims.monitored_clusters().filter(pk=cluster_id):
+    for cluster in _monitored_cluster(cluster_id):
         with isolate_errors(cluster):
             observed = full_check.observe_cluster(cluster)
             return Checked(
                 observed, may_repair and _repair_if_needed(cluster, observed)
             )
     return None
+
+
+@routing.compiled_for_worker
+def _monitored_cluster(cluster_id: uuid.UUID) -> QuerySet[Cluster]:
+    return claims.monitored_clusters().filter(pk=cluster_id)
 
 
 def _check_all(

@@ -40,7 +40,12 @@ class ChannelPool:
         return len(self._open)
 
     def probe(
-        self, address: str, timeout: float, login: EtcdLogin | None, trust: Trust | None
+        self,
+        address: str,
+        timeout: float,
+        login: EtcdLogin | None,
+        trust: Trust | None,
+        peer: MemberReport | None = None,
     ) -> MemberReport:
         """Probe the member at HOST:PORT; never raise.
 
@@ -58,13 +63,13 @@ class ChannelPool:
                 endpoint=address, reachable=False, error=CONNECTION_LOST
             )
         elif login is None:
-            report = probe_client(client, address, timeout, trust)
+            report = probe_client(client, address, timeout, trust, peer)
         else:  # the interceptor records whether this probe needed the credentials
             interceptor = AuthInterceptor(client.channel, address, login)
             interceptor.backs_off = True
             channel = grpc.intercept_channel(client.channel, interceptor)
             report = probe_client(
-                ProbeClient(channel, interceptor), address, timeout, trust
+                ProbeClient(channel, interceptor), address, timeout, trust, peer
             )
         if not (report.serves and self._admit((address, trust), client)):
             client.channel.close()

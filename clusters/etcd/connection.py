@@ -123,19 +123,25 @@ class Connection(ABC):
 class EtcdConnection(Connection):
     """A connection to real members, over gRPC and HTTP.
 
-    With `channels`, probes reuse open channels; otherwise each call dials.
+    With `channels`, it serves one round of probes: they reuse open channels, and only
+    the first serving member is asked for the member list. Otherwise each call dials.
     """
 
     def __init__(
         self, access: Callable[[str], MemberAccess], channels: ChannelPool | None = None
     ) -> None:
         super().__init__(access)
-        self._probe = probe if channels is None else channels.probe
+        self._channels = channels
+        self._peer: MemberReport | None = None
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
         address, login, trust = client_arguments(access)
-        report = self._probe(address, timeout, login, trust)
+        if self._channels is None:
+            report = probe(address, timeout, login, trust)
+        else:
+            report = self._channels.probe(address, timeout, login, trust, self._peer)
+            self._peer = report if report.serves else None
         if access.client.tunnel is not None:
             report = replace(report, endpoint=access.client.address)
             if not report.reachable:

@@ -64,16 +64,24 @@ def probe(
     if address is None:
         return _unreachable_report(endpoint, "this is not HOST:PORT")
     from clusters.etcd.auth import open_member
+    from clusters.etcd.compat import ProbeClient, open_channel
 
-    client = open_member(*address, timeout, login, trust)
+    if login is None:
+        client = ProbeClient(open_channel(endpoint, trust))
+    else:
+        client = open_member(*address, timeout, login, trust)
     try:
         return probe_client(client, endpoint, timeout, trust)
     finally:
-        client.close()
+        client.channel.close()
 
 
 def probe_client(
-    client: Any, endpoint: str, timeout: float, trust: Trust | None
+    client: Any,
+    endpoint: str,
+    timeout: float,
+    trust: Trust | None,
+    peer: MemberReport | None = None,
 ) -> MemberReport:
     """Probe the member at a valid HOST:PORT through its client, and leave that open."""
     from clusters.etcd.compat import grpc
@@ -81,7 +89,7 @@ def probe_client(
     deadline = time.monotonic() + timeout
     try:
         over_http = partial(_fall_back_to_http, endpoint, trust=trust)
-        return query_member(client, endpoint, deadline, over_http)
+        return query_member(client, endpoint, deadline, over_http, peer)
     except grpc.RpcError as error:
         if _is_unauthenticated(client, message := str(error.details())):
             return _fall_back_to_http(endpoint, message, deadline, trust)
@@ -103,10 +111,12 @@ def query_member(
     endpoint: str,
     deadline: float,
     without_login: Callable[[str, float], MemberReport],
+    peer: MemberReport | None = None,
 ) -> MemberReport:
     """Return the member's report; raise RpcError if Status fails.
 
     If the read is not authenticated, `without_login(message, deadline)` replaces it.
+    `peer` is a report of this moment; members that serve together share its list.
     """
     from clusters.etcd.compat import etcdrpc
 
@@ -126,7 +136,9 @@ def query_member(
         substitute = without_login(message, deadline)
         read_error, revision = substitute.error, substitute.revision
     members: tuple[ListedMember, ...] = ()
-    if not status.isLearner:
+    if peer and not read_error and peer.cluster_id == status.header.cluster_id:
+        members = peer.members
+    if not (members or status.isLearner):
         members = _list_members(client, linearizable=not read_error, deadline=deadline)
     alarms, corrupt = parse_alarms(status.errors)
     return MemberReport(

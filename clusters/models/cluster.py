@@ -173,7 +173,7 @@ class Cluster(models.Model):
     def to_spec(self, members: "Iterable[Member] | None" = None) -> ClusterSpec:
         """Return the definition. Pass `members`, in order, if already loaded."""
         if members is None:
-            members = _read_members(self.pk) if self.is_managed else ()
+            members = read_members(self.pk) if self.is_managed else ()
         return ClusterSpec(
             name=self.name,
             size=self.size,
@@ -283,7 +283,7 @@ class Member(models.Model):
 
 
 @compiled_once
-def _read_members(cluster_id: uuid.UUID) -> models.QuerySet[Member]:
+def read_members(cluster_id: uuid.UUID) -> models.QuerySet[Member]:
     rows = Member.objects.filter(cluster_id=cluster_id)
     return rows.select_related("host").order_by("ordinal")
 

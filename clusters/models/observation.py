@@ -15,6 +15,7 @@ from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.models.cluster import Cluster, Member
+from clusters.models.compiled import compiled_once
 from clusters.models.host import Host
 from clusters.models.store import Store
 from clusters.models.transition import StateTransition
@@ -86,8 +87,7 @@ class Observation(models.Model):
         The value is Unix time by the database's clock. A time in the future, from
         before that clock was set back, counts as unknown.
         """
-        rows = cls.objects.filter(cluster_id=cluster_id)
-        for facts, now in rows.values_list("facts", Now()):
+        for facts, now in _cluster_facts(cluster_id):
             if (began_at := float(facts.get("began_at", 0))) <= now.timestamp():
                 return began_at
         return 0.0
@@ -95,18 +95,15 @@ class Observation(models.Model):
     @classmethod
     def outdated(cls, cluster: Cluster) -> OutdatedDefinition | None:
         """Return the differences if the last check found the definition outdated."""
-        row = cls.objects.filter(cluster=cluster).first()
-        return (
-            OutdatedDefinition.from_facts(row.cluster_facts, cluster.generation)
-            if row
-            else None
-        )
+        for facts, _now in _cluster_facts(cluster.pk):
+            return OutdatedDefinition.from_facts(facts, cluster.generation)
+        return None
 
     @classmethod
     def has_unknown_cas(cls, cluster: Cluster) -> bool:
         """Return whether the last check found members with CAs that the panel lacks."""
-        rows = cls.objects.filter(cluster=cluster)
-        return rows.filter(facts__code=unknown_cas.CODE).exists()
+        rows = _cluster_facts(cluster.pk)
+        return any(facts.get("code") == unknown_cas.CODE for facts, _now in rows)
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:
@@ -163,3 +160,8 @@ class Observation(models.Model):
     def code(self) -> str:
         """Return the problem code, if any. Members store it as `cause`."""
         return str(self.facts.get("code") or self.facts.get("cause") or "")[:60]
+
+
+@compiled_once
+def _cluster_facts(cluster_id: uuid.UUID) -> models.QuerySet[Observation, Any]:
+    return Observation.objects.filter(cluster_id=cluster_id).values_list("facts", Now())

@@ -23,11 +23,13 @@ def build_checks(name: str) -> dict[str, Callable[[], object]]:
     from clusters.engine.health import results
     from clusters.engine.hosts.listings import ListingCache
     from clusters.engine.monitor import quick
+    from clusters.engine.monitor.definitions import DefinitionCache
     from clusters.etcd.channels import ChannelPool
     from clusters.models import Cluster, Observation
 
     pk = Cluster.objects.get(name=name).pk
     listings, channels = ListingCache(), ChannelPool(8)
+    load = DefinitionCache().load
 
     def check_fully() -> sweep.Checked:
         checked = sweep.check_cluster(pk, may_repair=False)
@@ -36,10 +38,10 @@ def build_checks(name: str) -> dict[str, Callable[[], object]]:
         return checked
 
     observed = check_fully().observed
-    baseline = quick.Baseline.from_full_check(next(quick.load([pk])), observed, 2)
+    baseline = quick.Baseline.from_full_check(next(load([pk])), observed, 2)
 
     def check_quickly() -> None:
-        due = next(quick.load([pk]))
+        due = next(load([pk]))
         found = baseline and quick.run(
             due, baseline, listings, channels, LISTING_SECONDS
         )

@@ -85,6 +85,7 @@ from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Member, Observation, Operation
+from clusters.models.cluster import read_members
 from clusters.models.credentials import LoginLostError
 from clusters.models.operation import ACTIVE_STATES
 
@@ -162,7 +163,10 @@ def observe_cluster(
 
 
 def _members(cluster: Cluster) -> list[Member]:
-    return list(cluster.members.select_related("host").order_by("ordinal"))
+    members = read_members(cluster.pk)
+    for member in members:
+        member.cluster = cluster
+    return members
 
 
 def inspect_hosts(

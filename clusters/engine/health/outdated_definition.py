@@ -1,9 +1,12 @@
 """Detect an outdated definition, and keep operations from acting on it."""
 
 import threading
+import uuid
 from collections.abc import Mapping
+from typing import Any
 
 from django.db import transaction
+from django.db.models import QuerySet
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
@@ -29,6 +32,7 @@ from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.engine.hosts import provenance
 from clusters.engine.hosts.inventory import Inventory
 from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 from clusters.models.takeovers import find_new_manager
@@ -201,20 +205,24 @@ def detect_outdated(
     """Compare during a health check, listing the hosts only on suspicion."""
     instances = [i for host in observed.hosts.values() for i in host.instances.values()]
     expected = [m for m in spec.members if observed.hosts[m.host].facts.usable]
-    stopped = Operation.objects.filter(
-        cluster=cluster,
-        code=CODE,
-        finished_at__gt=cluster.adopted.get("at", cluster.created_at),
-    )
     has_reason = (
         len(instances) < len(expected)
         or any(len(report.members) > len(spec.peers) for report in reports.values())
         # Members with unknown CAs do not show their member list.
         or any(r.error == TlsFailure.UNKNOWN_AUTHORITY for r in reports.values())
         or provenance.find_unrecorded(cluster, instances)
-        or stopped.exists()
+        or _has_stopped_an_operation(cluster)
     )
     return compare_with_hosts(Inventory(cluster)) if has_reason else None
+
+
+def _has_stopped_an_operation(cluster: Cluster) -> bool:
+    """Return whether an operation has ended as outdated since the last adoption."""
+    since = cluster.adopted.get("at", cluster.created_at)
+    stopped = _stopped_operations(cluster.pk)
+    return bool(stopped) and (
+        Operation.objects.filter(pk__in=stopped, finished_at__gt=since).exists()
+    )
 
 
 def store_adopted_ids(
@@ -251,3 +259,9 @@ def store_adopted_ids(
             cluster.members.filter(name=member.name).update(etcd_id=etcd_id)
     cluster.refresh_from_db()
     return True
+
+
+@compiled_once
+def _stopped_operations(cluster_id: uuid.UUID) -> QuerySet[Operation, Any]:
+    rows = Operation.objects.filter(cluster=cluster_id, code=CODE)
+    return rows.order_by().values_list("pk", flat=True)

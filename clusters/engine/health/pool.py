@@ -4,6 +4,7 @@ import threading
 from collections import Counter, deque
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
+from functools import partial
 
 from django.db import connection
 
@@ -36,25 +37,34 @@ def deactivate(after: float) -> None:
         shorten(after)
 
 
+@dataclass(frozen=True, eq=False, slots=True)
+class _Entry:
+    key: Hashable
+    job: Job
+
+
 class KeyedThreadPool:
-    """Runs each job in a daemon thread, taking the keys in turn."""
+    """Runs jobs in daemon threads, taking the keys in turn."""
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
         self._lock = threading.Lock()
         self._changed = threading.Condition(self._lock)
         self._idle = threading.Condition(self._lock)
-        self._queues: dict[Hashable, deque[Job]] = {}
+        self._queues: dict[Hashable, deque[_Entry]] = {}
         self._running: Counter[Hashable] = Counter()
-        self._active: dict[object, tuple[Hashable, float]] = {}
+        self._active: dict[_Entry, float] = {}
+        self._ended = 0
         self._is_dispatching = False
         # Advances only while no job ends. By real time, jobs that are merely short of
         # CPU would seem to be waiting, and ever more of them would be started.
         self._clock = 0.0
 
-    def submit(self, key: Hashable, job: Job) -> None:
+    def submit(self, key: Hashable, job: Job, *, is_urgent: bool = False) -> None:
+        """Queue a job. One that `is_urgent` precedes the others of its key."""
         with self._lock:
-            self._queues.setdefault(key, deque()).append(job)
+            queue = self._queues.setdefault(key, deque())
+            queue.insert(0 if is_urgent else len(queue), _Entry(key, job))
             self._changed.notify()
             if not self._is_dispatching:
                 threading.Thread(target=self._dispatch, daemon=True).start()
@@ -86,49 +96,64 @@ class KeyedThreadPool:
                 self._is_dispatching = False
 
     def _start_next_or_wait(self) -> None:
-        if not (self._start_next() or self._changed.wait(_POLL_SECONDS)):
+        if entry := self._find_next():
+            # First, so that the job stays queued if no thread can be started.
+            threading.Thread(target=self._work, args=[entry], daemon=True).start()
+            self._begin(entry)
+            return
+        ended = self._ended
+        if not self._changed.wait(_POLL_SECONDS) and ended == self._ended:
             self._clock += _POLL_SECONDS
 
-    def _start_next(self) -> bool:
-        limits, now = self._limits, self._clock
-        active = [key for key, until in self._active.values() if until > now]
+    def _find_next(self) -> _Entry | None:
+        limits = self._limits
+        active = [
+            entry.key for entry, until in self._active.items() if until > self._clock
+        ]
         if len(active) >= limits.active:
-            return False
-        for key in self._queues:
+            return None
+        for key, queue in self._queues.items():
             if (
                 self._running[key] < limits.running_per_key
                 and active.count(key) < limits.active_per_key
             ):
-                self._start(key, now + limits.active_seconds)
-                return True
-        return False
+                return queue[0]
+        return None
 
-    def _start(self, key: Hashable, active_until: float) -> None:
-        token, queue = object(), self._queues[key]
-        arguments = (key, token, queue[0])
-        threading.Thread(target=self._run, args=arguments, daemon=True).start()
-        self._active[token] = (key, active_until)
-        self._running[key] += 1
+    def _begin(self, entry: _Entry) -> None:
+        self._active[entry] = self._clock + self._limits.active_seconds
+        self._running[entry.key] += 1
+        queue = self._queues.pop(entry.key)
         queue.popleft()
-        del self._queues[key]
         if queue:  # behind the other keys
-            self._queues[key] = queue
+            self._queues[entry.key] = queue
 
-    def _run(self, key: Hashable, token: object, job: Job) -> None:
-        def shorten(seconds: float) -> None:
-            with self._lock:
-                until = min(self._active[token][1], self._clock + seconds)
-                self._active[token] = (key, until)
-
-        _current.shorten = shorten
-        try:
+    def _work(self, entry: _Entry | None) -> None:
+        """Run this job, and then others for as long as one may start."""
+        while entry:
+            _current.shorten = partial(self._shorten, entry)
             with logged_errors():
-                job()
-            connection.close()
-        finally:
-            with self._lock:
-                del self._active[token]
-                self._running -= Counter([key])
-                self._changed.notify()
-                if self._is_idle():
-                    self._idle.notify_all()
+                entry.job()
+                # SQLite has no limit of connections, and is slow to reopen.
+                if connection.vendor != "sqlite" or not self._queues:
+                    connection.close()
+            entry = self._end(entry)
+        connection.close()
+
+    def _shorten(self, entry: _Entry, seconds: float) -> None:
+        with self._lock:
+            self._active[entry] = min(self._active[entry], self._clock + seconds)
+
+    def _end(self, entry: _Entry) -> _Entry | None:
+        """Record that a job has ended, and return the thread's next one."""
+        with self._lock:
+            del self._active[entry]
+            self._running[entry.key] -= 1
+            if not self._running[entry.key]:
+                del self._running[entry.key]
+            self._ended += 1
+            if following := self._find_next():
+                self._begin(following)
+            elif self._is_idle():
+                self._idle.notify_all()
+            return following

@@ -5,9 +5,10 @@ import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Self
+from typing import Any, Self
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.health.facts import ClusterHealthFacts
@@ -16,11 +17,19 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import space_samples
 from clusters.engine.health.external_transitions import member_transitions
 from clusters.models import Cluster, Observation, StateTransition
+from clusters.models.compiled import compiled_once
+from clusters.models.compiled_writes import (
+    CompiledWrite,
+    Statement,
+    parameters,
+    update_statement,
+)
 
 log = logging.getLogger(__name__)
 
 # An older result, as from a worker that was frozen, must not be shown as current.
 MAX_AGE_SECONDS = 60.0
+_REPLACED = ("status", "facts", "since", "seen_at")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,10 +48,9 @@ class CheckStart:
 
     @classmethod
     def read(cls, cluster: Cluster) -> Self:
-        rows = Cluster.objects.filter(pk=cluster.pk)
-        return cls.at(
-            *rows.values_list(Now(), "generation", "observation__facts").get()
-        )
+        for row in _starts(cluster.pk):
+            return cls.at(*row)
+        raise Cluster.DoesNotExist
 
     @classmethod
     def at(
@@ -76,7 +84,10 @@ class CheckStart:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckResult:
-    """The unsaved observations of one cluster and its members."""
+    """The unsaved observations of one cluster and its members.
+
+    If it `is_repeat`, only counters differ from the result that `start` has read.
+    """
 
     cluster: Cluster
     start: CheckStart
@@ -84,6 +95,7 @@ class CheckResult:
     members: tuple[Observation, ...]
     reached: RevisionWatermark
     space: SpaceUsage | None
+    is_repeat: bool = False
 
 
 def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
@@ -96,9 +108,7 @@ def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
     by_id = {result.cluster.pk: result for result in results}
     with transaction.atomic():
         # Operations lock the cluster before they delete its observations.
-        clusters = Cluster.objects.filter(pk__in=by_id).order_by("pk")
-        clusters = clusters.select_for_update(skip_locked=not wait, no_key=True)
-        rows = list(clusters.values_list("pk", "generation", Now()))
+        rows = _lock_clusters(frozenset(by_id), wait)
         current = [
             by_id[pk] for pk, number, _ in rows if number == by_id[pk].start.generation
         ]
@@ -115,21 +125,16 @@ class _Batch:
 
     def __init__(self, results: Sequence[CheckResult], now: datetime) -> None:
         self._now = now
-        cluster_ids = [result.cluster.pk for result in results]
-        member_ids = [new.member_id for result in results for new in result.members]
-        rows = Observation.objects.filter(cluster__in=cluster_ids)
-        # Accepting a cluster's data locks its observation first and the cluster second,
-        # so waiting for that lock could deadlock.
-        locked = rows.select_for_update(skip_locked=True)
-        self._clusters = {row.cluster_id: row for row in locked}
-        self._busy: set[uuid.UUID] = set()
-        if missing := set(cluster_ids) - set(self._clusters):
-            existing = rows.filter(cluster__in=missing)
-            self._busy.update(existing.values_list("cluster", flat=True))
-        members = Observation.objects.filter(member__in=member_ids)
-        self._members = {row.member_id: row for row in members}
-        self._changed: list[Observation] = []
-        self._unchanged: list[int] = []
+        cluster_ids = frozenset(result.cluster.pk for result in results)
+        self._clusters = {
+            row.cluster_id: row for row in _lock_observations(cluster_ids)
+        }
+        self._busy = set(_observed_clusters(cluster_ids.difference(self._clusters)))
+        evaluated = frozenset(one.cluster.pk for one in results if not one.is_repeat)
+        self._members = {row.member_id: row for row in _member_observations(evaluated)}
+        self._added: list[Observation] = []
+        self._changed: list[dict[str, Any]] = []
+        self._repeated: list[Observation] = []
         self._transitions: list[StateTransition] = []
         self._samples: dict[uuid.UUID, SpaceUsage] = {}
 
@@ -143,8 +148,11 @@ class _Batch:
         if (age := self._now.timestamp() - start.time) > MAX_AGE_SECONDS:
             log.warning("Dropped a check of %s that took %d s.", result.cluster, age)
             return False
-        for member in result.members:
-            self._replace(self._members.get(member.member_id), member)
+        if result.is_repeat:
+            self._repeated += result.members
+        else:
+            for member in result.members:
+                self._replace(self._members.get(member.member_id), member)
         reached = result.reached.merge(
             RevisionWatermark.from_facts(stored),
             RevisionWatermark.from_facts(start.previous),
@@ -157,23 +165,72 @@ class _Batch:
         return True
 
     def write(self) -> None:
-        Observation.objects.filter(pk__in=self._unchanged).update(seen_at=self._now)
+        _update.many(self._changed)
+        _update_member.many(
+            [
+                {"member_id": row.member_id, "facts": row.facts, "seen_at": self._now}
+                for row in self._repeated
+            ]
+        )
         for subject in ("cluster", "member"):
             Observation.objects.bulk_create(
-                [row for row in self._changed if getattr(row, f"{subject}_id")],
+                [row for row in self._added if getattr(row, f"{subject}_id")],
                 update_conflicts=True,
                 unique_fields=[subject],
-                update_fields=["status", "facts", "since", "seen_at"],
+                update_fields=_REPLACED,
             )
         StateTransition.objects.bulk_create(self._transitions)
         space_samples.store(self._samples)
 
     def _replace(self, old: Observation | None, new: Observation) -> None:
-        if old and (old.status, old.facts) == (new.status, new.facts):
-            self._unchanged.append(old.pk)
-            return
         new.seen_at = self._now
         new.since = old.since if old and new.has_same_condition(old) else self._now
-        self._changed.append(new)
+        if old:
+            self._changed.append({"id": old.pk} | {n: vars(new)[n] for n in _REPLACED})
+        else:
+            self._added.append(new)
         if transition := new.transition_from(old):
             self._transitions.append(transition)
+
+
+@compiled_once
+def _starts(cluster_id: uuid.UUID) -> QuerySet[Cluster, Any]:
+    rows = Cluster.objects.filter(pk=cluster_id)
+    return rows.values_list(Now(), "generation", "observation__facts")
+
+
+@compiled_once
+def _lock_clusters(ids: frozenset[uuid.UUID], wait: bool) -> QuerySet[Cluster, Any]:  # noqa: FBT001 (compiled_once takes no keywords)
+    rows = Cluster.objects.filter(pk__in=ids).order_by("pk")
+    rows = rows.select_for_update(skip_locked=not wait, no_key=True)
+    return rows.values_list("pk", "generation", Now())
+
+
+@compiled_once
+def _lock_observations(cluster_ids: frozenset[uuid.UUID]) -> QuerySet[Observation]:
+    # Accepting a cluster's data locks its observation first and the cluster second,
+    # so waiting for that lock could deadlock.
+    rows = Observation.objects.filter(cluster__in=cluster_ids)
+    return rows.select_for_update(skip_locked=True)
+
+
+@compiled_once
+def _observed_clusters(ids: frozenset[uuid.UUID]) -> QuerySet[Observation, Any]:
+    return Observation.objects.filter(cluster__in=ids).values_list("cluster", flat=True)
+
+
+@compiled_once
+def _member_observations(cluster_ids: frozenset[uuid.UUID]) -> QuerySet[Observation]:
+    return Observation.objects.filter(member__cluster__in=cluster_ids)
+
+
+@CompiledWrite
+def _update() -> Statement:
+    rows = Observation.objects.filter(**parameters(Observation, "id"))
+    return update_statement(rows, **parameters(Observation, *_REPLACED))
+
+
+@CompiledWrite
+def _update_member() -> Statement:
+    rows = Observation.objects.filter(**parameters(Observation, "member_id"))
+    return update_statement(rows, **parameters(Observation, "facts", "seen_at"))

@@ -4,6 +4,7 @@ import uuid
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
+from django.db.models import Q
 from django.utils import timezone
 
 from clusters.core.health.space import DAY, RESOLUTIONS, SpaceUsage
@@ -36,12 +37,10 @@ def store(spaces: Mapping[uuid.UUID, SpaceUsage]) -> None:
         for resolution in RESOLUTIONS
     )
     SpaceSample.objects.bulk_create(rows, ignore_conflicts=True)
+    expired = Q()
     for resolution in RESOLUTIONS:
-        SpaceSample.objects.filter(
-            cluster__in=spaces,
-            every=resolution.every,
-            at__lt=_to_datetime(now - resolution.kept),
-        ).delete()
+        expired |= Q(every=resolution.every, at__lt=_to_datetime(now - resolution.kept))
+    SpaceSample.objects.filter(expired, cluster__in=spaces).delete()
 
 
 def _to_datetime(seconds: float) -> datetime:

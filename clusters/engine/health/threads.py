@@ -16,15 +16,19 @@ _current = threading.local()
 
 
 @contextmanager
-def database_slot() -> Iterator[None]:
-    """Wait for one of the process's slots, and close the connection afterwards."""
+def database_slot(*, keeps_sqlite: bool = False) -> Iterator[None]:
+    """Wait for one of the process's slots, and close the connection afterwards.
+
+    A thread of `KeyedThreadPool` `keeps_sqlite` open for its next job.
+    """
     with _slots:
         _current.has_slot = True
         try:
             yield
         finally:
             _current.has_slot = False
-            connection.close()
+            if not (keeps_sqlite and connection.vendor == "sqlite"):
+                connection.close()
 
 
 @contextmanager

@@ -11,11 +11,14 @@ are always recorded.
 import uuid
 from collections.abc import Collection
 
+from django.db.models import QuerySet
+
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedInstance, ObservedObject
 from clusters.core.operations.kinds import select_kinds
 from clusters.core.plan import StepKind
 from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationState
 
 
@@ -27,7 +30,7 @@ def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> se
         for observed in objects
         if observed.id not in adopted and (creator := get_creator_id(observed))
     }
-    rows = Operation.objects.only("kind", "state").in_bulk(set(creators.values()))
+    rows = {row.pk: row for row in _operations(frozenset(creators.values()))}
     return {
         observed.id
         for observed in objects
@@ -63,3 +66,8 @@ def _has_created(operation: Operation | None, observed: ObservedObject) -> bool:
     ):
         return steps.exists()
     return steps.filter(kind=StepKind.CREATE_MEMBER).exists()
+
+
+@compiled_once
+def _operations(ids: frozenset[uuid.UUID]) -> QuerySet[Operation]:
+    return Operation.objects.filter(pk__in=ids).order_by().only("kind", "state")

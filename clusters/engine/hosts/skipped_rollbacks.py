@@ -1,9 +1,15 @@
 """Find the members that still have an instance which a rollback had to leave."""
 
+import uuid
+from typing import Any
+
+from django.db.models import QuerySet
+
 from clusters.core.observed import ObservedCluster
 from clusters.core.spec import ClusterSpec
 from clusters.engine.hosts.provenance import get_creator_id
-from clusters.models import Cluster, Operation
+from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.compiled import compiled_once
 from clusters.models.step import get_skipped_removals
 
 
@@ -11,12 +17,7 @@ def find_outdated_members(
     cluster: Cluster, spec: ClusterSpec, observed: ObservedCluster
 ) -> frozenset[str]:
     """Return the members whose instance no later operation has recreated."""
-    removals = get_skipped_removals().filter(operation__cluster=cluster)
-    skipped_at = dict(
-        removals.order_by("operation__created_at").values_list(
-            "target", "operation__created_at"
-        )
-    )
+    skipped_at = dict(_skipped_removals(cluster.pk))
     return frozenset(
         member.name
         for member in spec.members
@@ -28,3 +29,10 @@ def find_outdated_members(
             pk=creator, created_at__lte=skipped_at[member.name]
         ).exists()
     )
+
+
+@compiled_once
+def _skipped_removals(cluster_id: uuid.UUID) -> QuerySet[StepRecord, Any]:
+    removals = get_skipped_removals().filter(operation__cluster=cluster_id)
+    created_at = "operation__created_at"
+    return removals.order_by(created_at).values_list("target", created_at)

@@ -44,7 +44,9 @@ def enroll() -> Fleet:
 
 
 def are_health_checks_behind() -> bool:
-    return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
+    """Return whether a cluster waits to be claimed, or for its first check."""
+    waiting = Q(next_check_at__lt=Now() - _OVERDUE) | Q(observation=None)
+    return monitored_clusters().filter(waiting).exists()
 
 
 def claim_due(

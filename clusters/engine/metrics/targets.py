@@ -16,8 +16,8 @@ from clusters.core.spec import Role
 from clusters.engine import wiring
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.host_clients import has_credentials
-from clusters.engine.monitor import quick
-from clusters.engine.monitor.quick import DueCluster
+from clusters.engine.monitor import definitions
+from clusters.engine.monitor.definitions import DueCluster
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.models import Member, MetricScrape
 from clusters.models.credentials import LoginLostError
@@ -72,7 +72,7 @@ class TargetLoader:
                 found.append(DueScrape(row, etcd, targets[row.pk]))
             else:
                 missing[row.pk] = row
-        for due in quick.load(missing) if missing else ():
+        for due in definitions.load(missing) if missing else ():
             row = missing[due.cluster.pk]
             # Without its credentials, an external cluster gets no health checks either.
             with isolate_errors(due.cluster), suppress(LoginLostError):

@@ -26,7 +26,8 @@ from clusters.engine.health.threads import database_slot, logged_errors
 from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
-from clusters.engine.monitor.quick import Baseline, DueCluster
+from clusters.engine.monitor.definitions import DefinitionCache, DueCluster
+from clusters.engine.monitor.quick import Baseline
 from clusters.engine.tls import delivery
 from clusters.etcd.channels import ChannelPool
 from clusters.models import Cluster, Host, Observation, StateTransition, Store
@@ -83,9 +84,12 @@ class Monitor:
         self._general_pool = KeyedThreadPool(GENERAL_POOL)
         self._external_pool = KeyedThreadPool(EXTERNAL_POOL)
         self._delivery_pool = KeyedThreadPool(DELIVERY_POOL)
+        self._definitions = DefinitionCache()
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._periodic: set[uuid.UUID] = set()
+        self._first: set[uuid.UUID] = set()  # in their first check by this monitor
+        self._known: set[uuid.UUID] = set()
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = 0
@@ -141,24 +145,30 @@ class Monitor:
 
     def _start_due_clusters(self) -> None:
         share = self._cluster_count * TICK_SECONDS / self._interval
-        # A monitor that falls behind leaves the rest to other workers.
-        spare = int(_BATCH_HEADROOM * share) - self._healthy_pool.backlog()
+        # A monitor that falls behind leaves the rest to other workers. Claims go by
+        # age, so after a start no cluster is checked again while others still wait.
+        self._first &= self._running
+        backlog = self._healthy_pool.backlog() + len(self._first)
+        spare = int(_BATCH_HEADROOM * share) - backlog
         limit = _MIN_BATCH + max(spare, 0)
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
         self._periodic &= self._running
-        for due in quick.load(waiting):
+        for due in self._definitions.load(waiting):
             self._start(due, is_requested=due.cluster.pk in requested)
 
     def _start(self, due: DueCluster, *, is_requested: bool) -> None:
         cluster_id = due.cluster.pk
         self._running.add(cluster_id)
+        if cluster_id not in self._known:
+            self._known.add(cluster_id)
+            self._first.add(cluster_id)
         baseline = self._baselines.get(cluster_id)
         if not due.spec.is_managed:
             self._start_external(due, is_requested=is_requested)
-        elif is_requested or not baseline or not due.allows_quick_check(baseline):
+        elif is_requested or not baseline or not baseline.allows_quick_check(due):
             self._start_full(due, is_requested=is_requested)
         elif baseline.is_expired and len(self._periodic) < MAX_PERIODIC_CHECKS:
             self._periodic.add(cluster_id)
@@ -182,7 +192,7 @@ class Monitor:
         check = partial(self._check_quickly, due, baseline)
 
         def check_with_database() -> None:
-            with database_slot():
+            with database_slot(keeps_sqlite=True):
                 check()
 
         if due.is_healthy:
@@ -198,11 +208,14 @@ class Monitor:
             )
         finally:
             if result is None:
-                self._start_full(due, is_requested=False)
+                self._start_full(due, is_requested=False, is_urgent=True)
             else:
                 self._results.append(result)
 
-    def _start_full(self, due: DueCluster, *, is_requested: bool) -> None:
+    def _start_full(
+        self, due: DueCluster, *, is_requested: bool, is_urgent: bool = False
+    ) -> None:
+        """Queue a full check: first if the cluster has changed or a request waits."""
         cluster_id = due.cluster.pk
 
         def check() -> None:
@@ -216,11 +229,14 @@ class Monitor:
                 self._baselines[cluster_id] = baseline
 
         self._baselines.pop(cluster_id, None)
-        self._general_pool.submit(due.spec.hosts, partial(self._run, cluster_id, check))
+        # A new cluster counts as requested too, but nothing waits for it.
+        is_urgent |= is_requested and due.status is not None
+        job = partial(self._run, cluster_id, check)
+        self._general_pool.submit(due.spec.hosts, job, is_urgent=is_urgent)
 
     def _run(self, subject: Hashable, check: Callable[[], None]) -> None:
         try:
-            with database_slot():
+            with database_slot(keeps_sqlite=True):
                 check()
         finally:
             self._running.discard(subject)
@@ -284,6 +300,8 @@ class Monitor:
         for cluster_id, baseline in self._baselines.copy().items():
             if baseline.is_obsolete:
                 self._baselines.pop(cluster_id, None)
+        self._known.intersection_update(Cluster.objects.values_list("pk", flat=True))
+        self._definitions.keep_only(self._known)
         self.channels.close_idle()
         wiring.close_idle_connections()
         StateTransition.delete_expired()

@@ -7,20 +7,21 @@ never rest on cached data.
 """
 
 import time
-import uuid
-from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, fields, replace
 from itertools import takewhile
-from typing import Any, Self
+from operator import attrgetter
+from typing import NamedTuple, Self, cast
 
-from django.db.models import QuerySet
-from django.db.models.functions import Now
+from django.utils import timezone
 
 from clusters.core.etcd.access import Credentials
-from clusters.core.health.status import FROZEN, ClusterState
+from clusters.core.health.status import FROZEN
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.observed import (
     NO_ANSWER,
+    MemberReport,
     ObservedCluster,
     ObservedHost,
     ObservedInstance,
@@ -34,10 +35,9 @@ from clusters.engine.health.pool import deactivate
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts.listings import Listing, ListingCache
+from clusters.engine.monitor.definitions import DueCluster
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.channels import ChannelPool
-from clusters.models import CertificateAuthority, Cluster, Host, Member
-from clusters.models.compiled import compiled_once
 from clusters.models.credentials import LoginLostError
 
 # Listings omit some details, such as a container's restart policy, so a full check is
@@ -46,21 +46,32 @@ MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
 # Stored facts that a quick check cannot confirm.
 _NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
+_COUNTERS = ("raft_index", "revision")
+_state = attrgetter(*(f.name for f in fields(MemberReport) if f.name not in _COUNTERS))
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
+class _Evaluation(NamedTuple):
+    reports: Mapping[str, MemberReport]
+    result: CheckResult
+
+
+@dataclass(kw_only=True, slots=True)
 class Baseline:
-    """The hosts' state at the last full check of a cluster whose members all ran."""
+    """The hosts' state at the last full check of a cluster whose members all ran.
+
+    `last` is the latest quick check since then.
+    """
 
     spec: ClusterSpec
     generation: int
     observed: ObservedCluster
     signature: int
     expires_at: float
+    last: _Evaluation | None = None
 
     @classmethod
     def from_full_check(
-        cls, due: "DueCluster", observed: ObservedCluster, cluster_count: int
+        cls, due: DueCluster, observed: ObservedCluster, cluster_count: int
     ) -> Self | None:
         """Return the baseline, or None if the cluster needs full checks."""
         spec, hosts = due.spec, observed.hosts.values()
@@ -92,93 +103,22 @@ class Baseline:
         """Return whether the full check must not be postponed any longer."""
         return time.monotonic() >= self.expires_at + MAX_BASELINE_SECONDS
 
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class DueCluster:
-    """The rows of a claimed cluster, and the status that is stored for it."""
-
-    cluster: Cluster
-    spec: ClusterSpec
-    members: list[Member]
-    hosts: Mapping[str, Host]
-    status: str | None
-    start: CheckStart
-    authorities: tuple[CertificateAuthority, ...] = ()
-
-    @property
-    def is_healthy(self) -> bool:
-        return self.status == ClusterState.HEALTHY
-
-    def allows_quick_check(self, baseline: Baseline) -> bool:
+    def allows_quick_check(self, due: DueCluster) -> bool:
         """Return whether the baseline is current and the stored result agrees with it.
 
         Another worker may have stored a newer result, or the clock been set back.
         """
-        stored = self.start.previous
+        stored = due.start.previous
         return (
-            not baseline.is_obsolete
-            and stored.get("instances") == baseline.signature
+            not self.is_obsolete
+            and stored.get("instances") == self.signature
             and not any(stored.get(name) for name in _NEED_FULL_CHECKS)
             # Only a full check reads the connections between hosts.
-            and (self.is_healthy or len(self.spec.hosts) == 1)
-            and self.start.last_full_check <= self.start.time
-            and self.start.generation == baseline.generation
-            and self.spec == baseline.spec
+            and (due.is_healthy or len(due.spec.hosts) == 1)
+            and due.start.last_full_check <= due.start.time
+            and due.start.generation == self.generation
+            and (due.spec is self.spec or due.spec == self.spec)
         )
-
-
-def load(cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
-    """Read the clusters with their members, hosts and observations in four queries.
-
-    A fifth reads the CAs, if any cluster has TLS.
-    """
-    ids = frozenset(cluster_ids)
-    # First, so that a change during these queries invalidates the result.
-    stored = {row[0]: row[1:] for row in _stored_states(ids)}
-    rows = _members(ids)
-    hosts = Host.objects.in_bulk({member.host_id for member in rows})
-    members: dict[uuid.UUID, list[Member]] = {}
-    for member in rows:
-        member.host = hosts[member.host_id]
-        members.setdefault(member.cluster_id, []).append(member)
-    specs = {one: one.to_spec(members.get(one.pk, [])) for one in _clusters(ids)}
-    with_tls = [cluster for cluster, spec in specs.items() if spec.has_certificates]
-    authorities: dict[uuid.UUID, list[CertificateAuthority]] = {}
-    for authority in _authorities(frozenset(cluster.pk for cluster in with_tls)):
-        authorities.setdefault(authority.cluster_id, []).append(authority)
-    for cluster, spec in specs.items():
-        now, generation, status, facts = stored[cluster.pk]
-        own = members.get(cluster.pk, [])
-        yield DueCluster(
-            cluster=cluster,
-            spec=spec,
-            members=own,
-            hosts={member.host.name: member.host for member in own},
-            status=status,
-            start=CheckStart.at(now, generation, facts),
-            authorities=tuple(authorities.get(cluster.pk, ())),
-        )
-
-
-@compiled_once
-def _stored_states(ids: frozenset[uuid.UUID]) -> QuerySet[Cluster, Any]:
-    columns = ("pk", Now(), "generation", "observation__status", "observation__facts")
-    return Cluster.objects.filter(pk__in=ids).order_by().values_list(*columns)
-
-
-@compiled_once
-def _members(ids: frozenset[uuid.UUID]) -> QuerySet[Member]:
-    return Member.objects.filter(cluster__in=ids)
-
-
-@compiled_once
-def _clusters(ids: frozenset[uuid.UUID]) -> QuerySet[Cluster]:
-    return Cluster.objects.filter(pk__in=ids).order_by().select_related("external")
-
-
-@compiled_once
-def _authorities(ids: frozenset[uuid.UUID]) -> QuerySet[CertificateAuthority]:
-    return CertificateAuthority.objects.filter(cluster__in=ids)
 
 
 def run(
@@ -200,15 +140,53 @@ def run(
     if probes is None:
         return None
     start = replace(due.start, is_quick=True)
-    check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
-    result = full_check.evaluate(check, baseline.observed, probes)
+    result = baseline.last and _repeat(baseline.last, due, start, probes.reports)
+    if not result:
+        check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
+        result = full_check.evaluate(check, baseline.observed, probes)
     facts = result.observation.cluster_facts
-    needs_diagnosis = (
+    if (
         facts["serving"] != start.previous.get("serving")
         or facts["found_id"]
         or any(member.code not in {"", FROZEN} for member in result.members)
-    )
-    return None if needs_diagnosis else result
+    ):
+        return None
+    baseline.last = _Evaluation(probes.reports, result)
+    return result
+
+
+def _repeat(
+    last: _Evaluation,
+    due: DueCluster,
+    start: CheckStart,
+    reports: Mapping[str, MemberReport],
+) -> CheckResult | None:
+    """Return the last result with new counters, or None if anything else may differ.
+
+    That result must be the stored one, and without an issue, whose text can depend on
+    the counters or the time.
+    """
+    result, stored = last.result, start.previous
+    facts = result.observation.cluster_facts
+    if not (
+        due.is_healthy
+        and due.cluster is result.cluster
+        and stored.get("probed_at") == result.start.time
+        and stored.get("reached") == facts.get("reached")
+        and not (facts.get("code") or facts.get("proposed_quota"))
+        and all(_state(one) == _state(last.reports[n]) for n, one in reports.items())
+    ):
+        return None
+    revision = max(report.revision for report in reports.values())
+    before = RevisionWatermark.from_facts(stored)
+    reached = before.advance(revision, timezone.now().isoformat())
+    if reached.went_back:
+        return None
+    names = {member.pk: member.name for member in due.members}
+    for row in result.members:
+        report = reports[names[cast("int", row.member_id)]]
+        row.facts.update(raft_index=report.raft_index, revision=report.revision)
+    return replace(result, start=start, reached=reached, is_repeat=True)
 
 
 def _are_hosts_unchanged(

@@ -1,5 +1,7 @@
 """Probes of real members over channels that stay open."""
 
+from dataclasses import replace
+
 import psutil
 import pytest
 
@@ -65,3 +67,11 @@ def test_an_open_channel_follows_authentication_being_enabled(build, pool):
     enable_auth(site.spec.members[0])
     report = pool.probe(endpoint, TIMEOUT, root, None)
     assert (report.serves, report.is_authenticated, len(pool)) == (True, True, 1)
+
+
+def test_only_members_of_one_cluster_share_a_member_list(build, pool):
+    _, (first, second, _) = build(3)
+    peer = pool.probe(first, TIMEOUT, None, None)
+    assert pool.probe(second, TIMEOUT, None, None, peer).members is peer.members
+    foreign = replace(peer, cluster_id=1, members=peer.members[:1])
+    assert len(pool.probe(second, TIMEOUT, None, None, foreign).members) == 3

@@ -1,6 +1,7 @@
 """The monitor confirms healthy clusters cheaply, and isolates those that hang."""
 
 import threading
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -15,8 +16,9 @@ from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.health import claims, full_check, results, threads
 from clusters.engine.monitor import loop, quick
+from clusters.engine.monitor.definitions import DefinitionCache
 from clusters.etcd.fake_connection import FakeConnection
-from clusters.models import Cluster, Installation, Observation, Operation
+from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
 from tests.builders import cluster_row, host_row
 from tests.engine.health.conftest import make_due
 from tests.up.panels import TIMEOUT_SECONDS, until
@@ -58,6 +60,93 @@ def test_a_quick_check_stores_the_same_as_a_full_one(cluster, run_round, monkeyp
     assert stable_facts() == facts
     assert stored().since == before.since
     assert not Observation.objects.filter(host=None, seen_at__lte=before.seen_at)
+
+
+def report_changes(monkeypatch, **changes):
+    """Add these numbers to the fields of every report."""
+    probe = FakeConnection.probe
+
+    def changed(*arguments):
+        report = probe(*arguments)
+        return replace(
+            report, **{k: getattr(report, k) + n for k, n in changes.items()}
+        )
+
+    monkeypatch.setattr(FakeConnection, "probe", changed)
+
+
+def test_new_counters_are_stored_without_an_evaluation(cluster, run_round, monkeypatch):
+    run_round()
+    run_round()
+    before = stored()
+    report_changes(monkeypatch, raft_index=5, revision=3)
+    evaluated = calls_of(monkeypatch, full_check, "evaluate")
+    loaded = calls_of(monkeypatch, Cluster, "to_spec")
+    run_round()
+    assert (evaluated, loaded) == ([], [])
+    now, facts = stored(), stable_facts()
+    assert now.facts["reached"]["revision"] == before.facts["reached"]["revision"] + 3
+    assert now.facts["probed_at"] > before.facts["probed_at"]
+    assert now.since == before.since
+    assert not Observation.objects.filter(host=None, seen_at__lte=before.seen_at)
+    full_check.observe_cluster(cluster)
+    assert stable_facts() == facts
+
+
+def test_a_new_size_is_evaluated(cluster, run_round, monkeypatch):
+    run_round()
+    run_round()
+    size = stored().facts["db_size"]
+    report_changes(monkeypatch, db_size=4096)
+    run_round()
+    assert stored().facts["db_size"] == size + 4096
+
+
+@pytest.mark.guarantee
+def test_a_lower_revision_is_never_a_repeat(cluster, run_round, monkeypatch):
+    with monkeypatch.context() as ahead:
+        report_changes(ahead, revision=100)
+        for _ in range(3):
+            run_round()
+    run_round()
+    assert stored().facts["code"] == "data_anew"
+    assert queries.cluster_page("a").went_back
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda: Cluster.objects.update(hands_off=True),
+        lambda: Member.objects.filter(name="etcd2").update(etcd_id="1f"),
+        lambda: Host.objects.update(zone="east"),
+    ],
+    ids=["cluster", "member", "host"],
+)
+def test_a_definition_is_kept_until_one_of_its_rows_changes(cluster, change):
+    cache = DefinitionCache()
+    (first,) = cache.load([cluster.pk])
+    make_due()
+    (second,) = cache.load([cluster.pk])
+    change()
+    (third,) = cache.load([cluster.pk])
+    assert first.cluster is second.cluster is not third.cluster
+
+
+def test_first_checks_that_are_pending_reduce_the_claims(host, monitor, monkeypatch):
+    for number in range(4):
+        cluster_row(f"new{number}", host=host, first_port=30_000 + 20 * number)
+    release = threading.Event()
+    monkeypatch.setattr(loop, "_MIN_BATCH", 0)
+    monkeypatch.setattr(claims, "interval_seconds", lambda _: 1.0)
+    monkeypatch.setattr(
+        sweep, "check_cluster", lambda *_, **__: release.wait(60) and None
+    )
+    try:
+        for _ in range(3):
+            monitor.tick()
+    finally:
+        release.set()
+    assert Cluster.objects.filter(next_check_at=None).count() == 2
 
 
 def test_a_host_is_listed_once_for_all_its_clusters(

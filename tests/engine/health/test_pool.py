@@ -79,3 +79,14 @@ def test_the_backlog_omits_jobs_behind_ones_that_hang(release):
         pool.submit("key", wait)
     until(lambda: len(started) == 1 + 3)
     assert (busy.backlog(), hung.backlog()) == (4, 0)
+
+
+def test_an_urgent_job_precedes_the_queued_ones(release):
+    pool, started = pool_with(3600), []
+    pool.submit("host", lambda: started.append("running") or release.wait(60))
+    until(lambda: started)
+    pool.submit("host", partial(started.append, "queued"))
+    pool.submit("host", partial(started.append, "urgent"), is_urgent=True)
+    release.set()
+    assert pool.wait(TIMEOUT_SECONDS)
+    assert started == ["running", "urgent", "queued"]
