@@ -84,6 +84,8 @@ def main() -> int:
     arguments = _arguments()
     outcomes, left_out = [], []
     before = machine.facts()
+    if (load := os.getloadavg()[0]) > 1:
+        print_error(f"Warning: the load is {load:.1f}. Figures need an idle machine.")
     for name in arguments.figures:
         print_error(f"{name} …")
         try:

@@ -1,13 +1,15 @@
 """Simulated etcd members behind real gRPC servers, and the engines that list them.
 
-`python -m tests.bench.simulator JSON` serves a `Fleet`. Each input line is a number:
-that many clusters hang from then on. The reply is the count of member checks answered.
+`python -m tests.bench.simulator JSON` serves a `Fleet`. An input line has two numbers:
+that many clusters hang from then on, and the cluster with that number has no leader.
+The reply is the count of member checks answered.
 
 Like etcd, a member serves gRPC and /metrics on one port. The page is the file
 `METRICS_PAGE` in the fleet's folder, from a real member of three, with other IDs.
 """
 
 import asyncio
+import copy
 import json
 import re
 import resource
@@ -41,15 +43,20 @@ class Simulator:
 
     def __init__(self, process: Popen[str]) -> None:
         self.process = process
-        self._hung = 0
+        self._hung, self._leaderless = 0, -1
 
     def hang(self, clusters: int) -> None:
         """Make the first clusters accept connections and answer nothing."""
         self._hung = clusters
         self.member_checks()
 
+    def remove_leader(self, cluster: int) -> None:
+        """Make this cluster lose its quorum, and the previous one regain it."""
+        self._leaderless = cluster
+        self.member_checks()
+
     def member_checks(self) -> int:
-        self.process.stdin.write(f"{self._hung}\n")
+        self.process.stdin.write(f"{self._hung} {self._leaderless}\n")
         self.process.stdin.flush()
         return int(self.process.stdout.readline())
 
@@ -71,7 +78,7 @@ class _Members:
     """The members, behind one gRPC server. The index grows, as on a cluster in use."""
 
     def __init__(self, page: str) -> None:
-        self.hung = 0
+        self.hung, self.leaderless = 0, -1
         self.checks = 0
         self._open: list[Any] = []
         self._page = page
@@ -157,6 +164,9 @@ class _Members:
             if isinstance(response, etcdrpc.StatusResponse):
                 self.checks += 1
                 response.raftIndex += 1
+                if number == self.leaderless:
+                    response = copy.deepcopy(response)
+                    response.leader = 0
             return response.SerializeToString()
 
         return grpc.unary_unary_rpc_method_handler(respond)
@@ -239,7 +249,7 @@ async def _main(fleet: Fleet) -> None:
         for member in spec.members:
             await members.serve(number, spec, member)
     while line := await asyncio.to_thread(sys.stdin.readline):
-        members.hung = int(line)
+        members.hung, members.leaderless = map(int, line.split())
         sys.stdout.write(f"{members.checks}\n")
         sys.stdout.flush()
 

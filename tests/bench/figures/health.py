@@ -7,6 +7,7 @@ CLUSTERS sets another size. Linux only.
 """
 
 import os
+import random
 import sqlite3
 import statistics
 import threading
@@ -14,6 +15,7 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -33,9 +35,11 @@ from tests.bench.simulator import METRICS_PAGE, Simulator, simulated
 from tests.external_etcd import running_etcd
 from tests.ports import free_ports
 from tests.up.panels import Panel, is_monitor, until
+from tests.webhook_receiver import WebhookReceiver
 
 CLUSTERS, HOSTS = 1000, 10
-TARGET_CPU, TARGET_AGE, TARGET_GROWTH = 3.0, 15.0, 1.2
+TARGET_CPU, TARGET_AGE, TARGET_GROWTH = 2.0, 15.0, 1.2
+TARGET_START, TARGET_ALERT = 60.0, 30.0
 WINDOW_SECONDS, WINDOWS = 20.0, 3
 REFERENCE_CHECKS = 1000
 
@@ -70,7 +74,9 @@ def measure(count: int) -> list[Outcome]:
     size = int(os.environ.get("CLUSTERS") or CLUSTERS)
     hung = size // 10
     with _bench(size) as bench:
+        start = bench.time_start()
         healthy = bench.phase(0, count)
+        alerts = bench.time_alerts(count)
         memory = bench.monitor().memory_full_info().pss / 1e6
         troubled = bench.phase(hung, count)
     cpu = pairs.ratios_of(healthy.cpu)
@@ -81,6 +87,8 @@ def measure(count: int) -> list[Outcome]:
     ]
     return [
         of_ratios("health: CPU", TARGET_CPU, cpu, notes),
+        _slowest(f"health: start until {size} are checked", TARGET_START, [start]),
+        _slowest("health: quorum lost to webhook", TARGET_ALERT, alerts),
         _age(f"health: oldest check of {size}", healthy),
         _age(f"health: the same, {hung} hung", troubled),
         _scrapes(f"health: scrape interval of {size}", healthy),
@@ -90,6 +98,18 @@ def measure(count: int) -> list[Outcome]:
         ),
         _growth(f"health: create, {hung} hung", troubled.creates, healthy.creates),
     ]
+
+
+def _slowest(figure: str, target: float, seconds: list[float]) -> Outcome:
+    return Outcome(
+        figure=figure,
+        target=target,
+        unit="s",
+        median=max(seconds),
+        least=min(seconds),
+        most=max(seconds),
+        count=len(seconds),
+    )
 
 
 def _age(figure: str, phase: Phase) -> Outcome:
@@ -148,8 +168,27 @@ class Bench:
     def monitor(self) -> psutil.Process:
         return next(p for p in self._worker() if is_monitor(p))
 
-    def phase(self, hung: int, creates: int) -> Phase:
-        self._simulator.hang(hung)
+    def time_start(self) -> float:
+        """Return the seconds from the panel's start until every cluster is healthy."""
+        self._await_states(0)
+        return time.time() - psutil.Process(self._panel.process.pid).create_time()
+
+    def time_alerts(self, count: int) -> list[float]:
+        """Return the seconds from each of `count` losses of a quorum to its webhook."""
+        seconds = []
+        with WebhookReceiver() as receiver:
+            channel = {"name": "bench", "url": receiver.url}
+            self._door.rest.call("POST", "/channels/", channel)
+            for number in random.sample(range(self._fleet.clusters), count):
+                name, began = self._fleet.spec(number).name, time.monotonic()
+                self._simulator.remove_leader(number)
+                until(partial(receiver.alerts, rule="no_quorum", subject=name))
+                seconds.append(time.monotonic() - began)
+            self._simulator.remove_leader(-1)
+            self._door.rest.call("DELETE", "/channels/bench/")
+        return seconds
+
+    def _await_states(self, hung: int) -> None:
         expected = self._fleet.clusters
         states = ["healthy"] * (expected - hung) + ["unreachable"] * hung
         until(
@@ -157,8 +196,12 @@ class Bench:
             600,
             lambda: str({row[1] for row in self._observations()}),
         )
+
+    def phase(self, hung: int, creates: int) -> Phase:
+        self._simulator.hang(hung)
+        self._await_states(hung)
         threading.Event().wait(WINDOW_SECONDS)  # the channels open
-        others = [self._fleet.spec(n).name for n in range(hung, expected)]
+        others = [self._fleet.spec(n).name for n in range(hung, self._fleet.clusters)]
         with self._sampling() as (seen, scraped):
             cpu = [self._cpu_window() for _ in range(WINDOWS)]
             times = [self._create(f"real-{hung}-{n}") for n in range(creates)]
