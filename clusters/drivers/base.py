@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, cast, runtime_checkable
 
 from clusters.core.errors import BackendError
 from clusters.core.hosts.instance_config import InstanceConfig
@@ -437,9 +437,10 @@ def first_certificate(content: str) -> str:
 
 def networks_of(driver: Driver) -> NetworkDriver:
     """Return the driver's network methods; raise BackendError if it has none."""
-    if not isinstance(driver, NetworkDriver):
+    # Each probe calls this, and only `issubclass` caches its answer for a protocol.
+    if not issubclass(type(driver), NetworkDriver):
         raise _unsupported()
-    return driver
+    return cast("NetworkDriver", driver)
 
 
 def services_of(driver: Driver) -> ServiceDriver:
