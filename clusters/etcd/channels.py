@@ -45,7 +45,7 @@ class ChannelPool:
         timeout: float,
         login: EtcdLogin | None,
         trust: Trust | None,
-        peer: MemberReport | None = None,
+        previous: MemberReport | None = None,
     ) -> MemberReport:
         """Probe the member at HOST:PORT; never raise.
 
@@ -63,13 +63,13 @@ class ChannelPool:
                 endpoint=address, reachable=False, error=CONNECTION_LOST
             )
         elif login is None:
-            report = probe_client(client, address, timeout, trust, peer)
+            report = probe_client(client, address, timeout, trust, previous)
         else:  # the interceptor records whether this probe needed the credentials
             interceptor = AuthInterceptor(client.channel, address, login)
             interceptor.backs_off = True
             channel = grpc.intercept_channel(client.channel, interceptor)
             report = probe_client(
-                ProbeClient(channel, interceptor), address, timeout, trust, peer
+                ProbeClient(channel, interceptor), address, timeout, trust, previous
             )
         if not (report.serves and self._admit((address, trust), client)):
             client.channel.close()

@@ -132,7 +132,7 @@ class EtcdConnection(Connection):
     ) -> None:
         super().__init__(access)
         self._channels = channels
-        self._peer: MemberReport | None = None
+        self._previous: MemberReport | None = None
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
@@ -140,8 +140,10 @@ class EtcdConnection(Connection):
         if self._channels is None:
             report = probe(address, timeout, login, trust)
         else:
-            report = self._channels.probe(address, timeout, login, trust, self._peer)
-            self._peer = report if report.serves else None
+            report = self._channels.probe(
+                address, timeout, login, trust, self._previous
+            )
+            self._previous = report if report.serves else None
         if access.client.tunnel is not None:
             report = replace(report, endpoint=access.client.address)
             if not report.reachable:

@@ -81,7 +81,7 @@ def probe_client(
     endpoint: str,
     timeout: float,
     trust: Trust | None,
-    peer: MemberReport | None = None,
+    previous: MemberReport | None = None,
 ) -> MemberReport:
     """Probe the member at a valid HOST:PORT through its client, and leave that open."""
     from clusters.etcd.compat import grpc
@@ -89,7 +89,7 @@ def probe_client(
     deadline = time.monotonic() + timeout
     try:
         over_http = partial(_fall_back_to_http, endpoint, trust=trust)
-        return query_member(client, endpoint, deadline, over_http, peer)
+        return query_member(client, endpoint, deadline, over_http, previous)
     except grpc.RpcError as error:
         if _is_unauthenticated(client, message := str(error.details())):
             return _fall_back_to_http(endpoint, message, deadline, trust)
@@ -111,12 +111,13 @@ def query_member(
     endpoint: str,
     deadline: float,
     without_login: Callable[[str, float], MemberReport],
-    peer: MemberReport | None = None,
+    previous: MemberReport | None = None,
 ) -> MemberReport:
     """Return the member's report; raise RpcError if Status fails.
 
     If the read is not authenticated, `without_login(message, deadline)` replaces it.
-    `peer` is a report of this moment; members that serve together share its list.
+    `previous` is the report of the member probed just before. If both serve the same
+    cluster, its member list is reused.
     """
     from clusters.etcd.compat import etcdrpc
 
@@ -136,8 +137,8 @@ def query_member(
         substitute = without_login(message, deadline)
         read_error, revision = substitute.error, substitute.revision
     members: tuple[ListedMember, ...] = ()
-    if peer and not read_error and peer.cluster_id == status.header.cluster_id:
-        members = peer.members
+    if previous and not read_error and previous.cluster_id == status.header.cluster_id:
+        members = previous.members
     if not (members or status.isLearner):
         members = _list_members(client, linearizable=not read_error, deadline=deadline)
     alarms, corrupt = parse_alarms(status.errors)

@@ -36,7 +36,7 @@ def compiled_once(
     It must not prefetch rows. One statement serves all values of a UUID or a frozenset
     of UUIDs, so `build` may only compare these with UUID columns.
 
-    Unless it `converts`, values are as the database driver returns them.
+    With `converts=False`, values are as the database driver returns them.
     """
 
     @lru_cache(maxsize=_MAX_STATEMENTS)

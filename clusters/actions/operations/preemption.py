@@ -34,7 +34,8 @@ def start_preempting(
 ) -> Operation:
     """Start an operation, canceling the running one if it is preemptible.
 
-    A scheduled snapshot that began after the caller read `running` is canceled too.
+    A scheduled snapshot or verification that began after the caller read `running` is
+    canceled too.
     """
     try:
         with transaction.atomic():

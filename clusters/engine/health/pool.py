@@ -5,6 +5,8 @@ from collections import Counter, deque
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from functools import partial
+from itertools import takewhile
+from operator import attrgetter
 
 from django.db import connection
 
@@ -41,6 +43,7 @@ def deactivate(after: float) -> None:
 class _Entry:
     key: Hashable
     job: Job
+    is_urgent: bool
 
 
 class KeyedThreadPool:
@@ -61,10 +64,12 @@ class KeyedThreadPool:
         self._clock = 0.0
 
     def submit(self, key: Hashable, job: Job, *, is_urgent: bool = False) -> None:
-        """Queue a job. One that `is_urgent` precedes the others of its key."""
+        """Queue a job. Among the jobs of a key, the urgent ones run first."""
         with self._lock:
             queue = self._queues.setdefault(key, deque())
-            queue.insert(0 if is_urgent else len(queue), _Entry(key, job))
+            ahead = takewhile(attrgetter("is_urgent"), queue)
+            position = len(list(ahead)) if is_urgent else len(queue)
+            queue.insert(position, _Entry(key, job, is_urgent))
             self._changed.notify()
             if not self._is_dispatching:
                 threading.Thread(target=self._dispatch, daemon=True).start()
@@ -132,19 +137,23 @@ class KeyedThreadPool:
         """Run this job, and then others for as long as one may start."""
         while entry:
             _current.shorten = partial(self._shorten, entry)
-            with logged_errors():
-                entry.job()
+            try:
+                with logged_errors():
+                    entry.job()
                 # SQLite has no limit of connections, and is slow to reopen.
                 if connection.vendor != "sqlite" or not self._queues:
                     connection.close()
-            entry = self._end(entry)
+            except BaseException:
+                self._end(entry, continues=False)
+                raise
+            entry = self._end(entry, continues=True)
         connection.close()
 
     def _shorten(self, entry: _Entry, seconds: float) -> None:
         with self._lock:
             self._active[entry] = min(self._active[entry], self._clock + seconds)
 
-    def _end(self, entry: _Entry) -> _Entry | None:
+    def _end(self, entry: _Entry, *, continues: bool) -> _Entry | None:
         """Record that a job has ended, and return the thread's next one."""
         with self._lock:
             del self._active[entry]
@@ -152,7 +161,8 @@ class KeyedThreadPool:
             if not self._running[entry.key]:
                 del self._running[entry.key]
             self._ended += 1
-            if following := self._find_next():
+            following = self._find_next() if continues else None
+            if following:
                 self._begin(following)
             elif self._is_idle():
                 self._idle.notify_all()

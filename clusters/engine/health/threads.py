@@ -19,7 +19,7 @@ _current = threading.local()
 def database_slot(*, keeps_sqlite: bool = False) -> Iterator[None]:
     """Wait for one of the process's slots, and close the connection afterwards.
 
-    A thread of `KeyedThreadPool` `keeps_sqlite` open for its next job.
+    With `keeps_sqlite`, a SQLite connection stays open: `KeyedThreadPool` closes it.
     """
     with _slots:
         _current.has_slot = True

@@ -44,9 +44,7 @@ def enroll() -> Fleet:
 
 
 def are_health_checks_behind() -> bool:
-    """Return whether a cluster waits to be claimed, or for its first check."""
-    waiting = Q(next_check_at__lt=Now() - _OVERDUE) | Q(observation=None)
-    return monitored_clusters().filter(waiting).exists()
+    return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
 
 
 def claim_due(

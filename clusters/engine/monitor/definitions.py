@@ -47,7 +47,7 @@ class DefinitionCache:
         self._loaded: dict[uuid.UUID, tuple[int, DueCluster]] = {}
 
     def load(self, cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
-        """Return the same as `load`. An unchanged cluster has the same objects."""
+        """Return the clusters; an unchanged one has the same objects as last time."""
         ids = frozenset(cluster_ids)
         states = _read_states(ids)
         checksums, changed = _read_checksums(ids), {}

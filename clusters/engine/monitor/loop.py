@@ -88,8 +88,7 @@ class Monitor:
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._periodic: set[uuid.UUID] = set()
-        self._first: set[uuid.UUID] = set()  # in their first check by this monitor
-        self._known: set[uuid.UUID] = set()
+        self._first_started_at: dict[uuid.UUID, float] = {}
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = 0
@@ -145,10 +144,8 @@ class Monitor:
 
     def _start_due_clusters(self) -> None:
         share = self._cluster_count * TICK_SECONDS / self._interval
-        # A monitor that falls behind leaves the rest to other workers. Claims go by
-        # age, so after a start no cluster is checked again while others still wait.
-        self._first &= self._running
-        backlog = self._healthy_pool.backlog() + len(self._first)
+        # A monitor that falls behind leaves the rest to other workers.
+        backlog = self._healthy_pool.backlog() + self._count_first_checks()
         spare = int(_BATCH_HEADROOM * share) - backlog
         limit = _MIN_BATCH + max(spare, 0)
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
@@ -159,12 +156,18 @@ class Monitor:
         for due in self._definitions.load(waiting):
             self._start(due, is_requested=due.cluster.pk in requested)
 
+    def _count_first_checks(self) -> int:
+        """Count the clusters that are in their first check by this monitor.
+
+        Those behind a slow host stop counting after one interval.
+        """
+        recent, started_at = time.monotonic() - self._interval, self._first_started_at
+        return sum(at > recent and pk in self._running for pk, at in started_at.items())
+
     def _start(self, due: DueCluster, *, is_requested: bool) -> None:
         cluster_id = due.cluster.pk
         self._running.add(cluster_id)
-        if cluster_id not in self._known:
-            self._known.add(cluster_id)
-            self._first.add(cluster_id)
+        self._first_started_at.setdefault(cluster_id, time.monotonic())
         baseline = self._baselines.get(cluster_id)
         if not due.spec.is_managed:
             self._start_external(due, is_requested=is_requested)
@@ -215,7 +218,7 @@ class Monitor:
     def _start_full(
         self, due: DueCluster, *, is_requested: bool, is_urgent: bool = False
     ) -> None:
-        """Queue a full check: first if the cluster has changed or a request waits."""
+        """Queue a full check: first if a quick check failed or a request waits."""
         cluster_id = due.cluster.pk
 
         def check() -> None:
@@ -300,8 +303,10 @@ class Monitor:
         for cluster_id, baseline in self._baselines.copy().items():
             if baseline.is_obsolete:
                 self._baselines.pop(cluster_id, None)
-        self._known.intersection_update(Cluster.objects.values_list("pk", flat=True))
-        self._definitions.keep_only(self._known)
+        existing = set(Cluster.objects.values_list("pk", flat=True))
+        self._definitions.keep_only(existing)
+        for cluster_id in self._first_started_at.keys() - existing:
+            del self._first_started_at[cluster_id]
         self.channels.close_idle()
         wiring.close_idle_connections()
         StateTransition.delete_expired()

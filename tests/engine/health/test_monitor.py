@@ -137,7 +137,8 @@ def test_first_checks_that_are_pending_reduce_the_claims(host, monitor, monkeypa
         cluster_row(f"new{number}", host=host, first_port=30_000 + 20 * number)
     release = threading.Event()
     monkeypatch.setattr(loop, "_MIN_BATCH", 0)
-    monkeypatch.setattr(claims, "interval_seconds", lambda _: 1.0)
+    monkeypatch.setattr(claims, "interval_seconds", lambda _: 600.0)
+    monkeypatch.setattr(loop, "_BATCH_HEADROOM", 750)  # two claims for each tick
     monkeypatch.setattr(
         sweep, "check_cluster", lambda *_, **__: release.wait(60) and None
     )

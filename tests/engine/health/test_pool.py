@@ -86,7 +86,8 @@ def test_an_urgent_job_precedes_the_queued_ones(release):
     pool.submit("host", lambda: started.append("running") or release.wait(60))
     until(lambda: started)
     pool.submit("host", partial(started.append, "queued"))
-    pool.submit("host", partial(started.append, "urgent"), is_urgent=True)
+    for name in ("urgent", "later"):
+        pool.submit("host", partial(started.append, name), is_urgent=True)
     release.set()
     assert pool.wait(TIMEOUT_SECONDS)
-    assert started == ["running", "urgent", "queued"]
+    assert started == ["running", "urgent", "later", "queued"]
