@@ -30,7 +30,7 @@ MIN_FULL_SECONDS, MAX_FULL_SECONDS = 5.0, 60.0
 CLUSTERS_PER_SECOND = 16
 RETENTION = timedelta(days=90)
 # With very many failing clusters, ticks are skipped to leave the CPU to health checks.
-_MAX_CPU_SHARE = 0.05
+_MAX_CPU_SHARE = 0.1
 _MAX_PAUSE_SECONDS = 4.0
 _DELETE_BATCH = 500
 
