@@ -140,14 +140,11 @@ class KeyedThreadPool:
             try:
                 with logged_errors():
                     entry.job()
-                # SQLite has no limit of connections, and is slow to reopen.
-                if connection.vendor != "sqlite" or not self._queues:
-                    connection.close()
+                connection.close()
             except BaseException:
                 self._end(entry, continues=False)
                 raise
             entry = self._end(entry, continues=True)
-        connection.close()
 
     def _shorten(self, entry: _Entry, seconds: float) -> None:
         with self._lock:

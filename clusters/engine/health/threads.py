@@ -16,19 +16,15 @@ _current = threading.local()
 
 
 @contextmanager
-def database_slot(*, keeps_sqlite: bool = False) -> Iterator[None]:
-    """Wait for one of the process's slots, and close the connection afterwards.
-
-    With `keeps_sqlite`, a SQLite connection stays open: `KeyedThreadPool` closes it.
-    """
+def database_slot() -> Iterator[None]:
+    """Wait for one of the process's slots, and close the connection afterwards."""
     with _slots:
         _current.has_slot = True
         try:
             yield
         finally:
             _current.has_slot = False
-            if not (keeps_sqlite and connection.vendor == "sqlite"):
-                connection.close()
+            connection.close()
 
 
 @contextmanager

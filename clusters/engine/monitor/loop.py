@@ -195,7 +195,7 @@ class Monitor:
         check = partial(self._check_quickly, due, baseline)
 
         def check_with_database() -> None:
-            with database_slot(keeps_sqlite=True):
+            with database_slot():
                 check()
 
         if due.is_healthy:
@@ -239,7 +239,7 @@ class Monitor:
 
     def _run(self, subject: Hashable, check: Callable[[], None]) -> None:
         try:
-            with database_slot(keeps_sqlite=True):
+            with database_slot():
                 check()
         finally:
             self._running.discard(subject)
