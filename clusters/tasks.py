@@ -82,8 +82,8 @@ def watch_hosts(*, forwarded: bool = False) -> None:
 def watch_clusters() -> None:
     """Check all clusters, their TLS files and the discovery stores.
 
-    A worker leaves to the health monitors what they claim in time. It checks none of
-    many clusters: a monitor that is catching up would have to repeat each check.
+    A worker leaves to the health monitors what they claim in time. With more than
+    `MAX_UNCLAIMED` clusters it checks none, since a monitor would repeat each check.
     """
     if _is_delivered(watch_clusters):
         if Cluster.objects.count() <= sweep.MAX_UNCLAIMED:

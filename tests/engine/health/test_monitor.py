@@ -365,6 +365,17 @@ def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatc
     assert len(full) == 1
 
 
+@pytest.mark.parametrize(("limit", "checks"), [(1, 1), (0, 0)])
+def test_the_periodic_task_leaves_a_large_fleet_to_the_monitors(
+    cluster, monkeypatch, limit, checks
+):
+    monkeypatch.setattr(tasks, "_is_delivered", lambda _: True)
+    monkeypatch.setattr(sweep, "MAX_UNCLAIMED", limit)
+    unclaimed = calls_of(monkeypatch, sweep, "check_unclaimed")
+    tasks.watch_clusters()
+    assert len(unclaimed) == checks
+
+
 @pytest.mark.parametrize("minutes", [-120, 120])
 def test_a_reconciler_checks_only_due_hosts(host, monkeypatch, minutes):
     checks = calls_of(monkeypatch, full_check, "observe_host")
