@@ -1,4 +1,4 @@
-# Debian packages: installs only the missing ones.
+# Debian and conda-forge packages: installs only the missing ones.
 
 need_packages() {
   local missing
@@ -36,4 +36,15 @@ missing_packages() {
       printf '%s ' "$name"
   done
   echo
+}
+
+conda_install() { # folder, NAME=VERSION, a program that it puts there
+  local log=$bed/log/${2%%=*}.log
+  [ -x "$1/$3" ] && return
+  command -v micromamba >/dev/null ||
+    die "micromamba is missing: put it on PATH; ${2%%=*} comes from conda-forge"
+  say "installing $2"
+  rm -rf "$1"
+  micromamba create --yes --quiet --prefix "$1" --channel conda-forge --override-channels "$2" \
+    >"$log" 2>&1 || die "see $log"
 }

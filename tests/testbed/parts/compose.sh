@@ -1,8 +1,10 @@
-# Docker Compose, one program that runs alone, at $bed/bin/docker-compose.
+# Docker Compose from conda-forge, one program that runs alone, at $bed/bin/docker-compose.
+
+compose_version=5.5.1
 
 up_compose() {
-  local source=$here/compose module=github.com/docker/compose/v5
-  go_ldflags="-X $module/internal.Version=v$(pinned "$source" "$module")" \
-    go_build "$source" "$bed/bin/compose" "docker-compose=$module/cmd"
-  ln -sf compose/docker-compose "$bed/bin/docker-compose"
+  local home=$bed/compose/$compose_version
+  conda_install "$home" "docker-compose=$compose_version" bin/docker-compose
+  mkdir -p "$bed/bin"
+  ln -sf "$home/bin/docker-compose" "$bed/bin/docker-compose"
 }

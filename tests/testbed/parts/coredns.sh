@@ -7,7 +7,7 @@ coredns_repository=coredns/coredns
 up_coredns() {
   local source=$here/coredns module=github.com/coredns/coredns version
   version=$(pinned "$source" "$module")
-  go_build "$source" "$bed/bin/coredns/$version" "coredns=$module"
+  go_gcflags=-l go_build "$source" "$bed/bin/coredns/$version" coredns=. # -l: no inlining
   need engine-old
   coredns_image "$coredns_repository:$version" "$bed/bin/coredns/$version/coredns"
   local offline=127.0.0.1:1/$coredns_repository:$version # as test panels name it

@@ -34,7 +34,8 @@ up_engine_new() {
 build_engine_new() {
   need_packages gcc libc6-dev libseccomp-dev pkg-config
   local source=$here/engine-new/dockerd module=github.com/moby/moby/v2
-  go_tags="exclude_graphdriver_btrfs exclude_graphdriver_zfs" \
+  # Without inlining (-l), the longest build takes a quarter less time.
+  go_gcflags=-l go_tags="exclude_graphdriver_btrfs exclude_graphdriver_zfs" \
     go_ldflags="-X $module/dockerversion.Version=$(pinned "$source" "$module")" \
     go_build "$source" "$new_programs" \
     "dockerd=$module/cmd/dockerd" \
