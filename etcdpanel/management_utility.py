@@ -28,6 +28,7 @@ class PanelManagementUtility(ManagementUtility):
         command = super().fetch_command(name)
         # Loaded objects live until exit, so exclude them from garbage collection.
         gc.freeze()
+        gc.set_threshold(50_000)  # the default costs `migrate` an eighth of its time
         gc.enable()
         return command
 
