@@ -2,22 +2,16 @@
 
 import functools
 import inspect
-from collections.abc import Callable
 from typing import Any
 
 # Current name: released name.
 RELEASED_KEYWORDS = {"actor": "asker", "change_request": "wish"}
 
 
-def accept_released_keywords(namespace: dict[str, Any]) -> None:
-    """Wrap each function of a module's `__all__` that has a renamed parameter."""
-    for name in namespace["__all__"]:
-        value = namespace[name]
-        if inspect.isfunction(value):
-            namespace[name] = _with_released_keywords(value)
-
-
-def _with_released_keywords(function: Callable[..., Any]) -> Callable[..., Any]:
+def accept_released_keywords(function: Any) -> Any:
+    """Wrap a function that has a renamed parameter; return anything else as it is."""
+    if not inspect.isfunction(function):
+        return function
     signature = inspect.signature(function)
     renamed = {
         old: new

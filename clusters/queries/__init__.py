@@ -3,231 +3,144 @@
 They return frozen view dataclasses with messages in the active language.
 """
 
-from clusters.compat.keywords import accept_released_keywords
-from clusters.queries.backups.destinations import (
-    DestinationRow,
-    destination_list,
-    destination_row,
-    is_on_one_machine,
-)
-from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
-from clusters.queries.backups.recovery_reports import RecoveryReport, recovery_report
-from clusters.queries.backups.schedules import (
-    ScheduleView,
-    preview_schedule,
-    snapshot_schedule,
-)
-from clusters.queries.backups.snapshots import (
-    SnapshotRow,
-    SnapshotTotal,
-    VerificationView,
-    cluster_uuid,
-    last_verification,
-    snapshot_list,
-    snapshot_row,
-    snapshot_total,
-)
-from clusters.queries.backups.undo import PreRestoreView, pre_restore_view
-from clusters.queries.cluster_rows import (
-    ClusterRow,
-    cluster_options,
-    cluster_row,
-    container_settings,
-)
-from clusters.queries.clusters.credentials import CredentialsView, cluster_credentials
-from clusters.queries.clusters.detail import ClusterPage, cluster_members, cluster_page
-from clusters.queries.clusters.overviews import (
-    Overview,
-    OverviewRow,
-    cluster_list,
-    overview,
-)
-from clusters.queries.clusters.space import DatabaseSpace, SizeSample, database_space
-from clusters.queries.discovery.modes import GridCell, ModeCard, mode_cards, mode_grid
-from clusters.queries.discovery.resources import discovery_resources, public_service
-from clusters.queries.discovery.stores import (
-    StorePage,
-    StoreRow,
-    store_list,
-    store_page,
-)
-from clusters.queries.discovery.tokens import (
-    RegistrationRow,
-    TokenRow,
-    token_list,
-    token_row,
-)
-from clusters.queries.hosts.detail import HostPage, host_page
-from clusters.queries.hosts.status import (
-    HostView,
-    host_list,
-    host_view,
-    operation_hosts,
-    panel_public_key,
-)
-from clusters.queries.members.change_requests import ChangeRequest
-from clusters.queries.members.changes import MemberChange, member_change
-from clusters.queries.members.replace import Replacement, preview_replacement
-from clusters.queries.members.rows import MemberRow
-from clusters.queries.operations.failures import Failures, open_failures
-from clusters.queries.operations.progress import (
-    EventLine,
-    OperationProgress,
-    events_after,
-    operation_change_marker,
-    operation_list,
-    operation_progress,
-)
-from clusters.queries.provisioning.checks import CheckView, check_for_plan, check_view
-from clusters.queries.provisioning.names import free_name, is_taken
-from clusters.queries.provisioning.previews import (
-    ClusterEvaluation,
-    PlanPreview,
-    evaluate_cluster,
-    preview_cluster,
-    request_warnings,
-)
-from clusters.queries.provisioning.removals import RemovalView, preview_removal
-from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
+from typing import TYPE_CHECKING
 
-__all__ = [
-    "ChangeRequest",
-    "CheckView",
-    "ClusterEvaluation",
-    "ClusterPage",
-    "ClusterRow",
-    "CredentialsView",
-    "DatabaseSpace",
-    "DestinationRow",
-    "EarlierView",
-    "EventLine",
-    "Failures",
-    "GridCell",
-    "HostPage",
-    "HostView",
-    "Judgement",
-    "LoginView",
-    "MemberChange",
-    "MemberRow",
-    "ModeCard",
-    "OperationProgress",
-    "Overview",
-    "OverviewRow",
-    "PlaceRow",
-    "PlanPreview",
-    "PreRestoreView",
-    "ProofView",
-    "ProvisioningEnvironment",
-    "RecoveryReport",
-    "RecoveryView",
-    "RegistrationRow",
-    "RemovalView",
-    "Replacement",
-    "ScheduleView",
-    "SizeSample",
-    "SizeThen",
-    "SnapshotRow",
-    "SnapshotTotal",
-    "StorePage",
-    "StoreRow",
-    "Surroundings",
-    "TokenRow",
-    "VerificationView",
-    "Wish",
-    "change_of_schedule",
-    "check_for_plan",
-    "check_of_plan",
-    "check_view",
-    "cluster_credentials",
-    "cluster_list",
-    "cluster_login",
-    "cluster_members",
-    "cluster_options",
-    "cluster_page",
-    "cluster_row",
-    "cluster_uuid",
-    "container_settings",
-    "database_space",
-    "destination_list",
-    "destination_row",
-    "discovery_resources",
-    "earlier_data",
-    "evaluate_cluster",
-    "events_after",
-    "free_name",
-    "host_list",
-    "host_page",
-    "host_view",
-    "hosts_of",
-    "is_on_one_machine",
-    "is_taken",
-    "judge_cluster",
-    "last_proof",
-    "last_verification",
-    "load_environment",
-    "member_change",
-    "mode_cards",
-    "mode_grid",
-    "open_failures",
-    "operation_change_marker",
-    "operation_hosts",
-    "operation_list",
-    "operation_mark",
-    "operation_progress",
-    "overview",
-    "panel_public_key",
-    "place_list",
-    "place_row",
-    "places",
-    "pre_restore_view",
-    "preview_cluster",
-    "preview_recovery",
-    "preview_removal",
-    "preview_replacement",
-    "preview_schedule",
-    "public_service",
-    "recovery",
-    "recovery_report",
-    "removal_of",
-    "replacement",
-    "request_warnings",
-    "snapshot_list",
-    "snapshot_row",
-    "snapshot_schedule",
-    "snapshot_total",
-    "store_list",
-    "store_page",
-    "surroundings",
-    "token_list",
-    "token_row",
-    "warnings_of",
-]
+from clusters.compat.lazy_exports import export_on_use
 
+if TYPE_CHECKING:
+    from clusters.queries.backups.destinations import (
+        DestinationRow,
+        destination_list,
+        destination_row,
+        is_on_one_machine,
+    )
+    from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
+    from clusters.queries.backups.recovery_reports import (
+        RecoveryReport,
+        recovery_report,
+    )
+    from clusters.queries.backups.schedules import (
+        ScheduleView,
+        preview_schedule,
+        snapshot_schedule,
+    )
+    from clusters.queries.backups.snapshots import (
+        SnapshotRow,
+        SnapshotTotal,
+        VerificationView,
+        cluster_uuid,
+        last_verification,
+        snapshot_list,
+        snapshot_row,
+        snapshot_total,
+    )
+    from clusters.queries.backups.undo import PreRestoreView, pre_restore_view
+    from clusters.queries.cluster_rows import (
+        ClusterRow,
+        cluster_options,
+        cluster_row,
+        container_settings,
+    )
+    from clusters.queries.clusters.credentials import (
+        CredentialsView,
+        cluster_credentials,
+    )
+    from clusters.queries.clusters.detail import (
+        ClusterPage,
+        cluster_members,
+        cluster_page,
+    )
+    from clusters.queries.clusters.overviews import (
+        Overview,
+        OverviewRow,
+        cluster_list,
+        overview,
+    )
+    from clusters.queries.clusters.space import (
+        DatabaseSpace,
+        SizeSample,
+        database_space,
+    )
+    from clusters.queries.discovery.modes import (
+        GridCell,
+        ModeCard,
+        mode_cards,
+        mode_grid,
+    )
+    from clusters.queries.discovery.resources import discovery_resources, public_service
+    from clusters.queries.discovery.stores import (
+        StorePage,
+        StoreRow,
+        store_list,
+        store_page,
+    )
+    from clusters.queries.discovery.tokens import (
+        RegistrationRow,
+        TokenRow,
+        token_list,
+        token_row,
+    )
+    from clusters.queries.hosts.detail import HostPage, host_page
+    from clusters.queries.hosts.status import (
+        HostView,
+        host_list,
+        host_view,
+        operation_hosts,
+        panel_public_key,
+    )
+    from clusters.queries.members.change_requests import ChangeRequest
+    from clusters.queries.members.changes import MemberChange, member_change
+    from clusters.queries.members.replace import Replacement, preview_replacement
+    from clusters.queries.members.rows import MemberRow
+    from clusters.queries.operations.failures import Failures, open_failures
+    from clusters.queries.operations.progress import (
+        EventLine,
+        OperationProgress,
+        events_after,
+        operation_change_marker,
+        operation_list,
+        operation_progress,
+    )
+    from clusters.queries.provisioning.checks import (
+        CheckView,
+        check_for_plan,
+        check_view,
+    )
+    from clusters.queries.provisioning.names import free_name, is_taken
+    from clusters.queries.provisioning.previews import (
+        ClusterEvaluation,
+        PlanPreview,
+        evaluate_cluster,
+        preview_cluster,
+        request_warnings,
+    )
+    from clusters.queries.provisioning.removals import RemovalView, preview_removal
+    from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
 
-# The names that earlier releases exported.
-EarlierView = PreRestoreView
-Judgement = ClusterEvaluation
-LoginView = CredentialsView
-PlaceRow = DestinationRow
-ProofView = VerificationView
-SizeThen = SizeSample
-Surroundings = ProvisioningEnvironment
-Wish = ChangeRequest
-change_of_schedule = preview_schedule
-check_of_plan = check_for_plan
-cluster_login = cluster_credentials
-earlier_data = pre_restore_view
-hosts_of = operation_hosts
-judge_cluster = evaluate_cluster
-last_proof = last_verification
-operation_mark = operation_change_marker
-place_list = destination_list
-place_row = destination_row
-places = discovery_resources
-recovery = preview_recovery
-removal_of = preview_removal
-replacement = preview_replacement
-surroundings = load_environment
-warnings_of = request_warnings
+    # The names that earlier releases exported.
+    EarlierView = PreRestoreView
+    Judgement = ClusterEvaluation
+    LoginView = CredentialsView
+    PlaceRow = DestinationRow
+    ProofView = VerificationView
+    SizeThen = SizeSample
+    Surroundings = ProvisioningEnvironment
+    Wish = ChangeRequest
+    change_of_schedule = preview_schedule
+    check_of_plan = check_for_plan
+    cluster_login = cluster_credentials
+    earlier_data = pre_restore_view
+    hosts_of = operation_hosts
+    judge_cluster = evaluate_cluster
+    last_proof = last_verification
+    operation_mark = operation_change_marker
+    place_list = destination_list
+    place_row = destination_row
+    places = discovery_resources
+    recovery = preview_recovery
+    removal_of = preview_removal
+    replacement = preview_replacement
+    surroundings = load_environment
+    warnings_of = request_warnings
 
-accept_released_keywords(globals())
+export_on_use(__name__)
