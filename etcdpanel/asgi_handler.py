@@ -13,6 +13,7 @@ from django.core.handlers.asgi import ASGIHandler
 from clusters.connection_limit import BACKLOGS
 from clusters.limits import request_scope
 from etcdpanel.admission import BURST_SECONDS, admit_early
+from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.streaming import StreamedRequest
 
 _LARGE_BODY_BYTES = 64 * 1024
@@ -92,4 +93,5 @@ class SyncASGIHandler(ASGIHandler):
     def load_middleware(self, *_: bool, **__: bool) -> None:
         """Load synchronous middleware; a live stream holds no thread either way."""
         super().load_middleware(is_async=False)
-        self._middleware_chain = sync_to_async(self._middleware_chain)
+        chain = with_large_frame_stack(self._middleware_chain)
+        self._middleware_chain = sync_to_async(chain)

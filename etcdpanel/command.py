@@ -9,10 +9,12 @@ import sys
 from pathlib import Path
 
 from etcdpanel import __version__
+from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import ignore_broken_pipes
 
 
+@with_large_frame_stack
 def main() -> int:
     ignore_broken_pipes()
     program, *args = sys.argv

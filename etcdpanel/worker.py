@@ -17,6 +17,7 @@ from celery.signals import worker_init
 
 from etcdpanel import env
 from etcdpanel.celery import app
+from etcdpanel.frame_stack import with_large_frame_stack
 
 
 class WorkPollerStep(bootsteps.StartStopStep):
@@ -46,6 +47,7 @@ def share_memory(**_: Any) -> None:
     gc.enable()
 
 
+@with_large_frame_stack
 def main() -> int:
     gc.disable()  # until everything is loaded, which creates no garbage
     # Makes SIGTERM wait for running tasks, up to CELERY_WORKER_SOFT_SHUTDOWN_TIMEOUT.

@@ -9,6 +9,7 @@ from django.contrib.auth import get_user_model
 from django.utils import translation
 from hypothesis import settings as hypothesis_settings
 
+from etcdpanel.frame_stack import with_large_frame_stack
 from tests import builders
 
 pytest_plugins = ("tests.sampling", "tests.time_limits", "tests.database")
@@ -36,6 +37,12 @@ hypothesis_settings.load_profile("etcdpanel")
 def pytest_collection():
     """Pause the garbage collector while the test modules are imported."""
     gc.disable()
+
+
+def pytest_runtestloop(session):
+    """Run pytest's own loop in a large chunk of the frame stack."""
+    main = session.config.pluginmanager.get_plugin("main")
+    return with_large_frame_stack(main.pytest_runtestloop)(session)
 
 
 def pytest_collection_finish():
