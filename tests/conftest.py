@@ -9,6 +9,7 @@ from django.contrib.auth import get_user_model
 from django.utils import translation
 from hypothesis import settings as hypothesis_settings
 
+from clusters import actions, queries
 from etcdpanel.frame_stack import with_large_frame_stack
 from tests import builders
 
@@ -20,6 +21,11 @@ if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
 
 # Some tests are parametrized from the admin site, which normally loads with the URLs.
 admin.autodiscover()
+
+# A module that is first imported during a test would keep that test's patches.
+for package in (actions, queries):
+    for export in package.__all__:
+        getattr(package, export)
 
 # No example database in the source tree, no deadline on a busy machine, and the same
 # examples in every run: they depend on the test's own code, not on the sampling seed.
