@@ -1,30 +1,20 @@
 """Response serializers for users and API tokens."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DateTimeField,
-    IntegerField,
-    ListField,
-)
+from rest_framework.serializers import CharField
 
+from clusters.actions.accounts.token_listing import Identity
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.account_details import TokenDetails, UserDetails
 
 _ROLE = "`viewer`, `operator` or `admin`."
 
 
+@derived_from(UserDetails)
 class PanelUserAnswer(Answer):
     """A user of the panel."""
 
-    name = CharField()
-    role = CharField(help_text=_ROLE)
-    is_active = BooleanField()
-    has_password = BooleanField()
-    has_second_factor = BooleanField()
-    uses_oidc = BooleanField()
-    last_login = DateTimeField(allow_null=True)
-    created_at = DateTimeField()
-    token_count = IntegerField()
+    role = described(_ROLE)
 
 
 class PasswordLinkAnswer(Answer):
@@ -39,22 +29,14 @@ class NewPanelUserAnswer(PanelUserAnswer, PasswordLinkAnswer):
     """A new user, who has no password yet."""
 
 
+@derived_from(TokenDetails)
 class ApiTokenAnswer(Answer):
     """An API token, without its secret part."""
 
-    key = CharField(help_text="The beginning of the token, which identifies it.")
-    name = CharField()
-    user = CharField()
-    read_only = BooleanField()  # type: ignore[assignment]
-    clusters = ListField(
-        child=CharField(),
-        allow_null=True,
-        help_text="The existing clusters that it is limited to. Null: all clusters.",
+    key = described("The beginning of the token, which identifies it.")
+    clusters = described(
+        "The existing clusters that it is limited to. Null: all clusters."
     )
-    created_at = DateTimeField()
-    expires_at = DateTimeField(allow_null=True)
-    last_used = DateTimeField(allow_null=True)
-    is_expired = BooleanField()
 
 
 class NewApiTokenAnswer(ApiTokenAnswer):
@@ -63,9 +45,10 @@ class NewApiTokenAnswer(ApiTokenAnswer):
     token = CharField(help_text="It is not stored, and never returned again.")
 
 
+@derived_from(Identity)
 class IdentityAnswer(Answer):
     """The user and the token of this request."""
 
     user = CharField()
-    role = CharField(help_text=f"{_ROLE} The token may have fewer rights.")
+    role = described(f"{_ROLE} The token may have fewer rights.")
     token = ApiTokenAnswer(allow_null=True, help_text="Null for a browser session.")

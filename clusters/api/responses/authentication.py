@@ -1,67 +1,60 @@
 """Response serializers for etcd's authentication, users and roles."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DateTimeField,
-    ListField,
+from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.authentication import (
+    AuthEventRow,
+    AuthView,
+    EtcdRoleRow,
+    EtcdUserRow,
+    PermissionRow,
 )
 
-from clusters.api.responses.base import Answer
 
-
+@derived_from(PermissionRow)
 class PermissionAnswer(Answer):
     """A role's access to a key or a range of keys."""
 
-    access = CharField(help_text="`read`, `write` or `readwrite`.")
-    scope = CharField(help_text="`key`, `prefix`, `range`, `from_key` or `all`.")
-    key = CharField(
-        help_text="UTF-8 text, with `\\xNN` for any byte and `\\\\` for a backslash."
-    )
-    range_end = CharField(help_text="The first key after the range; `\\x00` for none.")
-    description = CharField(help_text="The keys in words.")
+    access = described("`read`, `write` or `readwrite`.")
+    scope = described("`key`, `prefix`, `range`, `from_key` or `all`.")
+    key = described("UTF-8 text, with `\\xNN` for any byte and `\\\\` for a backslash.")
+    range_end = described("The first key after the range; `\\x00` for none.")
+    description = described("The keys in words.")
 
 
+@derived_from(EtcdUserRow)
 class EtcdUserAnswer(Answer):
     """An etcd user."""
 
-    name = CharField()
-    roles = ListField(child=CharField())
-    has_certificate = BooleanField(help_text="A valid client certificate has its name.")
-    is_panel_user = BooleanField(help_text="The panel has this user's password.")
-    is_protected = BooleanField(help_text="It cannot be removed or lose the root role.")
+    has_certificate = described("A valid client certificate has its name.")
+    is_panel_user = described("The panel has this user's password.")
+    is_protected = described("It cannot be removed or lose the root role.")
 
 
+@derived_from(EtcdRoleRow)
 class EtcdRoleAnswer(Answer):
     """An etcd role."""
 
-    name = CharField()
     permissions = PermissionAnswer(many=True)
-    users = ListField(child=CharField())
-    is_protected = BooleanField(help_text="It cannot be changed or removed.")
+    is_protected = described("It cannot be changed or removed.")
 
 
+@derived_from(AuthView)
 class AuthAnswer(Answer):
     """The authentication state that etcd reports."""
 
-    enabled = BooleanField()
     users = EtcdUserAnswer(many=True)
     roles = EtcdRoleAnswer(many=True)
-    certificates_without_access = ListField(
-        child=CharField(),
-        help_text="Names of valid certificates that authentication refuses.",
+    certificates_without_access = described(
+        "Names of valid certificates that authentication refuses."
     )
-    gateway_certificates = ListField(
-        child=CharField(),
-        help_text="Names of valid certificates whose clients also need a password.",
+    gateway_certificates = described(
+        "Names of valid certificates whose clients also need a password."
     )
 
 
+@derived_from(AuthEventRow)
 class AuthEventAnswer(Answer):
     """A change to users or roles that was made through the panel."""
 
-    at = DateTimeField()
-    actor = CharField()
-    via = CharField()
-    description = CharField()
-    is_confirmed = BooleanField(help_text="False if etcd's answer never arrived.")
+    is_confirmed = described("False if etcd's answer never arrived.")

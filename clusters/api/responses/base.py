@@ -52,6 +52,12 @@ class FoundAnswer(Answer):
     )
 
 
+def dry_run_errors() -> Any:
+    """Build the `errors` field of a dry run."""
+    help_text = "The errors that the real request would return."
+    return DictField(child=FoundAnswer(many=True), help_text=help_text)
+
+
 class AdvisoryAnswer(Answer):
     """A warning that does not stop the request."""
 

@@ -1,32 +1,24 @@
 """Response serializers for notification channels and the heartbeat."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DateTimeField,
-    IntegerField,
-    UUIDField,
-)
+from rest_framework.serializers import CharField
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.notifications.channels import ChannelRow, DeliveryRow
+from clusters.queries.notifications.heartbeat import HeartbeatRow
 
 
+@derived_from(ChannelRow)
 class ChannelAnswer(Answer):
     """A notification channel."""
 
-    id = UUIDField()
-    name = CharField()
-    service = CharField(help_text="`Webhook`, or the name of Apprise's service.")
-    redacted_url = CharField(help_text="The scheme and server, without any secret.")
-    min_severity = CharField(help_text="`warning` or `critical`.")
-    language = CharField()
-    enabled = BooleanField()
-    state = CharField(help_text="`untested`, `working`, `failing` or `disabled`.")
-    error = CharField(help_text="Why the last attempt failed; empty if it succeeded.")
-    queued = IntegerField(help_text="The number of alerts that wait to be sent.")
-    delivered_at = DateTimeField(allow_null=True, help_text="The last success.")
-    failing_since = DateTimeField(allow_null=True)
-    created_at = DateTimeField()
+    service = described("`Webhook`, or the name of Apprise's service.")
+    redacted_url = described("The scheme and server, without any secret.")
+    min_severity = described("`warning` or `critical`.")
+    state = described("`untested`, `working`, `failing` or `disabled`.")
+    error = described("Why the last attempt failed; empty if it succeeded.")
+    queued = described("The number of alerts that wait to be sent.")
+    delivered_at = described("The last success.")
 
 
 class SavedChannelAnswer(ChannelAnswer):
@@ -35,30 +27,21 @@ class SavedChannelAnswer(ChannelAnswer):
     secret = CharField(allow_null=True, help_text="Shown only this once.")
 
 
+@derived_from(DeliveryRow)
 class DeliveryAnswer(Answer):
     """One message to a channel."""
 
-    id = UUIDField(help_text="The `webhook-id` header of every attempt.")
-    title = CharField()
-    is_test = BooleanField()
-    state = CharField(help_text="`pending`, `delivered`, `failed` or `canceled`.")
-    alert_count = IntegerField()
-    attempts = IntegerField()
-    error = CharField(help_text="Why the last attempt failed; empty if it succeeded.")
-    created_at = DateTimeField()
-    attempted_at = DateTimeField(allow_null=True)
-    next_attempt_at = DateTimeField(allow_null=True)
+    id = described("The `webhook-id` header of every attempt.")
+    state = described("`pending`, `delivered`, `failed` or `canceled`.")
+    error = described("Why the last attempt failed; empty if it succeeded.")
 
 
+@derived_from(HeartbeatRow)
 class HeartbeatAnswer(Answer):
     """The heartbeat and its last result."""
 
-    state = CharField(
-        help_text="`off`, `waiting`, `working`, `failing`, or `paused` while no worker "
-        "evaluates or sends alerts."
+    state = described(
+        "`off`, `waiting`, `working`, `failing`, or `paused` while no worker evaluates "
+        "or sends alerts."
     )
-    redacted_url = CharField()
-    interval_seconds = IntegerField()
-    error = CharField(help_text="Why it is failing or paused; otherwise empty.")
-    requested_at = DateTimeField(allow_null=True)
-    succeeded_at = DateTimeField(allow_null=True)
+    error = described("Why it is failing or paused; otherwise empty.")

@@ -1,25 +1,22 @@
 """Response serializers for a cluster's check-up."""
 
-from rest_framework.serializers import BooleanField, CharField, DateTimeField, ListField
+from rest_framework.serializers import CharField
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.checkup.report import CheckupItem, CheckupReport
 
 
+@derived_from(CheckupItem, exclude=["severity_label", "link_label"])
 class CheckupItemAnswer(Answer):
     """A risk that the check-up found."""
 
-    code = CharField(help_text="Stable code of the rule.")
-    severity = CharField(help_text="`info`, `warning` or `critical`.")
-    title = CharField()
-    evidence = ListField(child=CharField())
-    sources = ListField(child=CharField())
-    fix = CharField(help_text="What to do.")
-    commands = ListField(child=CharField(), help_text="Commands or etcd flags.")
-    link = CharField(help_text="Path of the panel's page for the fix, or empty.")
-    fingerprint = CharField(help_text="Changes when the evidence changes materially.")
-    is_dismissed = BooleanField()
-    dismissed_by = CharField()
-    dismissed_at = DateTimeField(allow_null=True)
+    code = described("Stable code of the rule.")
+    severity = described("`info`, `warning` or `critical`.")
+    fix = described("What to do.")
+    commands = described("Commands or etcd flags.")
+    link = described("Path of the panel's page for the fix, or empty.")
+    fingerprint = described("Changes when the evidence changes materially.")
 
 
 class PassedRuleAnswer(Answer):
@@ -35,12 +32,11 @@ class UncheckedRuleAnswer(PassedRuleAnswer):
     reason = CharField()
 
 
+@derived_from(CheckupReport)
 class CheckupAnswer(Answer):
     """A cluster's check-up. Items are ordered by severity, the highest first."""
 
     items = CheckupItemAnswer(many=True)
     unchecked = UncheckedRuleAnswer(many=True)
     passed = PassedRuleAnswer(many=True)
-    collected_at = DateTimeField(
-        allow_null=True, help_text="When a worker last collected evidence."
-    )
+    collected_at = described("When a worker last collected evidence.")

@@ -1,14 +1,12 @@
 """Response serializers for what a worker found at an external cluster's endpoints."""
 
 from drf_spectacular.utils import extend_schema_field
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    IntegerField,
-    ListField,
-)
+from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.core.external.examination import Permissions
+from clusters.core.external.members import ExternalMember
 from clusters.core.text import Text
 from clusters.queries.texts import translate
 
@@ -36,23 +34,16 @@ class ConnectNoteAnswer(Answer):
     advice = _MessageField()
 
 
+@derived_from(ExternalMember)
 class FoundMemberAnswer(Answer):
     """An entry of etcd's member list."""
 
-    id = CharField()
-    name = CharField()
-    is_learner = BooleanField()
-    peer_urls = ListField(child=CharField())
-    client_urls = ListField(child=CharField())
-    endpoint = CharField(help_text="The endpoint at which it answered, if any.")
+    endpoint = described("The endpoint at which it answered, if any.")
 
 
+@derived_from(Permissions)
 class PermissionsAnswer(Answer):
     """What the credentials allow."""
-
-    health_checks = BooleanField()
-    snapshots = BooleanField()
-    maintenance = BooleanField()
 
 
 class SnapshotDestinationAnswer(Answer):

@@ -1,15 +1,11 @@
 """Response serializers for cluster export and Compose import."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DictField,
-    JSONField,
-    ListField,
-)
+from rest_framework.serializers import CharField, DictField, JSONField
 
 from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlanAnswer
+from clusters.queries.compose.import_preview import ImportLine, ImportView
 
 
 class FilesAnswer(Answer):
@@ -19,13 +15,14 @@ class FilesAnswer(Answer):
     files = DictField(child=CharField(), help_text="File contents by file name.")
 
 
+@derived_from(ImportLine)
 class ImportLineAnswer(Answer):
     """A note about one location in the file."""
 
-    place = CharField(help_text="Such as `etcd1, etcd2: ports`; otherwise empty.")
-    text = CharField()
+    place = described("Such as `etcd1, etcd2: ports`; otherwise empty.")
 
 
+@derived_from(ImportView, exclude=["request", "problems", "needed"])
 class ImportAnswer(Answer):
     """The result of reading a Compose file."""
 
@@ -34,15 +31,12 @@ class ImportAnswer(Answer):
     not_understood = ImportLineAnswer(
         many=True, help_text="Parts of the file that are ignored."
     )
-    discovery_url = CharField(help_text="Discovery URL in the file.")
-    discovery = CharField(help_text="keep or renew, as requested.")
-    needs_renewal = BooleanField(
-        help_text="The token in the file cannot be used again."
-    )
-    volumes = ListField(child=CharField(), help_text="Volumes that will be created.")
-    joining = CharField(
-        help_text="Lines to add to the file so that its other services reach the "
-        "cluster."
+    discovery_url = described("Discovery URL in the file.")
+    discovery = described("keep or renew, as requested.")
+    needs_renewal = described("The token in the file cannot be used again.")
+    volumes = described("Volumes that will be created.")
+    joining = described(
+        "Lines to add to the file so that its other services reach the cluster."
     )
 
 

@@ -5,7 +5,22 @@ import base64
 from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
 from clusters.core.keyspace.formats import as_text, preview
+from clusters.core.keyspace.kubernetes import KubernetesObject
+from clusters.core.keyspace.results import (
+    KeyDiff,
+    KeyEntry,
+    KeyEvent,
+    KeyPage,
+    Lease,
+    PrefixCount,
+    SpaceRow,
+    SpaceUsage,
+    WatchBatch,
+    WriteResult,
+)
+from clusters.queries.key_access import KeyWritesView
 
 _LEASE = "The ID of the key's lease, or empty."
 _NEXT = "URL of the next page."
@@ -27,35 +42,30 @@ class _PreviewField(CharField):
         return preview(value)
 
 
+@derived_from(KeyEntry)
 class KeyEntryAnswer(Answer):
     """A key, or a folder, which has no revisions."""
 
-    key = CharField(help_text="The key, or the prefix of the folder.")
-    name = CharField(help_text="The part after the prefix's last separator.")
-    is_folder = BooleanField()
-    create_revision = IntegerField()
-    mod_revision = IntegerField()
-    version = IntegerField()
-    lease = CharField(help_text=_LEASE)
+    key = described("The key, or the prefix of the folder.")
+    name = described("The part after the prefix's last separator.")
+    lease = described(_LEASE)
 
 
+@derived_from(KeyPage, exclude=["cursor"])
 class KeyPageAnswer(Answer):
     """One page of the keys and folders under a prefix."""
 
-    prefix = CharField()
-    revision = IntegerField(help_text="The revision that the page shows.")
-    total = IntegerField(help_text="All keys with the prefix, including in folders.")
+    revision = described("The revision that the page shows.")
+    total = described("All keys with the prefix, including in folders.")
     results = KeyEntryAnswer(many=True, source="entries")
     next = CharField(allow_null=True, help_text=_NEXT)
 
 
+@derived_from(PrefixCount)
 class PrefixCountAnswer(Answer):
     """The keys with a prefix."""
 
-    prefix = CharField()
-    count = IntegerField()
-    revision = IntegerField()
-    keys = ListField(child=CharField(), help_text="The first 10.")
+    keys = described("The first 10.")
 
 
 class _KeyVersion(Answer):
@@ -73,14 +83,9 @@ class KeyVersionAnswer(_KeyVersion):
     preview = _PreviewField(source="value", help_text=_PREVIEW)
 
 
+@derived_from(KubernetesObject)
 class KubernetesObjectAnswer(Answer):
     """The Kubernetes object in a value."""
-
-    api_version = CharField()
-    kind = CharField()
-    name = CharField()
-    namespace = CharField()
-    uid = CharField()
 
 
 class FormattedValueAnswer(Answer):
@@ -115,25 +120,21 @@ class KeyHistoryAnswer(Answer):
     next = CharField(allow_null=True, help_text=_NEXT)
 
 
+@derived_from(KeyDiff)
 class KeyDiffAnswer(Answer):
     """The difference between two versions of a key."""
 
-    key = CharField()
-    old_revision = IntegerField()
-    new_revision = IntegerField()
-    format = CharField()
-    lines = ListField(child=CharField(), help_text="A unified diff, without a header.")
-    is_truncated = BooleanField(help_text="Whether only a part was compared.")
+    lines = described("A unified diff, without a header.")
+    is_truncated = described("Whether only a part was compared.")
 
 
+@derived_from(Lease)
 class KeyLeaseAnswer(Answer):
     """A lease."""
 
-    id = CharField(help_text="In hexadecimal.")
-    ttl = IntegerField(help_text="Seconds left.")
-    granted_ttl = IntegerField()
-    key_count = IntegerField()
-    keys = ListField(child=CharField(), help_text="The first 20.")
+    id = described("In hexadecimal.")
+    ttl = described("Seconds left.")
+    keys = described("The first 20.")
 
 
 class KeyLeasePageAnswer(Answer):
@@ -144,68 +145,58 @@ class KeyLeasePageAnswer(Answer):
     next = CharField(allow_null=True, help_text=_NEXT)
 
 
+@derived_from(SpaceRow)
 class KeySpaceRowAnswer(Answer):
     """The space of a folder or a key."""
 
-    key = CharField()
-    name = CharField()
-    is_folder = BooleanField()
-    count = IntegerField()
-    size = IntegerField(help_text="Bytes of the current keys and values.")
-    is_estimate = BooleanField()
+    size = described("Bytes of the current keys and values.")
 
 
+@derived_from(SpaceUsage)
 class KeySpaceAnswer(Answer):
     """The space of the keys with a prefix."""
 
-    prefix = CharField()
-    revision = IntegerField()
-    count = IntegerField()
-    size = IntegerField(help_text="Bytes of the current keys and values.")
-    is_estimate = BooleanField()
+    size = described("Bytes of the current keys and values.")
     rows = KeySpaceRowAnswer(many=True, help_text="Largest first.")
-    other_count = IntegerField(help_text="The number of keys outside the listed rows.")
-    other_size = IntegerField()
+    other_count = described("The number of keys outside the listed rows.")
 
 
+@derived_from(KeyEvent)
 class KeyEventAnswer(Answer):
     """A change of a key."""
 
-    type = CharField(help_text="put or delete.")
-    key = CharField()
-    revision = IntegerField()
-    version = IntegerField()
-    lease = CharField(help_text=_LEASE)
-    size = IntegerField(allow_null=True, help_text="Bytes of the new value.")
+    type = described("put or delete.")
+    lease = described(_LEASE)
+    size = described("Bytes of the new value.")
     preview = _PreviewField(source="value", allow_null=True, help_text=_PREVIEW)
 
 
+@derived_from(WatchBatch)
 class KeyEventsAnswer(Answer):
     """The changes up to a revision."""
 
-    revision = IntegerField(help_text="Pass it as `revision` to get the next changes.")
+    revision = described("Pass it as `revision` to get the next changes.")
     events = KeyEventAnswer(many=True, help_text="Oldest first.")
-    omitted = IntegerField(
-        help_text="The number of events of `revision` that were left out."
+    omitted = described("The number of events of `revision` that were left out.")
+    has_gap = described(
+        "Changes are missing here: the cluster was compacted or restored, or they were "
+        "too large."
     )
-    has_gap = BooleanField(
-        help_text="Changes are missing here: the cluster was compacted or restored, "
-        "or they were too large."
-    )
-    is_too_large = BooleanField(
-        help_text="The changes in the gap were skipped because they exceed 64 MiB."
+    is_too_large = described(
+        "The changes in the gap were skipped because they exceed 64 MiB."
     )
 
 
+@derived_from(WriteResult)
 class KeyWriteAnswer(Answer):
     """The result of a write."""
 
-    revision = IntegerField(help_text="After a put, the key's new `mod_revision`.")
-    count = IntegerField(help_text="The number of keys written or deleted.")
+    revision = described("After a put, the key's new `mod_revision`.")
+    count = described("The number of keys written or deleted.")
 
 
+@derived_from(KeyWritesView)
 class KeyWritesAnswer(Answer):
     """The permission to write a cluster's keys."""
 
-    allowed = BooleanField(help_text="Always true for a managed cluster.")
-    is_external = BooleanField()
+    allowed = described("Always true for a managed cluster.")

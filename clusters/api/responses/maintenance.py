@@ -1,23 +1,25 @@
 """Response serializers for the permission to maintain an external cluster."""
 
-from rest_framework.serializers import BooleanField, CharField, DateTimeField
-
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.external.maintenance import MaintenanceChangeRow, MaintenanceView
 
 
+@derived_from(MaintenanceChangeRow)
 class MaintenanceChangeAnswer(Answer):
     """One time that maintenance was allowed or withdrawn."""
 
-    allowed = BooleanField(help_text="Whether maintenance is allowed.")
-    actor = CharField(help_text="Who changed the permission.")
-    via = CharField(help_text="The interface that they used.")
-    at = DateTimeField(help_text="When the permission was changed.")
+    allowed = described("Whether maintenance is allowed.")
+    actor = described("Who changed the permission.")
+    via = described("The interface that they used.")
+    at = described("When the permission was changed.")
 
 
+@derived_from(MaintenanceView)
 class MaintenanceAnswer(Answer):
     """The permission to maintain an external cluster."""
 
-    allowed = BooleanField(help_text="Whether maintenance is allowed.")
+    allowed = described("Whether maintenance is allowed.")
     changes = MaintenanceChangeAnswer(
         many=True, help_text="The last 20 changes, newest first."
     )

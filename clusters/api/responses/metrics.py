@@ -1,16 +1,16 @@
 """Response serializers for a cluster's metrics."""
 
 from rest_framework.serializers import (
-    BooleanField,
     CharField,
     DateTimeField,
     FloatField,
-    IntegerField,
     ListField,
     UUIDField,
 )
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.timeline import MemberSeries, Timeline
 
 
 def _values(help_text: str = "") -> ListField:
@@ -32,10 +32,10 @@ class SeriesAnswer(Answer):
     memory_bytes = _values()
 
 
+@derived_from(MemberSeries)
 class MemberSeriesAnswer(Answer):
     """The metrics of a current or former member."""
 
-    name = CharField()
     series = SeriesAnswer()
 
 
@@ -62,17 +62,16 @@ class TimelineAlertAnswer(Answer):
     resolved_at = DateTimeField(allow_null=True)
 
 
+@derived_from(Timeline, exclude=["largest_member"])
 class MetricsAnswer(Answer):
     """A cluster's metrics, with its operations and alerts, newest first."""
 
-    start = DateTimeField()
-    end = DateTimeField()
-    step = IntegerField(help_text="Seconds between two entries of `times`.")
-    times = ListField(child=IntegerField(), help_text="Unix timestamps, oldest first.")
+    step = described("Seconds between two entries of `times`.")
+    times = described("Unix timestamps, oldest first.")
     members = MemberSeriesAnswer(many=True)
     operations = TimelineOperationAnswer(many=True)
     alerts = TimelineAlertAnswer(many=True)
-    is_truncated = BooleanField(
-        help_text="True if the range has more than 100 operations or 100 alerts. "
-        "Successful snapshots and verifications are left out first, then the oldest."
+    is_truncated = described(
+        "True if the range has more than 100 operations or 100 alerts. Successful "
+        "snapshots and verifications are left out first, then the oldest."
     )

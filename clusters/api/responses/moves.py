@@ -1,27 +1,31 @@
 """Response serializers for moves, spreads and drains."""
 
-from rest_framework.serializers import BooleanField, CharField, DictField, ListField
+from rest_framework.serializers import BooleanField, CharField, ListField
 
-from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.base import Answer, dry_run_errors
+from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.operations import OperationAnswer
 from clusters.api.responses.plans import MemberChangeAnswer
+from clusters.core.plan.endpoints import EndpointChange
+from clusters.queries.members.moves import MemberMove
 
 
+@derived_from(MemberMove)
 class MemberMoveAnswer(Answer):
     """One member that moves."""
 
-    member = CharField()
     from_host = CharField(source="source")
-    successor = CharField(help_text="The new member that takes its place.")
+    successor = described("The new member that takes its place.")
     to_host = CharField(source="host")
 
 
+@derived_from(EndpointChange)
 class EndpointChangeAnswer(Answer):
     """The effect on clients."""
 
-    lost = ListField(child=CharField(), help_text="Client URLs that stop working.")
-    gained = ListField(child=CharField(), help_text="New client URLs.")
-    after = ListField(child=CharField(), help_text="All client URLs afterwards.")
+    lost = described("Client URLs that stop working.")
+    gained = described("New client URLs.")
+    after = described("All client URLs afterwards.")
 
 
 class MoveAnswer(MemberChangeAnswer):
@@ -34,10 +38,7 @@ class MoveAnswer(MemberChangeAnswer):
 class JudgedMoveAnswer(MoveAnswer):
     """The plan and its validation errors. Nothing was changed."""
 
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()
 
 
 class DrainPlanAnswer(Answer):
@@ -62,7 +63,4 @@ class DrainAnswer(DrainPlanAnswer):
 class JudgedDrainAnswer(DrainAnswer):
     """A drain that started no operation: a dry run, or the host has no members."""
 
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()

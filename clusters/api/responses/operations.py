@@ -1,118 +1,82 @@
 """Response serializers for operations, their steps and their logs."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DateTimeField,
-    DictField,
-    IntegerField,
-    JSONField,
-    ListField,
-)
+from rest_framework.serializers import CharField, ListField
 
 from clusters.api.responses.base import Answer
+from clusters.api.responses.derived import derived_from, described
+from clusters.queries.operations.progress import (
+    EventLine,
+    OperationProgress,
+    OperationRow,
+    StepLine,
+)
 
 
+@derived_from(OperationRow)
 class OperationRowAnswer(Answer):
     """One operation in a list."""
 
-    id = CharField()
-    kind = CharField(help_text="create, delete or repair.")
-    cluster = CharField()
-    state = CharField(
-        help_text="queued, running, succeeded, failed, rejected, cancelled,"
-        " needs_operator or errored."
+    kind = described("create, delete or repair.")
+    state = described(
+        "queued, running, succeeded, failed, rejected, cancelled, needs_operator or "
+        "errored."
     )
-    code = CharField(help_text="Reason for the result, as a code.")
-    explanation = CharField(help_text="Reason for the result, as a sentence.")
-    actor = CharField()
-    via = CharField(help_text="form, admin, rest, command or panel.")
-    created_at = DateTimeField()
-    started_at = DateTimeField(allow_null=True)
-    finished_at = DateTimeField(allow_null=True)
-    dismissed_at = DateTimeField(
-        allow_null=True, help_text="When its failure was dismissed from the first page."
+    code = described("Reason for the result, as a code.")
+    explanation = described("Reason for the result, as a sentence.")
+    via = described("form, admin, rest, command or panel.")
+    dismissed_at = described("When its failure was dismissed from the first page.")
+    paused_at = described(
+        "Since when it has been paused; its state is `running` meanwhile."
     )
-    is_over = BooleanField()
-    paused_at = DateTimeField(
-        allow_null=True,
-        help_text="Since when it has been paused; its state is `running` meanwhile.",
+    paused_by = described(
+        "The user who paused the operation; etcdpanel if a member failed to start."
     )
-    paused_by = CharField(
-        help_text="The user who paused the operation; etcdpanel if a member failed to "
-        "start."
-    )
-    is_undo = BooleanField(help_text="Whether this restore undoes the previous one.")
+    is_undo = described("Whether this restore undoes the previous one.")
 
 
+@derived_from(StepLine)
 class StepAnswer(Answer):
     """One step of an operation's plan."""
 
-    seq = IntegerField()
-    kind = CharField()
-    target = CharField()
-    host = CharField()
-    cause = CharField(help_text="Why the step is needed.")
-    state = CharField(help_text="queued, running, succeeded, failed or cancelled.")
-    message = CharField()
-    rollback = BooleanField(help_text="The step rolls back an earlier one.")
-    progress = DictField(
-        child=JSONField(),
-        help_text="`current` and `total`, for steps that count something.",
-    )
-    started_at = DateTimeField(allow_null=True)
-    finished_at = DateTimeField(allow_null=True)
-    member = CharField(
-        help_text="The member that the step belongs to in a rolling operation; "
-        "otherwise empty."
+    cause = described("Why the step is needed.")
+    state = described("queued, running, succeeded, failed or cancelled.")
+    rollback = described("The step rolls back an earlier one.")
+    progress = described("`current` and `total`, for steps that count something.")
+    member = described(
+        "The member that the step belongs to in a rolling operation; otherwise empty."
     )
 
 
+@derived_from(OperationProgress)
 class OperationAnswer(OperationRowAnswer):
     """One operation with its steps."""
 
-    advice = CharField(help_text="What to do next.")
-    evidence = ListField(child=CharField(), help_text="Log lines that show the reason.")
-    remedy = CharField(
-        help_text="What the panel can do about it, as a code; otherwise empty."
-    )
+    advice = described("What to do next.")
+    evidence = described("Log lines that show the reason.")
+    remedy = described("What the panel can do about it, as a code; otherwise empty.")
     steps = StepAnswer(many=True)
-    steps_done = IntegerField()
-    steps_total = IntegerField()
-    deadline = DateTimeField(allow_null=True)
-    is_cancelling = BooleanField()
-    can_cancel = BooleanField()
-    can_retry = BooleanField()
-    can_skip_snapshot = BooleanField(
-        help_text="The operation stopped at its safety snapshot and changed nothing. A "
-        "retry with `?snapshot=false` continues without one."
+    can_skip_snapshot = described(
+        "The operation stopped at its safety snapshot and changed nothing. A retry "
+        "with `?snapshot=false` continues without one."
     )
-    is_pausing = BooleanField(
-        help_text="The operation will pause before the next member."
+    is_pausing = described("The operation will pause before the next member.")
+    how_far = described(
+        "Rollout progress, as a sentence; empty unless the operation changes one "
+        "member at a time."
     )
-    can_pause = BooleanField()
-    can_resume = BooleanField()
-    how_far = CharField(
-        help_text="Rollout progress, as a sentence; empty unless the operation changes "
-        "one member at a time."
+    latest_member = described(
+        "The member that `roll-back-member` rolls back; otherwise empty."
     )
-    latest_member = CharField(
-        help_text="The member that `roll-back-member` rolls back; otherwise empty."
-    )
-    last_event = IntegerField(help_text="Number of the newest log line.")
-    cluster_exists = BooleanField()
+    last_event = described("Number of the newest log line.")
 
 
+@derived_from(EventLine)
 class LineAnswer(Answer):
     """One line of an operation's log."""
 
-    number = IntegerField(help_text="1, 2, 3, … without gaps.")
-    at = DateTimeField()
-    level = CharField(help_text="info, warn or error.")
-    code = CharField()
-    message = CharField()
-    step = IntegerField(allow_null=True, help_text="The number of its step.")
-    data = DictField(child=JSONField())  # type: ignore[assignment]
+    number = described("1, 2, 3, … without gaps.")
+    level = described("info, warn or error.")
+    step = described("The number of its step.")
 
 
 class AcceptedAnswer(Answer):

@@ -1,112 +1,87 @@
 """Response serializers for dry runs and preflight checks."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DateTimeField,
-    DictField,
-    IntegerField,
-    JSONField,
-    ListField,
+from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
+
+from clusters.api.responses.base import Answer, dry_run_errors
+from clusters.api.responses.clusters import MarkAnswer
+from clusters.api.responses.derived import derived_from, described
+from clusters.core.members.fault_tolerance import QuorumState
+from clusters.queries.provisioning.checks import CheckLine, CheckView
+from clusters.queries.provisioning.previews import (
+    PlannedLoss,
+    PlannedMember,
+    PlannedStep,
+    PlanPreview,
 )
 
-from clusters.api.responses.base import Answer, FoundAnswer
-from clusters.api.responses.clusters import MarkAnswer
 
-
+@derived_from(PlannedMember)
 class PlannedMemberAnswer(Answer):
     """A planned member."""
 
-    name = CharField()
-    id = CharField(
-        help_text="Hexadecimal, computed in advance. Empty if it depends on a token "
-        "that does not exist yet."
+    id = described(
+        "Hexadecimal, computed in advance. Empty if it depends on a token that does "
+        "not exist yet."
     )
-    host = CharField()
-    endpoint = CharField()
-    peer_url = CharField()
-    client_url = CharField()
-    client_port = IntegerField()
-    peer_port = IntegerField()
-    role = CharField(help_text="voter or proxy.")
-    address = CharField(help_text="Fixed address, as in the DNS zone; otherwise empty.")
-    published_address = CharField(
-        help_text="The address of its machine if the member advertises it; else empty."
+    role = described("voter or proxy.")
+    address = described("Fixed address, as in the DNS zone; otherwise empty.")
+    published_address = described(
+        "The address of its machine if the member advertises it; else empty."
     )
-    zone = CharField(help_text="The zone of its host, if any.")
+    zone = described("The zone of its host, if any.")
 
 
+@derived_from(PlannedLoss)
 class PlannedLossAnswer(Answer):
     """The effect of losing one host or zone of the planned cluster."""
 
-    kind = CharField(help_text="host or zone.")
-    name = CharField()
-    members = ListField(child=CharField(), help_text="The voters on or in it.")
-    remaining = IntegerField(help_text="Voters that would still serve.")
-    keeps_quorum = BooleanField()
-    text = CharField()
+    kind = described("host or zone.")
+    members = described("The voters on or in it.")
+    remaining = described("Voters that would still serve.")
 
 
+@derived_from(PlannedStep)
 class PlannedStepAnswer(Answer):
     """One line of the plan."""
 
-    kind = CharField()
-    target = CharField()
-    host = CharField()
-    cause = CharField()
 
-
+@derived_from(PlanPreview, exclude=["spec"])
 class PlanAnswer(Answer):
     """What a create would do. Nothing was created."""
 
-    name = CharField()
-    version = CharField()
-    image = CharField()
-    network = CharField()
-    token = CharField()
-    cluster_id = CharField(
-        help_text="Hexadecimal, computed in advance. Empty if it depends on a token "
-        "that does not exist yet."
+    cluster_id = described(
+        "Hexadecimal, computed in advance. Empty if it depends on a token that does "
+        "not exist yet."
     )
-    quorum = IntegerField()
-    failures_survived = IntegerField()
     members = PlannedMemberAnswer(many=True)
     steps = PlannedStepAnswer(many=True)
-    text = CharField(help_text="The steps, one per line.")
+    text = described("The steps, one per line.")
     warnings = MarkAnswer(many=True, source="marks")
-    fingerprint = CharField(help_text="Changes whenever the plan does.")
-    ports_may_move = BooleanField(
-        help_text="The panel chose the ports, and chooses others if these are in use."
+    fingerprint = described("Changes whenever the plan does.")
+    ports_may_move = described(
+        "The panel chose the ports, and chooses others if these are in use."
     )
-    bootstrap = CharField()
-    meeting_place = CharField(
-        help_text="The store, service or domain where members find each other."
+    meeting_place = described(
+        "The store, service or domain where members find each other."
     )
-    discovery_url = CharField(help_text="Empty if its token does not exist yet.")
-    zone_lines = ListField(
-        child=CharField(), help_text="Records that the DNS zone must contain (dns_srv)."
-    )
-    reachability = CharField(
-        help_text="Who can connect to a cluster on other machines; otherwise empty."
+    discovery_url = described("Empty if its token does not exist yet.")
+    zone_lines = described("Records that the DNS zone must contain (dns_srv).")
+    reachability = described(
+        "Who can connect to a cluster on other machines; otherwise empty."
     )
     host_losses = PlannedLossAnswer(many=True)
-    tls = BooleanField(help_text="The cluster gets mutual TLS.")
-    tls_note = CharField(help_text="What that, or its absence, means for clients.")
-    server_names = ListField(
-        child=CharField(), help_text="Extra names in the server certificates."
-    )
+    tls = described("The cluster gets mutual TLS.")
+    tls_note = described("What that, or its absence, means for clients.")
+    server_names = described("Extra names in the server certificates.")
 
 
+@derived_from(QuorumState)
 class ReserveAnswer(Answer):
     """Fault tolerance at one point in time."""
 
-    voters = IntegerField()
-    needed = IntegerField(help_text="Voters needed for a quorum.")
-    survives = IntegerField(help_text="How many more voters may fail.")
-    has_quorum = BooleanField()
-    on_one_host = IntegerField(
-        help_text="The most voters on one host: they fail together."
-    )
+    needed = described("Voters needed for a quorum.")
+    survives = described("How many more voters may fail.")
+    on_one_host = described("The most voters on one host: they fail together.")
 
 
 class LedgerAnswer(Answer):
@@ -143,10 +118,7 @@ class ReplacementAnswer(Answer):
 class JudgedReplacementAnswer(ReplacementAnswer):
     """The plan and its validation errors."""
 
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()
 
 
 class StretchAnswer(Answer):
@@ -185,10 +157,7 @@ class MemberChangeAnswer(Answer):
 class JudgedMemberChangeAnswer(MemberChangeAnswer):
     """The plan and its validation errors."""
 
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()
 
 
 class CheckedPlanAnswer(PlanAnswer):
@@ -197,23 +166,18 @@ class CheckedPlanAnswer(PlanAnswer):
     check = CharField(help_text="URL of the host check; its state becomes `done`.")
 
 
+@derived_from(CheckLine)
 class CheckLineAnswer(Answer):
     """One finding of a check."""
 
-    code = CharField()
-    level = CharField(help_text="pass, note, warn or block.")
-    host = CharField()
-    text = CharField()
-    advice = CharField(help_text="Recommended action.")
-    data = DictField(child=JSONField())  # type: ignore[assignment]
+    level = described("pass, note, warn or block.")
+    advice = described("Recommended action.")
 
 
+@derived_from(CheckView)
 class CheckAnswer(Answer):
     """The result of checking the hosts before a create. It expires."""
 
-    id = CharField()
-    state = CharField(help_text="queued, running or done.")
+    state = described("queued, running or done.")
     lines = CheckLineAnswer(many=True)
-    blocked = BooleanField(help_text="A finding blocks the create.")
-    created_at = DateTimeField()
-    expires_at = DateTimeField()
+    blocked = described("A finding blocks the create.")

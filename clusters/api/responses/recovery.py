@@ -1,14 +1,8 @@
 """Response serializers for the dry run of a recovery."""
 
-from rest_framework.serializers import (
-    BooleanField,
-    CharField,
-    DictField,
-    IntegerField,
-    ListField,
-)
+from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
 
-from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.base import Answer, dry_run_errors
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.snapshots import SnapshotAnswer
 
@@ -55,7 +49,4 @@ class RecoveryDryRunAnswer(RecoveryAnswer):
     """The plan and its validation errors."""
 
     steps = PlannedStepAnswer(many=True, help_text="Empty if it would be refused.")
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()

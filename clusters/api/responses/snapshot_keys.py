@@ -9,29 +9,29 @@ from rest_framework.serializers import (
 )
 
 from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.derived import derived_from, described
+from clusters.core.backups.key_comparison import ComparedKey, KeyCounts
 
 
+@derived_from(ComparedKey)
 class ComparedKeyAnswer(Answer):
     """One key in the snapshot and in the cluster."""
 
-    key = CharField()
-    state = CharField(help_text="missing, changed, added or unchanged.")
-    snapshot_size = IntegerField(allow_null=True, help_text="Bytes of the value.")
-    live_size = IntegerField(allow_null=True, help_text="Bytes of the value.")
-    lease_expired = BooleanField(
-        help_text="The key is missing or changed, and its lease no longer exists."
+    state = described("missing, changed, added or unchanged.")
+    snapshot_size = described("Bytes of the value.")
+    live_size = described("Bytes of the value.")
+    lease_expired = described(
+        "The key is missing or changed, and its lease no longer exists."
     )
 
 
+@derived_from(KeyCounts)
 class KeyCountsAnswer(Answer):
     """The number of keys under the prefix in each state."""
 
-    missing = IntegerField(help_text="Only in the snapshot.")
-    changed = IntegerField(help_text="With another value in the cluster.")
-    added = IntegerField(help_text="Only in the cluster.")
-    unchanged = IntegerField()
-    missing_lease_expired = IntegerField()
-    changed_lease_expired = IntegerField()
+    missing = described("Only in the snapshot.")
+    changed = described("With another value in the cluster.")
+    added = described("Only in the cluster.")
 
 
 class ComparedAtAnswer(Answer):

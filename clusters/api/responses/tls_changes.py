@@ -1,8 +1,8 @@
 """Response serializers for the plans that enable TLS or rotate the CAs."""
 
-from rest_framework.serializers import CharField, DictField, ListField
+from rest_framework.serializers import CharField, ListField
 
-from clusters.api.responses.base import FoundAnswer
+from clusters.api.responses.base import dry_run_errors
 from clusters.api.responses.moves import EndpointChangeAnswer
 from clusters.api.responses.plans import MemberChangeAnswer
 
@@ -21,7 +21,4 @@ class TlsChangeAnswer(MemberChangeAnswer):
 class JudgedTlsChangeAnswer(TlsChangeAnswer):
     """The plan and its validation errors. Nothing was changed."""
 
-    errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True),
-        help_text="The errors that the real request would return.",
-    )
+    errors = dry_run_errors()
