@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 
 from django.urls import URLPattern, path, re_path
+from django.views import View
 
 from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
@@ -48,6 +49,13 @@ from clusters.core.old_names import OLD_ROUTES
 
 app_name = "api"
 
+
+def _under(prefix: str, *routes: tuple[str, type[View], str]) -> Iterator[URLPattern]:
+    """Yield a pattern for each route: the rest of its path, its view and its name."""
+    for rest, view, name in routes:
+        yield path(prefix + rest, view.as_view(), name=name)
+
+
 _ROUTES = [
     path("clusters/", clusters.Clusters.as_view(), name="clusters"),
     path("clusters/import/", import_export.Import.as_view(), name="import"),
@@ -61,199 +69,100 @@ _ROUTES = [
     *channels.routes(),
     *keyspace.routes(),
     *commands.routes(),
-    path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
-    path(
-        "clusters/<str:name>/take-over/",
-        cluster_takeover.TakeOverCluster.as_view(),
-        name="take_over_cluster",
-    ),
-    path(
-        "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"
-    ),
-    path(
-        "clusters/<str:name>/credentials/",
-        credentials.ClusterCredentials.as_view(),
-        name="cluster_login",
-    ),
-    path("clusters/<str:name>/ca/", certificates.Ca.as_view(), name="ca"),
-    *(
-        path(f"clusters/<str:name>/certificates/{rest}", view.as_view(), name=name)
-        for rest, name, view in (
-            ("", "certificates", certificates.Certificates),
-            ("<str:serial>/", "certificate", certificates.Certificate),
-            ("<str:serial>/revoke/", "revoke_certificate", certificates.Revoke),
-        )
-    ),
-    path(
-        "clusters/<str:name>/member-certificates/",
-        certificate_expiry.MemberCertificates.as_view(),
-        name="member_certificates",
-    ),
-    path(
-        "clusters/<str:name>/maintenance/",
-        maintenance.Maintenance.as_view(),
-        name="maintenance",
-    ),
-    path("clusters/<str:name>/logs/", logs.Logs.as_view(), name="logs"),
-    path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
-    path(
-        "clusters/<str:name>/metrics/",
-        cluster_metrics.ClusterMetrics.as_view(),
-        name="cluster_metrics",
-    ),
-    path("clusters/<str:name>/export/", import_export.Export.as_view(), name="export"),
-    path(
-        "clusters/<str:name>/snapshots/",
-        snapshots.ClusterSnapshots.as_view(),
-        name="cluster_snapshots",
-    ),
-    path(
-        "clusters/<str:name>/snapshots/schedule/",
-        snapshots.Schedule.as_view(),
-        name="snapshot_schedule",
-    ),
-    path(
-        "clusters/<str:name>/undo-restore/",
-        snapshots.UndoRestore.as_view(),
-        name="undo_restore",
-    ),
-    path(
-        "clusters/<str:name>/recover/",
-        snapshots.Recover.as_view(),
-        name="recover_cluster",
-    ),
-    path(
-        "clusters/<str:name>/connection/",
-        external_connection.Connection.as_view(),
-        name="connection",
+    *_under(
+        "clusters/<str:name>/",
+        ("adopt/", clusters.Adopt, "adopt_members"),
+        ("take-over/", cluster_takeover.TakeOverCluster, "take_over_cluster"),
+        ("accept-id/", clusters.AcceptId, "accept_id"),
+        ("credentials/", credentials.ClusterCredentials, "cluster_login"),
+        ("ca/", certificates.Ca, "ca"),
+        ("certificates/", certificates.Certificates, "certificates"),
+        ("certificates/<str:serial>/", certificates.Certificate, "certificate"),
+        (
+            "certificates/<str:serial>/revoke/",
+            certificates.Revoke,
+            "revoke_certificate",
+        ),
+        (
+            "member-certificates/",
+            certificate_expiry.MemberCertificates,
+            "member_certificates",
+        ),
+        ("maintenance/", maintenance.Maintenance, "maintenance"),
+        ("logs/", logs.Logs, "logs"),
+        ("space/", clusters.Space, "space"),
+        ("metrics/", cluster_metrics.ClusterMetrics, "cluster_metrics"),
+        ("export/", import_export.Export, "export"),
+        ("snapshots/", snapshots.ClusterSnapshots, "cluster_snapshots"),
+        ("snapshots/schedule/", snapshots.Schedule, "snapshot_schedule"),
+        ("undo-restore/", snapshots.UndoRestore, "undo_restore"),
+        ("recover/", snapshots.Recover, "recover_cluster"),
+        ("connection/", external_connection.Connection, "connection"),
     ),
     path(
         "external-clusters/",
         external_connection.ExternalClusters.as_view(),
         name="external_clusters",
     ),
-    path(
-        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/comparison/",
-        snapshot_keys.Comparison.as_view(),
-        name="compare_snapshot",
-    ),
-    path(
-        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/diff/",
-        snapshot_keys.Diff.as_view(),
-        name="diff_snapshot_key",
-    ),
-    path(
-        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/restore-keys/",
-        snapshot_keys.RestoreKeys.as_view(),
-        name="restore_keys",
+    *_under(
+        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/",
+        ("comparison/", snapshot_keys.Comparison, "compare_snapshot"),
+        ("diff/", snapshot_keys.Diff, "diff_snapshot_key"),
+        ("restore-keys/", snapshot_keys.RestoreKeys, "restore_keys"),
     ),
     path("snapshots/", snapshot_upload.Snapshots.as_view(), name="snapshots"),
-    path(
-        "snapshots/<uuid:snapshot_id>/", snapshots.Snapshot.as_view(), name="snapshot"
-    ),
-    path(
-        "snapshots/<uuid:snapshot_id>/file/",
-        snapshots.Download.as_view(),
-        name="snapshot_file",
-    ),
-    path(
-        "snapshots/<uuid:snapshot_id>/verify/",
-        snapshots.Verify.as_view(),
-        name="prove_snapshot",
-    ),
-    path(
-        "snapshots/<uuid:snapshot_id>/restore/",
-        snapshots.Restore.as_view(),
-        name="restore_snapshot",
-    ),
-    path(
-        "snapshots/<uuid:snapshot_id>/restore-commands/",
-        restore_commands.RestoreCommands.as_view(),
-        name="restore_commands",
-    ),
-    path(
-        "snapshots/<uuid:snapshot_id>/fetch/",
-        destinations.Fetch.as_view(),
-        name="fetch_snapshot",
+    *_under(
+        "snapshots/<uuid:snapshot_id>/",
+        ("", snapshots.Snapshot, "snapshot"),
+        ("file/", snapshots.Download, "snapshot_file"),
+        ("verify/", snapshots.Verify, "prove_snapshot"),
+        ("restore/", snapshots.Restore, "restore_snapshot"),
+        ("restore-commands/", restore_commands.RestoreCommands, "restore_commands"),
+        ("fetch/", destinations.Fetch, "fetch_snapshot"),
     ),
     path("destinations/", destinations.Destinations.as_view(), name="places"),
-    path(
+    *_under(
         "destinations/<str:name>/",
-        destinations.DestinationDetail.as_view(),
-        name="place",
-    ),
-    path(
-        "destinations/<str:name>/key-approval/",
-        destinations.KeyApproval.as_view(),
-        name="place_approval",
-    ),
-    path(
-        "destinations/<str:name>/archive-approval/",
-        destinations.ArchiveApproval.as_view(),
-        name="place_archive_approval",
-    ),
-    path(
-        "destinations/<str:name>/check/",
-        destinations.SyncDestination.as_view(),
-        name="look_at_place",
+        ("", destinations.DestinationDetail, "place"),
+        ("key-approval/", destinations.KeyApproval, "place_approval"),
+        ("archive-approval/", destinations.ArchiveApproval, "place_archive_approval"),
+        ("check/", destinations.SyncDestination, "look_at_place"),
     ),
     path("operations/", operations.Operations.as_view(), name="operations"),
-    path(
+    *_under(
         "operations/<uuid:operation_id>/",
-        operations.OneOperation.as_view(),
-        name="operation",
-    ),
-    path("operations/<uuid:operation_id>/events/", Events.as_view(), name="events"),
-    path(
-        "operations/<uuid:operation_id>/cancel/",
-        operations.Cancel.as_view(),
-        name="cancel",
-    ),
-    *(
-        path(f"operations/<uuid:operation_id>/{action}/", view.as_view(), name=name)
-        for action, name, view in (
-            ("pause", "pause", operations.Pause),
-            ("resume", "resume", operations.Resume),
-            ("roll-back-member", "take_back", operations.RollBackMember),
-        )
-    ),
-    path(
-        "operations/<uuid:operation_id>/retry/",
-        operations.Retry.as_view(),
-        name="retry",
-    ),
-    path(
-        "operations/<uuid:operation_id>/dismiss/",
-        operations.Dismiss.as_view(),
-        name="dismiss",
+        ("", operations.OneOperation, "operation"),
+        ("events/", Events, "events"),
+        ("cancel/", operations.Cancel, "cancel"),
+        ("pause/", operations.Pause, "pause"),
+        ("resume/", operations.Resume, "resume"),
+        ("roll-back-member/", operations.RollBackMember, "take_back"),
+        ("retry/", operations.Retry, "retry"),
+        ("dismiss/", operations.Dismiss, "dismiss"),
     ),
     path("checks/<uuid:check_id>/", checks.Check.as_view(), name="check"),
     path("hosts/", hosts.Hosts.as_view(), name="hosts"),
-    path("hosts/<str:name>/", hosts.HostDetail.as_view(), name="host"),
-    path("hosts/<str:name>/check/", hosts.CheckHost.as_view(), name="check_host"),
-    path("hosts/<str:name>/drain/", drain.DrainHost.as_view(), name="drain_host"),
+    *_under(
+        "hosts/<str:name>/",
+        ("", hosts.HostDetail, "host"),
+        ("check/", hosts.CheckHost, "check_host"),
+        ("drain/", drain.DrainHost, "drain_host"),
+        ("accept-engine/", hosts.AcceptEngine, "accept_engine"),
+    ),
     path("takeover/", takeover.PanelTakeover.as_view(), name="takeover"),
     path("ssh-key/", hosts.SshKey.as_view(), name="ssh_key"),
-    path(
-        "hosts/<str:name>/accept-engine/",
-        hosts.AcceptEngine.as_view(),
-        name="accept_engine",
+    *_under(
+        "discovery/",
+        ("modes/", discovery.Modes, "modes"),
+        ("stores/", stores.Stores, "stores"),
+        ("stores/<str:name>/", stores.Store, "store"),
+        ("stores/<str:name>/check/", stores.CheckStore, "look"),
+        ("tokens/", discovery.Tokens, "tokens"),
+        ("tokens/<uuid:token_id>/", discovery.Token, "token"),
+        ("tokens/<uuid:token_id>/revoke/", discovery.Revoke, "burn"),
     ),
-    path("discovery/modes/", discovery.Modes.as_view(), name="modes"),
     path("discovery/new", NewDiscoveryUrl.as_view(), name="new"),
     path("discovery/new/", NewDiscoveryUrlAlias.as_view()),
-    path("discovery/stores/", stores.Stores.as_view(), name="stores"),
-    path("discovery/stores/<str:name>/", stores.Store.as_view(), name="store"),
-    path(
-        "discovery/stores/<str:name>/check/", stores.CheckStore.as_view(), name="look"
-    ),
-    path("discovery/tokens/", discovery.Tokens.as_view(), name="tokens"),
-    path("discovery/tokens/<uuid:token_id>/", discovery.Token.as_view(), name="token"),
-    path(
-        "discovery/tokens/<uuid:token_id>/revoke/",
-        discovery.Revoke.as_view(),
-        name="burn",
-    ),
     path("prometheus/targets/", prometheus.Targets.as_view(), name="targets"),
     path("schema/", Schema.as_view(), name="schema"),
     path("docs/", Docs.as_view(), name="docs"),

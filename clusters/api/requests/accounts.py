@@ -9,7 +9,7 @@ from clusters.api.fields import (
     StrictSerializer,
     UnitDurationField,
 )
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import PageQuery, optional_flag
 from clusters.core.quantities import DAY
 
 _NAME = "1 to 150 letters, digits and `@ . + - _`."
@@ -66,9 +66,7 @@ class ApiTokenBody(StrictSerializer):
     days = UnitDurationField(
         unit=DAY, default=DEFAULT_DAYS, help_text="Days until it expires, at most 365."
     )
-    read_only = StrictBooleanField(  # type: ignore[assignment]
-        default=False, help_text="Give it a viewer's rights."
-    )
+    read_only = optional_flag("Give it a viewer's rights.")  # type: ignore[assignment]
     clusters = BoundedListField(
         child=StrictCharField(),
         max_length=MAX_CLUSTERS,

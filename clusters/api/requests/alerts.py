@@ -7,7 +7,7 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
 from clusters.api.fields import StrictBooleanField, StrictCharField, StrictSerializer
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import PageQuery, choice_parameter, text_parameter
 from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.queries.alerts import listing, silences
@@ -49,24 +49,9 @@ class AlertListQuery(CursorQuery):
         default=listing.CURRENT,
         help_text="Only alerts in this state. `current` is pending or firing.",
     )
-    severity = serializers.ChoiceField(
-        choices=[severity.value for severity in Severity],
-        default="",
-        allow_blank=True,
-        help_text="Only alerts of this severity.",
-    )
-    rule = serializers.ChoiceField(
-        choices=[name.value for name in RuleName],
-        default="",
-        allow_blank=True,
-        help_text="Only alerts of this rule.",
-    )
-    cluster = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="Only alerts that affect this cluster.",
-    )
+    severity = choice_parameter("Only alerts of this severity.", Severity)
+    rule = choice_parameter("Only alerts of this rule.", RuleName)
+    cluster = text_parameter("Only alerts that affect this cluster.", max_length=40)
 
 
 class AlertRuleBody(StrictSerializer):
@@ -102,7 +87,7 @@ class SilenceListQuery(CursorQuery):
     )
 
 
-def _optional_text(help_text: str, max_length: int = 100) -> StrictCharField:
+def _silence_text(help_text: str, max_length: int = 100) -> StrictCharField:
     return StrictCharField(
         required=False, allow_blank=True, max_length=max_length, help_text=help_text
     )
@@ -111,12 +96,12 @@ def _optional_text(help_text: str, max_length: int = 100) -> StrictCharField:
 class SilenceBody(StrictSerializer):
     """The alerts to silence, and either `duration` or `ends_at`."""
 
-    rule = _optional_text("The name of a rule. Default: all rules.")
-    cluster = _optional_text("The name of a cluster. Default: all clusters.")
-    host = _optional_text("The name of a host. Default: all hosts.")
-    comment = _optional_text("The reason.", MAX_COMMENT_LENGTH)
+    rule = _silence_text("The name of a rule. Default: all rules.")
+    cluster = _silence_text("The name of a cluster. Default: all clusters.")
+    host = _silence_text("The name of a host. Default: all hosts.")
+    comment = _silence_text("The reason.", MAX_COMMENT_LENGTH)
     duration = QuantityField(
         required=False, help_text="Seconds, or a duration such as 2h; at most 365 days."
     )
-    starts_at = _optional_text("ISO 8601, in UTC without an offset. Default: now.")
-    ends_at = _optional_text("ISO 8601, in UTC without an offset.")
+    starts_at = _silence_text("ISO 8601, in UTC without an offset. Default: now.")
+    ends_at = _silence_text("ISO 8601, in UTC without an offset.")

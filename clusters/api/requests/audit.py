@@ -3,16 +3,14 @@
 from rest_framework.serializers import CharField, ChoiceField, RegexField
 
 from clusters.api.fields import StrictSerializer
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import PageQuery, choice_parameter, text_parameter
 from clusters.models.audit import Outcome
 from clusters.queries.audit.entries import CURSOR
 from clusters.queries.audit.filters import INTERFACES, MAX_FILTER_LENGTH
 
 
 def _text(help_text: str) -> CharField:
-    return CharField(
-        default="", allow_blank=True, max_length=MAX_FILTER_LENGTH, help_text=help_text
-    )
+    return text_parameter(help_text, max_length=MAX_FILTER_LENGTH)
 
 
 class AuditFilterQuery(StrictSerializer):
@@ -24,18 +22,8 @@ class AuditFilterQuery(StrictSerializer):
     )
     action = _text("Only this action (`snapshot.delete`) or subject (`snapshot`).")
     target = _text("Only this key or other target; a final `*` makes it a prefix.")
-    outcome = ChoiceField(
-        choices=Outcome.values,
-        default="",
-        allow_blank=True,
-        help_text="Only entries with this outcome.",
-    )
-    interface = ChoiceField(
-        choices=list(INTERFACES),
-        default="",
-        allow_blank=True,
-        help_text="Only requests through this interface.",
-    )
+    outcome = choice_parameter("Only entries with this outcome.", Outcome.values)
+    interface = choice_parameter("Only requests through this interface.", INTERFACES)
     since = _text("The first day or time to include, in ISO 8601; by default in UTC.")
     until = _text("The last day or time to include.")
 

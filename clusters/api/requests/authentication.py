@@ -5,13 +5,8 @@ from typing import Any
 from django.utils.translation import gettext
 from rest_framework import serializers
 
-from clusters.api.fields import (
-    BoundedListField,
-    StrictBooleanField,
-    StrictCharField,
-    StrictSerializer,
-    StringListField,
-)
+from clusters.api.fields import BoundedListField, StrictCharField, StrictSerializer
+from clusters.api.requests.base import optional_flag, optional_list
 from clusters.core.auth.change import MAX_KEY_BYTES, MAX_NAME_LENGTH
 from clusters.core.auth.permissions import Access, Permission, build_permission
 
@@ -51,16 +46,15 @@ class AcceptQuery(StrictSerializer):
 class DisableAuthBody(StrictSerializer):
     """Turn authentication off."""
 
-    accept = StringListField(default=(), help_text=_ACCEPT_HELP)
+    accept = optional_list(_ACCEPT_HELP)
 
 
 class EnableAuthBody(DisableAuthBody):
     """Turn authentication on."""
 
-    create_users = StrictBooleanField(
-        default=False,
-        help_text="Give each client certificate that would be refused a user with the "
-        "role `all-keys`, which may read and write every key.",
+    create_users = optional_flag(
+        "Give each client certificate that would be refused a user with the role "
+        "`all-keys`, which may read and write every key."
     )
     root_password = _password(
         "A password for the user root, which the panel does not keep. It replaces an "
@@ -76,9 +70,7 @@ class NewEtcdUserBody(StrictSerializer):
         help_text="For a client with a certificate, the certificate's name.",
     )
     password = _password("At most 72 bytes. Required unless `no_password` is true.")
-    no_password = StrictBooleanField(
-        default=False, help_text="The user authenticates only by a client certificate."
-    )
+    no_password = optional_flag("The user authenticates only by a client certificate.")
     roles = _roles("Roles to grant.")
 
 
@@ -88,7 +80,7 @@ class EtcdUserChangeBody(StrictSerializer):
     password = _password("A new password.")
     grant = _roles("Roles to grant.")
     revoke = _roles("Roles to revoke.")
-    accept = StringListField(default=(), help_text=_ACCEPT_HELP)
+    accept = optional_list(_ACCEPT_HELP)
 
 
 class PermissionBody(StrictSerializer):
@@ -100,9 +92,7 @@ class PermissionBody(StrictSerializer):
         help_text="What is allowed. Ignored when revoking.",
     )
     key = _key("UTF-8 text, with `\\xNN` for any byte and `\\\\` for a backslash.")
-    prefix = StrictBooleanField(
-        default=False, help_text="All keys that begin with `key`, which may be empty."
-    )
+    prefix = optional_flag("All keys that begin with `key`, which may be empty.")
     range_end = _key("The first key after the range; `\\x00` for none.", default="")
 
     def validate(self, attrs: dict[str, Any]) -> Permission:
@@ -131,4 +121,4 @@ class EtcdRoleChangeBody(StrictSerializer):
 
     grant = _permissions("Permissions to grant; each replaces one on the same keys.")
     revoke = _permissions("Permissions to revoke.")
-    accept = StringListField(default=(), help_text=_ACCEPT_HELP)
+    accept = optional_list(_ACCEPT_HELP)

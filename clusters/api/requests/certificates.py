@@ -1,12 +1,7 @@
 """Request serializers for client certificates."""
 
-from clusters.api.fields import (
-    StrictBooleanField,
-    StrictCharField,
-    StrictSerializer,
-    UnitDurationField,
-)
-from clusters.api.requests.base import PageQuery
+from clusters.api.fields import StrictCharField, StrictSerializer, UnitDurationField
+from clusters.api.requests.base import PageQuery, optional_flag
 from clusters.core.quantities import DAY
 from clusters.core.tls.client_certificates import DEFAULT_DAYS
 
@@ -18,10 +13,9 @@ class CertificateBody(StrictSerializer):
         help_text="The common name, which etcd takes as the user if authentication is "
         "on. Not `root` or `etcdpanel`."
     )
-    for_gateway = StrictBooleanField(
-        default=False,
-        help_text="Omit the common name. With authentication on, clients of the HTTP "
-        "gateway (Patroni, curl) need such a certificate and a password.",
+    for_gateway = optional_flag(
+        "Omit the common name. With authentication on, clients of the HTTP gateway "
+        "(Patroni, curl) need such a certificate and a password."
     )
     days = UnitDurationField(
         unit=DAY,

@@ -17,7 +17,14 @@ from clusters.api.fields import (
     UnitDurationField,
     body_fields,
 )
-from clusters.api.requests.base import MAX_INTEGER, PageQuery
+from clusters.api.requests.base import (
+    MAX_INTEGER,
+    PageQuery,
+    choice_parameter,
+    flag_parameter,
+    optional_text,
+    text_parameter,
+)
 from clusters.api.requests.discovery import DiscoveryBody
 from clusters.api.requests.members import ContainerBody
 from clusters.core.health.status import ClusterState
@@ -130,31 +137,23 @@ class ChangeBody(ContainerBody):
 class AcceptIdBody(StrictSerializer):
     """The cluster ID to accept."""
 
-    cluster_id = StrictCharField(
-        default="",
-        allow_blank=True,
+    cluster_id = optional_text(
+        "The `found_id` you last read. The request is refused if it has changed since.",
         max_length=16,
-        help_text="The `found_id` you last read. The request is refused if it has "
-        "changed since.",
     )
 
 
 class CreateQuery(StrictSerializer):
     """Parameters for creating a cluster."""
 
-    dry_run = serializers.BooleanField(
-        default=False, help_text="Return the plan and create nothing."
-    )
+    dry_run = flag_parameter("Return the plan and create nothing.")
 
 
 class DeleteQuery(StrictSerializer):
     """Confirmation and options for deleting a cluster."""
 
-    confirm = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=100,
-        help_text="The cluster's name again, as confirmation. Required.",
+    confirm = text_parameter(
+        "The cluster's name again, as confirmation. Required.", max_length=100
     )
     generation = serializers.IntegerField(
         required=False,
@@ -163,33 +162,18 @@ class DeleteQuery(StrictSerializer):
         help_text="The generation you last read. The request is refused if it has "
         "changed since.",
     )
-    snapshot = serializers.BooleanField(
-        default=False,
-        help_text="Take a final snapshot, which is kept. If the snapshot cannot be "
-        "taken, the operation is rejected and nothing is deleted.",
+    snapshot = flag_parameter(
+        "Take a final snapshot, which is kept. If the snapshot cannot be taken, the "
+        "operation is rejected and nothing is deleted."
     )
-    skip_unreachable = serializers.BooleanField(
-        default=False,
-        help_text="Do not wait for unreachable hosts. Their members and data are left "
-        "there.",
+    skip_unreachable = flag_parameter(
+        "Do not wait for unreachable hosts. Their members and data are left there."
     )
 
 
 class ClusterListQuery(PageQuery):
     """Filters and pagination for the cluster list."""
 
-    search = serializers.CharField(
-        default="", allow_blank=True, max_length=40, help_text="Part of the name."
-    )
-    state = serializers.ChoiceField(
-        choices=[state.value for state in ClusterState],
-        default="",
-        allow_blank=True,
-        help_text="Only clusters in this state.",
-    )
-    after = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="The last name on the previous page.",
-    )
+    search = text_parameter("Part of the name.", max_length=40)
+    state = choice_parameter("Only clusters in this state.", ClusterState)
+    after = text_parameter("The last name on the previous page.", max_length=40)

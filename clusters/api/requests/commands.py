@@ -4,11 +4,11 @@ from rest_framework import serializers
 
 from clusters.api.fields import (
     BoundedListField,
-    StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
     StrictSerializer,
 )
+from clusters.api.requests.base import optional_flag, optional_text
 
 MAX_ARGUMENTS = 1000
 MAX_ARGUMENT_LENGTH = 131_072
@@ -18,13 +18,11 @@ MAX_COLUMNS = 10_000
 class TerminalBody(StrictSerializer):
     """The client's terminal."""
 
-    stdin_tty = StrictBooleanField(default=False, help_text="Allows prompts.")
-    stdout_tty = StrictBooleanField(default=False, help_text="Allows progress bars.")
-    stderr_tty = StrictBooleanField(default=False, help_text="Allows color.")
+    stdin_tty = optional_flag("Allows prompts.")
+    stdout_tty = optional_flag("Allows progress bars.")
+    stderr_tty = optional_flag("Allows color.")
     columns = StrictIntegerField(default=80, min_value=1, max_value=MAX_COLUMNS)
-    locale = StrictCharField(
-        default="", allow_blank=True, help_text="Such as `zh_CN.UTF-8`."
-    )
+    locale = optional_text("Such as `zh_CN.UTF-8`.")
 
 
 class RunCommandBody(StrictSerializer):
@@ -51,9 +49,4 @@ class CommandInputBody(StrictSerializer):
     input = serializers.ChoiceField(("reply", "interrupt", "output_closed"))
     id = StrictIntegerField(default=0, help_text="The ID of the request.")
     value = serializers.JSONField(default=None, allow_null=True)
-    error = StrictCharField(
-        default="",
-        allow_blank=True,
-        max_length=5000,
-        help_text="Why the client could not do it.",
-    )
+    error = optional_text("Why the client could not do it.", max_length=5000)

@@ -1,6 +1,7 @@
 """Request serializer for the panel's etcd credentials."""
 
-from clusters.api.fields import StrictCharField, StrictSerializer, StringListField
+from clusters.api.fields import StrictCharField, StrictSerializer
+from clusters.api.requests.base import optional_list
 
 _MAX_LENGTH = 1000
 
@@ -16,8 +17,7 @@ class LoginBody(StrictSerializer):
         write_only=True,
         help_text="Kept encrypted, and never shown again.",
     )
-    accept = StringListField(
-        default=(),
-        help_text="`login_untested`, to save the credentials even though no member is "
-        "reachable to test them.",
+    accept = optional_list(
+        "`login_untested`, to save the credentials even though no member is reachable "
+        "to test them."
     )

@@ -2,14 +2,13 @@
 
 from typing import Any
 
-from rest_framework import serializers
-
 from clusters.api.fields import (
     StrictBooleanField,
     StrictCharField,
     StrictSerializer,
     body_fields,
 )
+from clusters.api.requests.base import text_parameter
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS, SECRET_FIELDS
 from clusters.core.backups.destinations import (
     DestinationRequest,
@@ -60,20 +59,14 @@ class ArchiveApprovalBody(StrictSerializer):
 class SnapshotDeleteQuery(StrictSerializer):
     """Accepted warnings about the snapshot's copies."""
 
-    accept = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=300,
-        help_text="`foreign_copy`, to delete a copy that another panel made.",
+    accept = text_parameter(
+        "`foreign_copy`, to delete a copy that another panel made.", max_length=300
     )
 
 
 class PlaceDeleteQuery(StrictSerializer):
     """Confirmation for removing a backup destination."""
 
-    confirm = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=100,
-        help_text="The destination's name again, as confirmation. Required.",
+    confirm = text_parameter(
+        "The destination's name again, as confirmation. Required.", max_length=100
     )

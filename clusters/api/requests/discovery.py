@@ -9,12 +9,11 @@ from rest_framework.exceptions import ErrorDetail
 
 from clusters.api.fields import (
     StrictBooleanField,
-    StrictCharField,
     StrictIntegerField,
     StrictSerializer,
     body_fields,
 )
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import PageQuery, optional_text, text_parameter
 from clusters.core.discovery_config import StoreAccess
 from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
@@ -88,23 +87,15 @@ class StoreChangeBody(StrictSerializer):
 class StoreDeleteQuery(StrictSerializer):
     """Confirmation for deleting a discovery store."""
 
-    confirm = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=100,
-        help_text="The store's name again, as confirmation. Required.",
+    confirm = text_parameter(
+        "The store's name again, as confirmation. Required.", max_length=100
     )
 
 
 class TokenListQuery(PageQuery):
     """Filters and pagination for the token list."""
 
-    store = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="Only tokens of this store.",
-    )
+    store = text_parameter("Only tokens of this store.", max_length=40)
     before = serializers.UUIDField(
         required=False, help_text="The last token on the previous page."
     )
@@ -114,20 +105,13 @@ class NewQuery(StrictSerializer):
     """The public discovery service's parameters, plus the store to use."""
 
     size = serializers.IntegerField(default=3, help_text="Number of members.")
-    store = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="A v2 discovery store that the panel runs. Empty: any.",
+    store = text_parameter(
+        "A v2 discovery store that the panel runs. Empty: any.", max_length=40
     )
 
 
 class TokenBody(StrictSerializer):
     """A new token in a store that the panel runs."""
 
-    store = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="Name of the store. Empty: any v2 discovery store.",
-    )
+    store = optional_text("Name of the store. Empty: any v2 discovery store.")
     size = StrictIntegerField(default=3, help_text="Number of voting members.")

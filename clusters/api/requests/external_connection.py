@@ -3,7 +3,6 @@
 from typing import Any
 
 from django.utils.translation import gettext_lazy
-from rest_framework import serializers
 
 from clusters.api.fields import (
     StrictCharField,
@@ -11,6 +10,7 @@ from clusters.api.fields import (
     StrictSerializer,
     StringListField,
 )
+from clusters.api.requests.base import flag_parameter, optional_list
 from clusters.core.external.request import (
     CA_TOO_LONG,
     MAX_ENDPOINT_LENGTH,
@@ -46,9 +46,7 @@ def _endpoints(*, required: bool) -> StringListField:
 class ConnectQuery(StrictSerializer):
     """Parameters for testing the settings of a connection."""
 
-    dry_run = serializers.BooleanField(
-        default=False, help_text="Return what a worker finds there, and save nothing."
-    )
+    dry_run = flag_parameter("Return what a worker finds there, and save nothing.")
 
 
 class _ConnectionBody(StrictSerializer):
@@ -84,10 +82,8 @@ class _ConnectionBody(StrictSerializer):
         "The name to expect in the members' certificates. Default: the host of each "
         "endpoint."
     )
-    accept = StringListField(
-        default=(),
-        help_text="Codes of warnings to accept: `unencrypted_destination`, "
-        "`no_snapshots`.",
+    accept = optional_list(
+        "Codes of warnings to accept: `unencrypted_destination`, `no_snapshots`."
     )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:

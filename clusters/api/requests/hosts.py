@@ -2,14 +2,13 @@
 
 from typing import Any
 
-from rest_framework import serializers
-
 from clusters.api.fields import (
     StrictBooleanField,
     StrictCharField,
     StrictSerializer,
     StringListField,
 )
+from clusters.api.requests.base import text_parameter
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
 
 
@@ -56,9 +55,7 @@ class HostChangeBody(_SettingsBody):
 class HostDeleteQuery(StrictSerializer):
     """Accepted warnings about removing a host."""
 
-    accept = serializers.CharField(
-        default="",
-        allow_blank=True,
+    accept = text_parameter(
+        "`host_has_data`, to give up the retained data of former members.",
         max_length=300,
-        help_text="`host_has_data`, to give up the retained data of former members.",
     )

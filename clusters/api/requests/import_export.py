@@ -2,7 +2,8 @@
 
 from rest_framework import serializers
 
-from clusters.api.fields import StrictCharField, StrictSerializer, StringListField
+from clusters.api.fields import StrictCharField, StrictSerializer
+from clusters.api.requests.base import flag_parameter, optional_list, optional_text
 from clusters.core.compose.tokens import TokenChoice
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE
@@ -17,10 +18,9 @@ class ExportQuery(StrictSerializer):
         default="compose",
         help_text="Compose file, shell commands, systemd units or DNS records.",
     )
-    keys = serializers.BooleanField(
-        default=False,
-        help_text="Return the scripts that install the members' TLS files for this "
-        "format instead. They contain private keys, so viewers are refused.",
+    keys = flag_parameter(
+        "Return the scripts that install the members' TLS files for this format "
+        "instead. They contain private keys, so viewers are refused."
     )
 
 
@@ -30,40 +30,25 @@ class ImportBody(StrictSerializer):
     compose = StrictCharField(
         max_length=MAX_COMPOSE_SIZE, help_text="Content of the Compose file (YAML)."
     )
-    env_file = StrictCharField(
-        default="",
-        allow_blank=True,
+    env_file = optional_text(
+        "Content of the `.env` file next to it. Only the variables that etcd services "
+        "use are read; the rest is neither stored nor returned.",
         max_length=MAX_COMPOSE_SIZE,
-        help_text=(
-            "Content of the `.env` file next to it. Only the variables that etcd "
-            "services use are read; the rest is neither stored nor returned."
-        ),
     )
     name = StrictCharField(max_length=100, help_text="Name of the new cluster.")
-    version = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="etcd version. Empty: that of the images in the file.",
-    )
-    service = StrictCharField(
-        default="",
-        allow_blank=True,
+    version = optional_text("etcd version. Empty: that of the images in the file.")
+    service = optional_text(
+        "If the file has several clusters: a service of the one to import.",
         max_length=100,
-        help_text="If the file has several clusters: a service of the one to import.",
     )
-    hosts = StringListField(
-        default=(),
-        help_text="Host names. Empty: the first usable host, "
-        "containers before processes.",
+    hosts = optional_list(
+        "Host names. Empty: the first usable host, containers before processes."
     )
     discovery = StrictCharField(
         default=TokenChoice.KEEP.value,
         help_text="What to do with a discovery token in the file: keep or renew.",
     )
-    accept = StringListField(
-        default=(),
-        help_text="Codes of warnings to accept, such as size_even.",
-    )
+    accept = optional_list("Codes of warnings to accept, such as size_even.")
 
     def read(self) -> ImportView:
         given = dict(self.validated_data)

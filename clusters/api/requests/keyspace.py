@@ -12,6 +12,7 @@ from clusters.api.fields import (
     StrictIntegerField,
     StrictSerializer,
 )
+from clusters.api.requests.base import flag_parameter
 from clusters.core.keyspace import limits
 from clusters.core.keyspace.formats import ValueFormat
 
@@ -116,9 +117,7 @@ class KeyWatchQuery(KeyPrefixQuery):
     """The changes to follow."""
 
     revision = _revision("Only changes after this revision. Default: now.", default=0)
-    values = serializers.BooleanField(
-        default=False, help_text="Include the start of each value."
-    )
+    values = flag_parameter("Include the start of each value.")
 
 
 class KeyValueBody(StrictSerializer):

@@ -12,10 +12,15 @@ from clusters.api.fields import (
     StrictCharField,
     StrictIntegerField,
     StrictSerializer,
-    StringListField,
     body_fields,
 )
-from clusters.api.requests.base import MAX_INTEGER
+from clusters.api.requests.base import (
+    MAX_INTEGER,
+    flag_parameter,
+    optional_list,
+    optional_text,
+    text_parameter,
+)
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.members.declaration import ClusterAction
 from clusters.core.members.move_arguments import DRAIN_HOSTS, WAIT_FOR_CLIENTS
@@ -31,34 +36,24 @@ _BODIES: dict[str, type[StrictSerializer]] = {}
 class _CheckedBody(StrictSerializer):
     """The checks of an action."""
 
-    accept = StringListField(
-        default=(), help_text="Codes of warnings to accept, such as member_not_lost."
-    )
+    accept = optional_list("Codes of warnings to accept, such as member_not_lost.")
     generation = StrictIntegerField(required=False, min_value=0, help_text=_GENERATION)
 
 
 class ReplaceBody(_CheckedBody):
     """How to replace a member."""
 
-    host = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="Host of the new member. Default: the same host, or another one if "
-        "that is unreachable or drained.",
+    host = optional_text(
+        "Host of the new member. Default: the same host, or another one if that is "
+        "unreachable or drained."
     )
 
 
 class ActBody(_CheckedBody):
     """The confirmation of an action."""
 
-    accept = StringListField(
-        default=(), help_text="Codes of warnings to accept, such as breaks_quorum."
-    )
-    confirm = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="The cluster's name, if you accept breaks_quorum.",
-    )
+    accept = optional_list("Codes of warnings to accept, such as breaks_quorum.")
+    confirm = optional_text("The cluster's name, if you accept breaks_quorum.")
 
 
 class ContainerBody(StrictSerializer):
@@ -122,9 +117,7 @@ def action_body(action: ClusterAction) -> type[StrictSerializer]:
 class DrainBody(StrictSerializer):
     """The hosts to move the members to."""
 
-    accept = StringListField(
-        default=(), help_text="Codes of warnings to accept, such as no_tls."
-    )
+    accept = optional_list("Codes of warnings to accept, such as no_tls.")
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
         arguments = {each.name: each for each in (DRAIN_HOSTS, WAIT_FOR_CLIENTS)}
@@ -134,25 +127,17 @@ class DrainBody(StrictSerializer):
 class DryRunQuery(StrictSerializer):
     """The choice between a preview and the change."""
 
-    dry_run = serializers.BooleanField(
-        default=False, help_text="Return the plan and change nothing."
-    )
+    dry_run = flag_parameter("Return the plan and change nothing.")
 
 
 class RemoveQuery(DryRunQuery):
     """The confirmation of a removal."""
 
-    confirm = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=100,
-        help_text="The member's name again, as confirmation. Required.",
+    confirm = text_parameter(
+        "The member's name again, as confirmation. Required.", max_length=100
     )
-    accept = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=300,
-        help_text="Codes of warnings to accept, separated by commas.",
+    accept = text_parameter(
+        "Codes of warnings to accept, separated by commas.", max_length=300
     )
     generation = serializers.IntegerField(
         required=False,

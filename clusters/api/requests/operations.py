@@ -3,7 +3,12 @@
 from rest_framework import serializers
 
 from clusters.api.fields import StrictSerializer
-from clusters.api.requests.base import MAX_INTEGER, PageQuery
+from clusters.api.requests.base import (
+    MAX_INTEGER,
+    PageQuery,
+    choice_parameter,
+    text_parameter,
+)
 from clusters.models.operation import OperationState
 
 MAX_EVENT_PAGE_SIZE = 1000
@@ -12,18 +17,8 @@ MAX_EVENT_PAGE_SIZE = 1000
 class OperationListQuery(PageQuery):
     """Filters and pagination for the operation list."""
 
-    cluster = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="Only operations of this cluster.",
-    )
-    state = serializers.ChoiceField(
-        choices=OperationState.values,
-        default="",
-        allow_blank=True,
-        help_text="Only operations in this state.",
-    )
+    cluster = text_parameter("Only operations of this cluster.", max_length=40)
+    state = choice_parameter("Only operations in this state.", OperationState.values)
     before = serializers.UUIDField(
         required=False, help_text="The last operation on the previous page."
     )

@@ -5,22 +5,17 @@ from typing import Any
 from rest_framework import serializers
 
 from clusters.api.fields import StrictSerializer
+from clusters.api.requests.base import text_parameter
 
 
 class TargetsQuery(StrictSerializer):
     """Filters for the members to scrape."""
 
-    cluster = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=4000,
-        help_text="Only these clusters, separated by commas.",
+    cluster = text_parameter(
+        "Only these clusters, separated by commas.", max_length=4000
     )
-    host = serializers.CharField(
-        default="",
-        allow_blank=True,
-        max_length=40,
-        help_text="Only the members on this host, or reached through it.",
+    host = text_parameter(
+        "Only the members on this host, or reached through it.", max_length=40
     )
     scheme = serializers.ChoiceField(
         ("http", "https"),

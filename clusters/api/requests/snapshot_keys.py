@@ -7,13 +7,12 @@ from rest_framework import serializers
 
 from clusters.api.fields import (
     BoundedListField,
-    StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
     StrictSerializer,
     StringListField,
 )
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import PageQuery, optional_flag, optional_text
 from clusters.core.backups.key_comparison import DIFFERENCES, MAX_CHOSEN_KEYS
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.keyspace.limits import MAX_KEY_BYTES, MAX_REVISION
@@ -36,23 +35,15 @@ class RevisionQuery(StrictSerializer):
 class SnapshotComparisonQuery(PageQuery, RevisionQuery):
     """The keys to compare and to list."""
 
-    prefix = StrictCharField(
-        default="",
-        allow_blank=True,
-        max_length=_MAX_KEY_LENGTH,
-        help_text="Compare only the keys with this prefix.",
+    prefix = optional_text(
+        "Compare only the keys with this prefix.", max_length=_MAX_KEY_LENGTH
     )
     state = StrictCharField(
         default=",".join(DIFFERENCES),
         help_text="The states to list, joined by commas: missing, changed, added or "
         "unchanged.",
     )
-    after = StrictCharField(
-        default="",
-        allow_blank=True,
-        max_length=_MAX_KEY_LENGTH,
-        help_text="List the keys after this one.",
-    )
+    after = optional_text("List the keys after this one.", max_length=_MAX_KEY_LENGTH)
 
 
 class SnapshotDiffQuery(RevisionQuery):
@@ -70,9 +61,7 @@ class RestoreKeysBody(StrictSerializer):
         max_length=_MAX_KEY_LENGTH,
         help_text="Restore the missing keys with this prefix. Empty: all missing keys.",
     )
-    changed = StrictBooleanField(
-        default=False, help_text="With `prefix`: also overwrite the changed keys."
-    )
+    changed = optional_flag("With `prefix`: also overwrite the changed keys.")
     keys = BoundedListField(
         child=StrictCharField(max_length=_MAX_KEY_LENGTH),
         required=False,
@@ -80,10 +69,9 @@ class RestoreKeysBody(StrictSerializer):
         max_length=MAX_CHOSEN_KEYS,
         help_text="Restore these keys, whether they are missing or changed.",
     )
-    without_lease = StrictBooleanField(
-        default=False,
-        help_text="Restore keys whose lease has expired as permanent keys, instead of "
-        "skipping them.",
+    without_lease = optional_flag(
+        "Restore keys whose lease has expired as permanent keys, instead of skipping "
+        "them."
     )
     revision = StrictIntegerField(
         default=0,
@@ -92,11 +80,8 @@ class RestoreKeysBody(StrictSerializer):
         help_text="From the comparison or the dry run; required except for a dry run. "
         "Keys that were written after it are skipped.",
     )
-    cluster_id = StrictCharField(
-        default="",
-        allow_blank=True,
-        max_length=16,
-        help_text="From the comparison. The restore fails if the ID has changed.",
+    cluster_id = optional_text(
+        "From the comparison. The restore fails if the ID has changed.", max_length=16
     )
     accept = StringListField(default=list, help_text="Codes of warnings to accept.")
 

@@ -13,7 +13,12 @@ from clusters.api.fields import (
     StringListField,
     UnitDurationField,
 )
-from clusters.api.requests.base import PageQuery
+from clusters.api.requests.base import (
+    PageQuery,
+    optional_flag,
+    optional_list,
+    optional_text,
+)
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.quantities import HOUR
 
@@ -34,11 +39,7 @@ class SnapshotListQuery(PageQuery):
 class UploadQuery(StrictSerializer):
     """The cluster name and accepted warnings for an uploaded snapshot."""
 
-    name = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="Name of the source cluster. Default: uploaded.",
-    )
+    name = optional_text("Name of the source cluster. Default: uploaded.")
     accept = serializers.ChoiceField(
         choices=["member_database"],
         required=False,
@@ -58,15 +59,10 @@ class SnapshotBody(StrictSerializer):
 class RestoreBody(StrictSerializer):
     """The restore target: a new cluster, or the source cluster (in place)."""
 
-    name = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="Name of the new cluster to create from the snapshot.",
-    )
-    hosts = StringListField(
-        default=(),
-        help_text="Hosts of the new cluster. Default: those of the old cluster, if "
-        "they still exist.",
+    name = optional_text("Name of the new cluster to create from the snapshot.")
+    hosts = optional_list(
+        "Hosts of the new cluster. Default: those of the old cluster, if they still "
+        "exist."
     )
     version = StrictCharField(
         required=False,
@@ -95,21 +91,15 @@ class RestoreBody(StrictSerializer):
         required=False,
         help_text="Create new CAs even if a destination has the original ones.",
     )
-    accept = StringListField(
-        default=(),
-        help_text="Codes of warnings to accept, such as `size_even`, or in place "
-        "`exceeds_quota` and `disables_authentication`.",
+    accept = optional_list(
+        "Codes of warnings to accept, such as `size_even`, or in place "
+        "`exceeds_quota` and `disables_authentication`."
     )
-    in_place = StrictBooleanField(
-        default=False,
-        help_text="True: restore the source cluster in place. Its current data is kept "
-        "for 7 days.",
+    in_place = optional_flag(
+        "True: restore the source cluster in place. Its current data is kept for 7 "
+        "days."
     )
-    confirm = StrictCharField(
-        default="",
-        allow_blank=True,
-        help_text="The cluster's name, for a restore in place.",
-    )
+    confirm = optional_text("The cluster's name, for a restore in place.")
     raise_revision = StrictBooleanField(
         default=True,
         help_text="Raise the revision far above the old ones, so that watching clients "
@@ -136,32 +126,26 @@ class UndoBody(StrictSerializer):
         help_text="Continue above every revision that was served, so that watches end "
         "with an error. If false, restart all clients afterwards.",
     )
-    accept = StringListField(
-        default=(),
-        help_text="Codes of warnings to accept: `exceeds_quota`, "
-        "`disables_authentication`.",
+    accept = optional_list(
+        "Codes of warnings to accept: `exceeds_quota`, `disables_authentication`."
     )
 
 
 class RecoverBody(UndoBody):
     """Recovery options. A dry run needs no `confirm`."""
 
-    accept = StringListField(
-        default=(),
-        help_text="`can_return`, if members that still have data will not return; "
-        "`from_snapshot`, if no member has data and the newest snapshot must be used.",
+    accept = optional_list(
+        "`can_return`, if members that still have data will not return; "
+        "`from_snapshot`, if no member has data and the newest snapshot must be used."
     )
-    hosts = StringListField(
-        default=(),
-        help_text="New hosts for members whose host is unreachable. Default: the hosts "
-        "with the fewest members of the cluster.",
+    hosts = optional_list(
+        "New hosts for members whose host is unreachable. Default: the hosts with the "
+        "fewest members of the cluster."
     )
-    shown = StrictCharField(
-        default="",
-        allow_blank=True,
+    shown = optional_text(
+        "The `fingerprint` of a dry run. The request is refused if the recovery would "
+        "now use other data or hosts.",
         max_length=1000,
-        help_text="The `fingerprint` of a dry run. The request is refused if the "
-        "recovery would now use other data or hosts.",
     )
 
 
