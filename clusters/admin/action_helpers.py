@@ -1,11 +1,12 @@
 """Helpers to call actions from the admin site and report their results."""
 
 from collections.abc import Callable, Iterable
-from typing import TypeVar
+from functools import partial, wraps
+from typing import Any, TypeVar
 
-from django.contrib import messages
+from django.contrib import admin, messages
 from django.core.exceptions import PermissionDenied
-from django.db.models import Model
+from django.db.models import Model, QuerySet
 from django.http import HttpRequest
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
@@ -94,3 +95,21 @@ def apply_to_each(
             messages.success(request, apply(row))
         except PanelError as error:
             messages.error(request, format_html("“{}”: {}", row, format_error(error)))
+
+
+def row_action(
+    label: Any, *, permission: str | None = None
+) -> Callable[[Callable[[Any, HttpRequest, Any], str]], Any]:
+    """Make an admin action of a method that handles one row and returns a message."""
+
+    def decorate(method: Callable[[Any, HttpRequest, Any], str]) -> Any:
+        @admin.action(
+            description=label, permissions=[permission] if permission else None
+        )
+        @wraps(method)
+        def action(model_admin: Any, request: HttpRequest, rows: QuerySet) -> None:
+            apply_to_each(request, rows, partial(method, model_admin, request))
+
+        return action
+
+    return decorate

@@ -1,22 +1,23 @@
 """Admin of notification channels, their deliveries and the heartbeat."""
 
-from functools import partial
-
 from django.contrib import admin
-from django.db.models import Model, QuerySet
+from django.db.models import Model
 from django.http import HttpRequest
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
 from clusters.actions.notifications.channels import ChannelRequest
-from clusters.admin.action_helpers import apply_to_each, get_actor
+from clusters.admin.action_helpers import get_actor, row_action
+from clusters.admin.columns import column
 from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text
 from clusters.models import Channel, Delivery, Heartbeat
 
 
 class _SuperuserAdmin(ReadOnlyAdmin):
     """Visible only to superusers, whatever permissions others have."""
+
+    reason = column(_("reason"), "error", format_stored_text)
 
     def has_module_permission(self, request: HttpRequest) -> bool:
         return self.has_view_permission(request)
@@ -25,10 +26,6 @@ class _SuperuserAdmin(ReadOnlyAdmin):
         self, request: HttpRequest, obj: Model | None = None
     ) -> bool:
         return bool(getattr(request.user, "is_superuser", False))
-
-    @admin.display(description=_("reason"))
-    def reason(self, row: Channel | Delivery | Heartbeat) -> str:
-        return format_stored_text(row.error)
 
 
 @admin.register(Channel)
@@ -42,21 +39,18 @@ class ChannelAdmin(_SuperuserAdmin):
     )
     actions = ("send_test", "enable", "disable")
 
-    @admin.action(permissions=["view"], description=_("Send a test"))
-    def send_test(self, request: HttpRequest, queryset: QuerySet[Channel]) -> None:
-        def apply(channel: Channel) -> str:
-            actions.send_test_notification(get_actor(request), channel.pk)
-            return gettext("Sending a test to %s.") % channel
+    @row_action(_("Send a test"), permission="view")
+    def send_test(self, request: HttpRequest, channel: Channel) -> str:
+        actions.send_test_notification(get_actor(request), channel.pk)
+        return gettext("Sending a test to %s.") % channel
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Enable channels"), permission="view")
+    def enable(self, request: HttpRequest, channel: Channel) -> str:
+        return _set_enabled(request, channel, enabled=True)
 
-    @admin.action(permissions=["view"], description=_("Enable channels"))
-    def enable(self, request: HttpRequest, queryset: QuerySet[Channel]) -> None:
-        apply_to_each(request, queryset, partial(_set_enabled, request, enabled=True))
-
-    @admin.action(permissions=["view"], description=_("Disable channels"))
-    def disable(self, request: HttpRequest, queryset: QuerySet[Channel]) -> None:
-        apply_to_each(request, queryset, partial(_set_enabled, request, enabled=False))
+    @row_action(_("Disable channels"), permission="view")
+    def disable(self, request: HttpRequest, channel: Channel) -> str:
+        return _set_enabled(request, channel, enabled=False)
 
 
 def _set_enabled(request: HttpRequest, channel: Channel, *, enabled: bool) -> str:
@@ -74,9 +68,7 @@ class DeliveryAdmin(_SuperuserAdmin):
     list_select_related = ("channel",)
     fields = ("uuid", *list_display, "alert_count", "attempted_at")
 
-    @admin.display(description=_("Message"))
-    def message(self, delivery: Delivery) -> str:
-        return format_stored_text(delivery.title)
+    message = column(_("Message"), "title", format_stored_text)
 
 
 @admin.register(Heartbeat)

@@ -11,8 +11,8 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.form_errors import add_action_errors
-from clusters.core.errors import ConflictError, PanelError, SpecError
+from clusters.admin.form_errors import ActionForm, add_action_errors
+from clusters.core.errors import ConflictError, SpecError
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.releases import MINOR_RELEASES, known_version
 from clusters.core.provisioning.fields import (
@@ -82,10 +82,8 @@ class DatalistInput(forms.TextInput):
         )
 
 
-class ClusterCreateForm(forms.ModelForm):
+class ClusterCreateForm(ActionForm):
     """Form to create a cluster. The action validates it and sets `action_error`."""
-
-    action_error: ClassVar[PanelError | None] = None
 
     key = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
@@ -203,10 +201,8 @@ def _host_status(host: queries.HostView) -> str:
     return ", ".join(host.versions) or host.reason or gettext("no etcd installed")
 
 
-class AutomationForm(forms.ModelForm):
+class AutomationForm(ActionForm):
     """Form for the automation settings, with the generation the user last saw."""
-
-    action_error: ClassVar[PanelError | None] = None
 
     seen_generation = forms.IntegerField(label="", widget=forms.HiddenInput)
 

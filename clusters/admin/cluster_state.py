@@ -6,13 +6,9 @@ from django.http import HttpRequest
 from django.utils.html import format_html_join
 from django.utils.translation import gettext_lazy as _
 
+from clusters.admin.columns import column, last_seen_column, status_column
 from clusters.admin.links import list_link, row_link
-from clusters.admin.readonly import (
-    ReadOnlyAdmin,
-    StatusFilter,
-    format_json,
-    format_status,
-)
+from clusters.admin.readonly import ReadOnlyAdmin, StatusFilter, format_json
 from clusters.admin.redirects import action_links
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Check, Installation, Member, Observation, PortLease
@@ -56,21 +52,10 @@ class MemberAdmin(ReadOnlyAdmin):
 
     actions = tuple(action_links(CLUSTER_ACTIONS, per_member=True))
 
-    @admin.display(description=_("cluster"), ordering="cluster__name")
-    def of_cluster(self, member: Member) -> str:
-        return row_link(member.cluster)
-
-    @admin.display(description=_("host"), ordering="host__name")
-    def on_host(self, member: Member) -> str:
-        return row_link(member.host)
-
-    @admin.display(description=_("status"), ordering="observation__status")
-    def status(self, member: Member) -> str:
-        return format_status(member)
-
-    @admin.display(description=_("last seen"))
-    def last_seen(self, member: Member) -> str:
-        return row_link(getattr(member, "observation", None))
+    of_cluster = column(_("cluster"), "cluster", row_link, ordering="cluster__name")
+    on_host = column(_("host"), "host", row_link, ordering="host__name")
+    status = status_column
+    last_seen = last_seen_column
 
     @admin.display(description=_("ports"))
     def ports(self, member: Member) -> str:
@@ -96,6 +81,9 @@ class ObservationAdmin(ReadOnlyAdmin):
     list_select_related = ("cluster", "member__cluster", "host", "store")
     fields = ("subject", "observed_status", "since", "seen_at", "facts_shown")
 
+    observed_status = column(_("status"), "status", translate_code, ordering="status")
+    facts_shown = column(_("facts"), "facts", format_json)
+
     def get_list_display_links(
         self, request: HttpRequest, list_display: object
     ) -> tuple[str, ...]:
@@ -109,14 +97,6 @@ class ObservationAdmin(ReadOnlyAdmin):
                 f"{observation.member.cluster} / {observation.member}",
             )
         return row_link(observation.cluster or observation.host or observation.store)
-
-    @admin.display(description=_("status"), ordering="status")
-    def observed_status(self, observation: Observation) -> str:
-        return translate_code(observation.status)
-
-    @admin.display(description=_("facts"))
-    def facts_shown(self, observation: Observation) -> str:
-        return format_json(observation.facts)
 
 
 @admin.register(Check)
@@ -140,6 +120,8 @@ class CheckAdmin(ReadOnlyAdmin):
         "definition",
     )
 
+    definition = column(_("configuration"), "spec", format_json)
+
     @admin.display(description=_("cluster"))
     def of(self, check: Check) -> str:
         return str(check.spec.get("name", "-"))
@@ -152,10 +134,6 @@ class CheckAdmin(ReadOnlyAdmin):
         )
         return format_html_join("", "<p><b>{}</b> {}: {}</p>", lines) or "-"
 
-    @admin.display(description=_("configuration"))
-    def definition(self, check: Check) -> str:
-        return format_json(check.spec)
-
 
 @admin.register(PortLease)
 class PortLeaseAdmin(ReadOnlyAdmin):
@@ -166,21 +144,15 @@ class PortLeaseAdmin(ReadOnlyAdmin):
     search_fields = ("port", "member__name", "member__cluster__name", "host__name")
     fields = ("port", "on_host", "to_member", "of_cluster")
 
+    on_host = column(_("host"), "host", row_link, ordering="host__name")
+    to_member = column(_("member"), "member", row_link, ordering="member__name")
+    of_cluster = column(
+        _("cluster"), "member.cluster", row_link, ordering="member__cluster__name"
+    )
+
     def get_queryset(self, request: HttpRequest) -> QuerySet[PortLease]:
         rows = super().get_queryset(request)
         return rows.select_related("host", "member__cluster").order_by("host", "port")
-
-    @admin.display(description=_("host"), ordering="host__name")
-    def on_host(self, lease: PortLease) -> str:
-        return row_link(lease.host)
-
-    @admin.display(description=_("member"), ordering="member__name")
-    def to_member(self, lease: PortLease) -> str:
-        return row_link(lease.member)
-
-    @admin.display(description=_("cluster"), ordering="member__cluster__name")
-    def of_cluster(self, lease: PortLease) -> str:
-        return row_link(lease.member.cluster)
 
 
 @admin.register(Installation)

@@ -3,21 +3,18 @@
 from typing import Any, cast
 
 from django.contrib import admin
-from django.contrib.admin.utils import unquote
-from django.core.exceptions import PermissionDenied
 from django.db.models import QuerySet
 from django.forms import ModelForm
-from django.http import Http404, HttpRequest, HttpResponse, HttpResponseRedirect
-from django.utils.safestring import SafeString
+from django.http import HttpRequest, HttpResponse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
 from clusters.admin.action_helpers import (
     ActionRequest,
-    apply_to_each,
     format_started,
     get_actor,
+    row_action,
 )
 from clusters.admin.cluster_forms import (
     DISCOVERY,
@@ -25,16 +22,11 @@ from clusters.admin.cluster_forms import (
     AutomationForm,
     ClusterCreateForm,
 )
+from clusters.admin.columns import created_column, status_column
 from clusters.admin.deletion import confirm_many, confirm_one
-from clusters.admin.form_errors import ActionModelAdmin, form_with_error
-from clusters.admin.links import operation_url, row_link
-from clusters.admin.readonly import (
-    StatusFilter,
-    ValuesFilter,
-    format_json,
-    format_status,
-    format_time,
-)
+from clusters.admin.form_errors import ActionModelAdmin
+from clusters.admin.links import row_link
+from clusters.admin.readonly import StatusFilter, ValuesFilter, format_json
 from clusters.admin.redirects import action_links, cluster_page_action
 from clusters.core.errors import NotFoundError
 from clusters.core.etcd.options import OPTIONS
@@ -126,6 +118,8 @@ _EXTERNAL_FIELDS = (
 class ClusterAdmin(ActionModelAdmin):
     """Admin for clusters. Only actions write and delete their definitions."""
 
+    form = AutomationForm
+    add_form = ClusterCreateForm
     list_display = (
         "name",
         "status",
@@ -146,7 +140,6 @@ class ClusterAdmin(ActionModelAdmin):
     )
     search_fields = ("name", "members__name", "members__host__name")
     date_hierarchy = "created_at"
-    list_per_page = 50
     actions = (
         "delete_clusters",
         "create_again",
@@ -160,6 +153,9 @@ class ClusterAdmin(ActionModelAdmin):
         cluster_page_action("cluster_server_names", _("Server names…")),
         cluster_page_action("cluster_login", _("etcd credentials…")),
     )
+
+    status = status_column
+    created = created_column
 
     # Creating a cluster and editing its automation settings
 
@@ -206,24 +202,11 @@ class ClusterAdmin(ActionModelAdmin):
             return ()
         return _DEFINITION_FIELDS if obj.is_managed else _EXTERNAL_FIELDS
 
-    def get_form(
-        self,
-        request: HttpRequest,
-        obj: Cluster | None = None,
-        change: bool = False,  # noqa: FBT001, FBT002 (Django's signature)
-        **kwargs: Any,
-    ) -> type[ModelForm]:
-        return form_with_error(AutomationForm if obj else ClusterCreateForm, request)
-
     def render_change_form(
         self, request: HttpRequest, context: dict[str, Any], *args: Any, **kwargs: Any
     ) -> HttpResponse:
         cluster = context["original"]
-        context |= {
-            "page": queries.cluster_page(cluster.name) if cluster else None,
-            "show_save_and_add_another": False,
-            "show_save_and_continue": False,
-        }
+        context["page"] = queries.cluster_page(cluster.name) if cluster else None
         return super().render_change_form(request, context, *args, **kwargs)
 
     def save_model(
@@ -246,26 +229,10 @@ class ClusterAdmin(ActionModelAdmin):
                 form.cleaned_data["seen_generation"],
             )
 
-    def response_add(
-        self, request: HttpRequest, obj: Cluster, post_url_continue: str | None = None
-    ) -> HttpResponse:
-        operation = cast("ActionRequest", request).operation
-        return HttpResponseRedirect(operation_url(operation.pk))
-
     # Deletion
 
-    def delete_view(
-        self,
-        request: HttpRequest,
-        object_id: str,
-        extra_context: dict[str, Any] | None = None,
-    ) -> HttpResponse:
-        cluster = self.get_object(request, unquote(object_id))
-        if not self.has_delete_permission(request, cluster):
-            raise PermissionDenied
-        if cluster is None:
-            raise Http404
-        return confirm_one(self, request, cluster)
+    def confirm_deletion(self, request: HttpRequest, row: Cluster) -> HttpResponse:
+        return confirm_one(self, request, row)
 
     @admin.action(permissions=["delete"], description=_("Delete the selected clusters"))
     def delete_clusters(
@@ -273,111 +240,71 @@ class ClusterAdmin(ActionModelAdmin):
     ) -> HttpResponse | None:
         return confirm_many(self, request, queryset)
 
-    # Safeguard: if Django ever calls these, the action rejects the empty confirmation.
+    # Safeguard: if Django ever calls this, the action rejects the empty confirmation.
     def delete_model(self, request: HttpRequest, obj: Cluster) -> None:
         actions.delete_cluster(get_actor(request), obj.name, confirm="")
 
-    def delete_queryset(
-        self, request: HttpRequest, queryset: QuerySet[Cluster]
-    ) -> None:
-        for cluster in queryset:
-            self.delete_model(request, cluster)
-
-    def get_actions(self, request: HttpRequest) -> dict[str, Any]:
-        available = super().get_actions(request)
-        available.pop("delete_selected", None)
-        return available
-
     # Other actions
 
-    @admin.action(
-        permissions=["add"], description=_("Retry the last operation if it failed")
-    )
-    def create_again(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        def apply(cluster: Cluster) -> SafeString:
-            latest = Operation.objects.filter(cluster_name=cluster.name).first()
-            if latest is None:
-                raise NotFoundError(
-                    say("This cluster has no operations yet."), code="no_such_operation"
-                )
-            return format_started(
-                actions.retry_operation(get_actor(request), latest.pk)
+    @row_action(_("Retry the last operation if it failed"), permission="add")
+    def create_again(self, request: HttpRequest, cluster: Cluster) -> str:
+        latest = Operation.objects.filter(cluster_name=cluster.name).first()
+        if latest is None:
+            raise NotFoundError(
+                say("This cluster has no operations yet."), code="no_such_operation"
             )
+        return format_started(actions.retry_operation(get_actor(request), latest.pk))
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Pause automatic repair"), permission="change")
+    def take_hands_off(self, request: HttpRequest, cluster: Cluster) -> str:
+        self._set_hands_off(request, cluster, hands_off=True)
+        return gettext("Automatic repair paused: %s") % cluster
 
-    @admin.action(permissions=["change"], description=_("Pause automatic repair"))
-    def take_hands_off(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        self._set_hands_off(request, queryset, hands_off=True)
-
-    @admin.action(permissions=["change"], description=_("Resume automatic repair"))
-    def put_hands_on(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        self._set_hands_off(request, queryset, hands_off=False)
+    @row_action(_("Resume automatic repair"), permission="change")
+    def put_hands_on(self, request: HttpRequest, cluster: Cluster) -> str:
+        self._set_hands_off(request, cluster, hands_off=False)
+        return gettext("Automatic repair resumed: %s") % cluster
 
     def _set_hands_off(
-        self, request: HttpRequest, queryset: QuerySet[Cluster], *, hands_off: bool
+        self, request: HttpRequest, cluster: Cluster, *, hands_off: bool
     ) -> None:
-        def apply(cluster: Cluster) -> str:
-            actions.set_repair_paused(
-                get_actor(request),
-                cluster.name,
-                hands_off=hands_off,
-                generation=cluster.generation,
-            )
-            self.log_change(request, cluster, [{"changed": {"fields": ["hands off"]}}])
-            message = (
-                gettext("Automatic repair paused: %s")
-                if hands_off
-                else gettext("Automatic repair resumed: %s")
-            )
-            return message % cluster
+        actions.set_repair_paused(
+            get_actor(request),
+            cluster.name,
+            hands_off=hands_off,
+            generation=cluster.generation,
+        )
+        self.log_change(request, cluster, [{"changed": {"fields": ["hands off"]}}])
 
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(
-        permissions=["change"],
-        description=_("Accept the cluster ID and data that all members report now"),
+    @row_action(
+        _("Accept the cluster ID and data that all members report now"),
+        permission="change",
     )
-    def accept_ids(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        def apply(cluster: Cluster) -> str:
-            accepted = actions.accept_cluster_id(get_actor(request), cluster.name)
-            self.log_change(request, cluster, [{"changed": {"fields": ["cluster ID"]}}])
-            message = gettext("Cluster ID of %(name)s: %(id)s")
-            return message % {"name": cluster, "id": accepted.etcd_id}
+    def accept_ids(self, request: HttpRequest, cluster: Cluster) -> str:
+        accepted = actions.accept_cluster_id(get_actor(request), cluster.name)
+        self.log_change(request, cluster, [{"changed": {"fields": ["cluster ID"]}}])
+        message = gettext("Cluster ID of %(name)s: %(id)s")
+        return message % {"name": cluster, "id": accepted.etcd_id}
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Take a snapshot"), permission="change")
+    def take_snapshots(self, request: HttpRequest, cluster: Cluster) -> str:
+        return format_started(actions.take_snapshot(get_actor(request), cluster.name))
 
-    @admin.action(permissions=["change"], description=_("Take a snapshot"))
-    def take_snapshots(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        def apply(cluster: Cluster) -> SafeString:
-            return format_started(
-                actions.take_snapshot(get_actor(request), cluster.name)
-            )
-
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(permissions=["change"], description=_("Replace the lost member"))
-    def replace_lost(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
-        def apply(cluster: Cluster) -> SafeString:
-            members = queries.cluster_page(cluster.name).members
-            lost = [m.name for m in members if m.remedy == Remedy.REPLACE]
-            if not lost:
-                text = say("No member of this cluster is lost.")
-                raise NotFoundError(text, code="no_such_member")
-            return format_started(
-                actions.replace_member(get_actor(request), cluster.name, lost[0])
-            )
-
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Replace the lost member"), permission="change")
+    def replace_lost(self, request: HttpRequest, cluster: Cluster) -> str:
+        members = queries.cluster_page(cluster.name).members
+        lost = [m.name for m in members if m.remedy == Remedy.REPLACE]
+        if not lost:
+            text = say("No member of this cluster is lost.")
+            raise NotFoundError(text, code="no_such_member")
+        return format_started(
+            actions.replace_member(get_actor(request), cluster.name, lost[0])
+        )
 
     # List columns
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Cluster]:
         return super().get_queryset(request).select_related("observation", "store")
-
-    @admin.display(description=_("status"), ordering="observation__status")
-    def status(self, cluster: Cluster) -> str:
-        return format_status(cluster)
 
     @admin.display(description=_("purpose"), ordering="serves")
     def purpose(self, cluster: Cluster) -> str:
@@ -394,7 +321,3 @@ class ClusterAdmin(ActionModelAdmin):
     @admin.display(description=_("member discovery"))
     def met(self, cluster: Cluster) -> str:
         return format_json({k: v for k, v in cluster.ticket.items() if v})
-
-    @admin.display(description=_("created"), ordering="created_at")
-    def created(self, cluster: Cluster) -> str:
-        return format_time(cluster.created_at)

@@ -8,9 +8,10 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.action_helpers import apply_to_each, get_actor
+from clusters.admin.action_helpers import get_actor, row_action
+from clusters.admin.columns import column, created_column
 from clusters.admin.links import row_link
-from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text, format_time
+from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text
 from clusters.models import DiscoveryToken
 from clusters.models.discovery_token import TokenState
 from clusters.models.roles import is_viewer
@@ -53,13 +54,15 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
         "seen_at",
     )
 
-    @admin.action(permissions=["burn"], description=_("Revoke"))
-    def burn(self, request: HttpRequest, queryset: QuerySet[DiscoveryToken]) -> None:
-        def apply(token: DiscoveryToken) -> str:
-            revoked = actions.discard_token(get_actor(request), token.pk)
-            return gettext("Revoked: %s") % revoked
+    of_store = column(_("discovery store"), "store", row_link)
+    of_operation = column(_("operation"), "operation", row_link)
+    why = column(_("problem"), "problem", format_stored_text)
+    created = created_column
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Revoke"), permission="burn")
+    def burn(self, request: HttpRequest, token: DiscoveryToken) -> str:
+        revoked = actions.discard_token(get_actor(request), token.pk)
+        return gettext("Revoked: %s") % revoked
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[DiscoveryToken]:
         """Hide unused tokens from viewers, since a token lets members register."""
@@ -86,19 +89,3 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
             for row in token.registrations
         )
         return format_html_join("", "<p><b>{}</b> {} {}</p>", rows) or "-"
-
-    @admin.display(description=_("discovery store"))
-    def of_store(self, token: DiscoveryToken) -> str:
-        return row_link(token.store)
-
-    @admin.display(description=_("operation"))
-    def of_operation(self, token: DiscoveryToken) -> str:
-        return row_link(token.operation)
-
-    @admin.display(description=_("problem"))
-    def why(self, token: DiscoveryToken) -> str:
-        return format_stored_text(token.problem)
-
-    @admin.display(description=_("created"), ordering="created_at")
-    def created(self, token: DiscoveryToken) -> str:
-        return format_time(token.created_at)

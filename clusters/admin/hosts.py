@@ -18,17 +18,13 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.actions import accept_engine
-from clusters.admin.action_helpers import apply_to_each, get_actor
+from clusters.admin.action_helpers import get_actor, row_action
 from clusters.admin.links import list_link, row_link
 from clusters.admin.readonly import StatusFilter, format_stored_text
 from clusters.core.errors import BackendError
 from clusters.core.hosts.access import Authentication
 from clusters.core.names import is_dns_label
-from clusters.core.network.engine_address import (
-    TLS_VARIABLES,
-    engine_url,
-    is_local_url,
-)
+from clusters.core.network.engine_address import TLS_VARIABLES, engine_url, is_local_url
 from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.spec import HostKind
 from clusters.models import Host, Member
@@ -146,16 +142,12 @@ class HostAdmin(admin.ModelAdmin):
         context |= {"show_save_and_add_another": False}
         return super().render_change_form(request, context, *args, **kwargs)
 
-    @admin.action(description=_("Accept the new engine"))
-    def accept_engine(self, request: HttpRequest, queryset: QuerySet[Host]) -> None:
+    @row_action(_("Accept the new engine"))
+    def accept_engine(self, request: HttpRequest, host: Host) -> str:
         """Accept a different Docker engine found at the host's address."""
-
-        def apply(host: Host) -> str:
-            accept_engine(get_actor(request), host.name)
-            message = gettext("Accepted the engine of %s. Checking the host again.")
-            return message % host.name
-
-        apply_to_each(request, queryset, apply)
+        accept_engine(get_actor(request), host.name)
+        message = gettext("Accepted the engine of %s. Checking the host again.")
+        return message % host.name
 
     # Deletion
 

@@ -3,11 +3,11 @@
 from django.contrib import admin
 from django.utils.translation import gettext_lazy as _
 
+from clusters.admin.columns import column, duration_column
 from clusters.admin.links import row_link
 from clusters.admin.readonly import (
     ReadOnlyAdmin,
     ValuesFilter,
-    format_duration,
     format_json,
     format_stored_text,
     format_time,
@@ -15,6 +15,11 @@ from clusters.admin.readonly import (
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
 from clusters.queries.texts import translate
+
+
+def _operation_link(operation: Operation) -> str:
+    label = f"{operation.get_kind_display()} {operation.cluster_name}"
+    return row_link(operation, label)
 
 
 @admin.register(StepRecord)
@@ -53,39 +58,21 @@ class StepAdmin(ReadOnlyAdmin):
         "finished_at",
     )
 
+    of_operation = column(
+        _("operation"), "operation", _operation_link, ordering="operation__created_at"
+    )
+    why = column(_("cause"), "cause", format_stored_text)
+    result_text = column(_("message"), "message", format_stored_text)
+    began = column(_("started at"), "started_at", format_time, ordering="started_at")
+    time = duration_column
+    progress_data = column(_("progress"), "progress", format_json)
+    result_data = column(_("result"), "result", format_json)
+
     @admin.display(description=_("step"), ordering="kind")
     def what(self, step: StepRecord) -> str:
         planned = step.to_step()
         label = say("{step}: {cause}", step=planned.key, cause=planned.cause)
         return translate(label)
-
-    @admin.display(description=_("operation"), ordering="operation__created_at")
-    def of_operation(self, step: StepRecord) -> str:
-        return _operation_link(step.operation)
-
-    @admin.display(description=_("cause"))
-    def why(self, step: StepRecord) -> str:
-        return format_stored_text(step.cause)
-
-    @admin.display(description=_("message"))
-    def result_text(self, step: StepRecord) -> str:
-        return format_stored_text(step.message)
-
-    @admin.display(description=_("started at"), ordering="started_at")
-    def began(self, step: StepRecord) -> str:
-        return format_time(step.started_at) if step.started_at else "-"
-
-    @admin.display(description=_("duration"))
-    def time(self, step: StepRecord) -> str:
-        return format_duration(step.started_at, step.finished_at)
-
-    @admin.display(description=_("progress"))
-    def progress_data(self, step: StepRecord) -> str:
-        return format_json(step.progress)
-
-    @admin.display(description=_("result"))
-    def result_data(self, step: StepRecord) -> str:
-        return format_json(step.result)
 
 
 @admin.register(Event)
@@ -109,23 +96,9 @@ class EventAdmin(ReadOnlyAdmin):
         "data_shown",
     )
 
-    @admin.display(description=_("at"), ordering="at")
-    def when(self, event: Event) -> str:
-        return format_time(event.at)
-
-    @admin.display(description=_("operation"), ordering="operation__created_at")
-    def of_operation(self, event: Event) -> str:
-        return _operation_link(event.operation)
-
-    @admin.display(description=_("message"))
-    def message(self, event: Event) -> str:
-        return format_stored_text(event.text)
-
-    @admin.display(description=_("data"))
-    def data_shown(self, event: Event) -> str:
-        return format_json(event.data)
-
-
-def _operation_link(operation: Operation) -> str:
-    label = f"{operation.get_kind_display()} {operation.cluster_name}"
-    return row_link(operation, label)
+    when = column(_("at"), "at", format_time, ordering="at")
+    of_operation = column(
+        _("operation"), "operation", _operation_link, ordering="operation__created_at"
+    )
+    message = column(_("message"), "text", format_stored_text)
+    data_shown = column(_("data"), "data", format_json)

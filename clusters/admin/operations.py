@@ -11,13 +11,13 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.action_helpers import apply_to_each, format_started, get_actor
+from clusters.admin.action_helpers import format_started, get_actor, row_action
+from clusters.admin.columns import column, duration_column
 from clusters.admin.links import list_link, operation_url, row_link
 from clusters.admin.readonly import (
     ReadOnlyAdmin,
     ReadOnlyMixin,
     ValuesFilter,
-    format_duration,
     format_json,
     format_lines,
     format_stored_text,
@@ -51,6 +51,10 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
     )
     readonly_fields = fields
 
+    time = duration_column
+    why = column(_("cause"), "cause", format_stored_text)
+    result_text = column(_("message"), "message", format_stored_text)
+
     @admin.display(description=_("step"))
     def what(self, step: StepRecord) -> str:
         return format_step(step.kind, step.target)
@@ -58,18 +62,6 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
     @admin.display(description=_("host"))
     def where(self, step: StepRecord) -> str:
         return list_link(Host, step.host, name=step.host) if step.host else ""
-
-    @admin.display(description=_("duration"))
-    def time(self, step: StepRecord) -> str:
-        return format_duration(step.started_at, step.finished_at)
-
-    @admin.display(description=_("cause"))
-    def why(self, step: StepRecord) -> str:
-        return format_stored_text(step.cause)
-
-    @admin.display(description=_("message"))
-    def result_text(self, step: StepRecord) -> str:
-        return format_stored_text(step.message)
 
 
 @admin.register(Operation)
@@ -124,59 +116,50 @@ class OperationAdmin(ReadOnlyAdmin):
         ),
     )
 
-    @admin.action(permissions=["ask"], description=_("Retry"))
-    def retry(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
-        def apply(operation: Operation) -> SafeString:
-            _check_permission(request, operation)
-            return format_started(
-                actions.retry_operation(get_actor(request), operation.pk)
-            )
+    by = column(_("by"), "actor_name", format_actor, ordering="actor_name")
+    asked_at = column(
+        _("requested at"), "created_at", format_time, ordering="created_at"
+    )
+    why = column(_("explanation"), "explanation", format_stored_text)
+    do = column(_("what to do"), "advice", format_stored_text)
+    asked = column(_("request"), "request", format_json)
+    frozen_plan = column(_("plan"), "plan", format_json)
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Retry"), permission="ask")
+    def retry(self, request: HttpRequest, operation: Operation) -> str:
+        _check_permission(request, operation)
+        return format_started(actions.retry_operation(get_actor(request), operation.pk))
 
-    @admin.action(permissions=["ask"], description=_("Cancel"))
-    def cancel(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
-        def apply(operation: Operation) -> str:
-            _check_permission(request, operation)
-            actions.cancel_operation(get_actor(request), operation.pk)
-            return gettext(
-                "Cancelling the operation on %(cluster)s. "
-                "It stops after the current step."
-            ) % {"cluster": operation.cluster_name}
+    @row_action(_("Cancel"), permission="ask")
+    def cancel(self, request: HttpRequest, operation: Operation) -> str:
+        _check_permission(request, operation)
+        actions.cancel_operation(get_actor(request), operation.pk)
+        return gettext(
+            "Cancelling the operation on %(cluster)s. It stops after the current step."
+        ) % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Pause"), permission="ask")
+    def pause(self, request: HttpRequest, operation: Operation) -> str:
+        _check_permission(request, operation)
+        actions.pause_operation(get_actor(request), operation.pk)
+        message = gettext(
+            "%(cluster)s: the operation will pause before the next member."
+        )
+        return message % {"cluster": operation.cluster_name}
 
-    @admin.action(permissions=["ask"], description=_("Pause"))
-    def pause(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
-        def apply(operation: Operation) -> str:
-            _check_permission(request, operation)
-            actions.pause_operation(get_actor(request), operation.pk)
-            message = gettext(
-                "%(cluster)s: the operation will pause before the next member."
-            )
-            return message % {"cluster": operation.cluster_name}
+    @row_action(_("Resume"), permission="ask")
+    def resume(self, request: HttpRequest, operation: Operation) -> str:
+        _check_permission(request, operation)
+        actions.resume_operation(get_actor(request), operation.pk)
+        message = gettext("%(cluster)s: the operation was resumed.")
+        return message % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(permissions=["ask"], description=_("Resume"))
-    def resume(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
-        def apply(operation: Operation) -> str:
-            _check_permission(request, operation)
-            actions.resume_operation(get_actor(request), operation.pk)
-            message = gettext("%(cluster)s: the operation was resumed.")
-            return message % {"cluster": operation.cluster_name}
-
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(permissions=["ask"], description=_("Roll back the latest member"))
-    def take_back(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
-        def apply(operation: Operation) -> str:
-            _check_permission(request, operation)
-            actions.roll_back_member(get_actor(request), operation.pk)
-            message = gettext("%(cluster)s: one member is being rolled back.")
-            return message % {"cluster": operation.cluster_name}
-
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Roll back the latest member"), permission="ask")
+    def take_back(self, request: HttpRequest, operation: Operation) -> str:
+        _check_permission(request, operation)
+        actions.roll_back_member(get_actor(request), operation.pk)
+        message = gettext("%(cluster)s: one member is being rolled back.")
+        return message % {"cluster": operation.cluster_name}
 
     def has_ask_permission(self, request: HttpRequest) -> bool:
         return any(map(request.user.has_perm, map(_permission, OPERATIONS)))
@@ -184,14 +167,6 @@ class OperationAdmin(ReadOnlyAdmin):
     @admin.display(description=_("operation"), ordering="cluster_name")
     def what(self, operation: Operation) -> str:
         return f"{operation.get_kind_display()} {operation.cluster_name}"
-
-    @admin.display(description=_("by"), ordering="actor_name")
-    def by(self, operation: Operation) -> str:
-        return format_actor(operation.actor_name)
-
-    @admin.display(description=_("requested at"), ordering="created_at")
-    def asked_at(self, operation: Operation) -> str:
-        return format_time(operation.created_at)
 
     @admin.display(description=_("steps done"))
     def steps_done(self, operation: Operation) -> str:
@@ -217,25 +192,9 @@ class OperationAdmin(ReadOnlyAdmin):
         message = gettext("%(count)s lines") % {"count": operation.last_event}
         return list_link(Event, message, operation__id__exact=str(operation.pk))
 
-    @admin.display(description=_("explanation"))
-    def why(self, operation: Operation) -> str:
-        return format_stored_text(operation.explanation)
-
-    @admin.display(description=_("what to do"))
-    def do(self, operation: Operation) -> str:
-        return format_stored_text(operation.advice)
-
     @admin.display(description=_("evidence"))
     def evidence_lines(self, operation: Operation) -> str:
         return format_lines(translate_evidence(operation.evidence))
-
-    @admin.display(description=_("request"))
-    def asked(self, operation: Operation) -> str:
-        return format_json(operation.request)
-
-    @admin.display(description=_("plan"))
-    def frozen_plan(self, operation: Operation) -> str:
-        return format_json(operation.plan)
 
 
 def _check_permission(request: HttpRequest, operation: Operation) -> None:

@@ -56,7 +56,7 @@ class StatusFilter(admin.SimpleListFilter):
     ) -> list[tuple[str, str]]:
         rows = model_admin.model._default_manager  # noqa: SLF001 (public)
         statuses = set(rows.values_list(self.path, flat=True)) - {None}
-        return [(status, _status_label(status)) for status in sorted(statuses)]
+        return [(status, status_label(status)) for status in sorted(statuses)]
 
     def queryset(self, request: HttpRequest, queryset: QuerySet) -> QuerySet:
         chosen = self.value()
@@ -72,26 +72,13 @@ class ValuesFilter(admin.AllValuesFieldListFilter):
             yield {**choice, "display": f"{name or gettext('none')}{space}{count}"}
 
 
-def format_status(row: Model) -> str:
-    """Return the label of the row's last observed status."""
-    observation = getattr(row, "observation", None)
-    return _status_label(observation.status) if observation else "-"
-
-
-def _status_label(status: str) -> str:
+def status_label(status: str) -> str:
     return translate_code(status).replace("_", " ")
 
 
-def format_time(at: datetime) -> str:
+def format_time(at: datetime | None) -> str:
     """Format a time to the second, as in logs."""
-    return date_format(at, "Y-m-d H:i:s")
-
-
-def format_duration(began: datetime | None, ended: datetime | None) -> str:
-    if began is None or ended is None:
-        return "-"
-    seconds = f"{(ended - began).total_seconds():.2f}"
-    return gettext("{n} s").replace("{n}", seconds)
+    return date_format(at, "Y-m-d H:i:s") if at else "-"
 
 
 def format_stored_text(text: Mapping[str, Any] | None) -> str:

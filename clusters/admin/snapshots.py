@@ -12,7 +12,8 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.action_helpers import apply_to_each, get_actor
+from clusters.admin.action_helpers import get_actor, row_action
+from clusters.admin.columns import column
 from clusters.admin.readonly import ReadOnlyAdmin, format_json, format_time
 from clusters.core.backups.manifest import Manifest, describe_agreement, reason_label
 from clusters.models import Snapshot
@@ -56,6 +57,10 @@ class SnapshotAdmin(ReadOnlyAdmin):
         "description",
     )
 
+    taken = column(_("taken"), "taken_at", format_time, ordering="taken_at")
+    bytes = column(_("size"), "size", filesizeformat, ordering="size")
+    description = column(_("manifest"), "manifest", format_json)
+
     def get_queryset(self, request: HttpRequest) -> QuerySet[Snapshot]:
         rows: QuerySet[Snapshot] = super().get_queryset(request)
         return rows.filter(deleted_at=None)
@@ -74,49 +79,26 @@ class SnapshotAdmin(ReadOnlyAdmin):
     def has_keep_permission(self, request: HttpRequest) -> bool:
         return request.user.has_perm("clusters.change_snapshot")
 
-    @admin.action(permissions=["keep"], description=_("Pin"))
-    def pin(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
-        def apply(row: Snapshot) -> str:
-            snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=True)
-            return gettext("%s is pinned.") % snapshot
+    @row_action(_("Pin"), permission="keep")
+    def pin(self, request: HttpRequest, row: Snapshot) -> str:
+        snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=True)
+        return gettext("%s is pinned.") % snapshot
 
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Unpin"), permission="keep")
+    def unpin(self, request: HttpRequest, row: Snapshot) -> str:
+        snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=False)
+        return gettext("%s is not pinned.") % snapshot
 
-    @admin.action(permissions=["keep"], description=_("Unpin"))
-    def unpin(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
-        def apply(row: Snapshot) -> str:
-            snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=False)
-            return gettext("%s is not pinned.") % snapshot
+    @row_action(_("Verify"), permission="keep")
+    def prove(self, request: HttpRequest, row: Snapshot) -> str:
+        operation = actions.verify_snapshot(get_actor(request), row.pk)
+        return gettext("Started verifying the snapshot of %s.") % operation.cluster_name
 
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(permissions=["keep"], description=_("Verify"))
-    def prove(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
-        def apply(row: Snapshot) -> str:
-            operation = actions.verify_snapshot(get_actor(request), row.pk)
-            return (
-                gettext("Started verifying the snapshot of %s.")
-                % operation.cluster_name
-            )
-
-        apply_to_each(request, queryset, apply)
-
-    @admin.action(permissions=["keep"], description=_("Delete with their files"))
-    def remove(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
-        def apply(row: Snapshot) -> str:
-            return gettext("%s was deleted.") % actions.delete_snapshot(
-                get_actor(request), row.pk
-            )
-
-        apply_to_each(request, queryset, apply)
-
-    @admin.display(description=_("taken"), ordering="taken_at")
-    def taken(self, row: Snapshot) -> str:
-        return format_time(row.taken_at)
-
-    @admin.display(description=_("size"), ordering="size")
-    def bytes(self, row: Snapshot) -> str:
-        return filesizeformat(row.size)
+    @row_action(_("Delete with their files"), permission="keep")
+    def remove(self, request: HttpRequest, row: Snapshot) -> str:
+        return gettext("%s was deleted.") % actions.delete_snapshot(
+            get_actor(request), row.pk
+        )
 
     @admin.display(description=_("members"))
     def members(self, row: Snapshot) -> str:
@@ -148,7 +130,3 @@ class SnapshotAdmin(ReadOnlyAdmin):
     def way_back(self, row: Snapshot) -> SafeString:
         url = reverse("snapshot_restore", args=[row.pk])
         return format_html('<a href="{}">{}</a>', url, gettext("Restore…"))
-
-    @admin.display(description=_("manifest"))
-    def description(self, row: Snapshot) -> SafeString | str:
-        return format_json(row.manifest)

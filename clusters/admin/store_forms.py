@@ -10,9 +10,9 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.form_errors import add_action_errors
+from clusters.admin.form_errors import ActionForm, add_action_errors
 from clusters.core.discovery_config import StoreAccess
-from clusters.core.errors import PanelError, SpecError
+from clusters.core.errors import SpecError
 from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
     EXTERNAL_STORE_FIELDS,
@@ -52,10 +52,8 @@ class PemTextarea(forms.Textarea):
         )
 
 
-class StoreForm(forms.ModelForm):
+class StoreForm(ActionForm):
     """Form to create a managed store on a host or register an external one."""
-
-    action_error: ClassVar[PanelError | None] = None
 
     once = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
@@ -130,10 +128,8 @@ _MIXED = _(
 )
 
 
-class AnonymousAccessForm(forms.ModelForm):
+class AnonymousAccessForm(ActionForm):
     """Form for a store's only editable setting, anonymous access."""
-
-    action_error: ClassVar[PanelError | None] = None
 
     class Meta:
         """All other fields are read-only."""

@@ -3,11 +3,8 @@
 from typing import Any, cast
 
 from django.contrib import admin, messages
-from django.contrib.admin.utils import unquote
-from django.core.exceptions import PermissionDenied
-from django.db.models import QuerySet
 from django.forms import ModelForm
-from django.http import Http404, HttpRequest, HttpResponse, HttpResponseRedirect
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.utils.translation import gettext
@@ -16,18 +13,19 @@ from django.utils.translation import gettext_lazy as _
 from clusters import actions, queries
 from clusters.admin.action_helpers import (
     ActionRequest,
-    apply_to_each,
     format_error,
     get_actor,
+    row_action,
 )
-from clusters.admin.form_errors import ActionModelAdmin, form_with_error
+from clusters.admin.columns import (
+    column,
+    created_column,
+    last_seen_column,
+    status_column,
+)
+from clusters.admin.form_errors import ActionModelAdmin
 from clusters.admin.links import list_link, operation_url, row_link
-from clusters.admin.readonly import (
-    StatusFilter,
-    format_status,
-    format_stored_text,
-    format_time,
-)
+from clusters.admin.readonly import StatusFilter, format_stored_text
 from clusters.admin.store_forms import (
     EXTERNAL_FIELD_NAMES,
     MANAGED_FIELD_NAMES,
@@ -62,12 +60,20 @@ _READONLY_FIELDS = (
 class StoreAdmin(ActionModelAdmin):
     """Admin for the stores where members register to discover each other."""
 
+    form = AnonymousAccessForm
+    add_form = StoreForm
     list_display = ("name", "status", "protocol", "of_cluster", "anonymous", "created")
     list_filter = (StatusFilter, "protocol", "anonymous")
     search_fields = ("name", "member_url")
     list_select_related = ("cluster", "observation")
-    list_per_page = 50
     actions = ("look",)
+
+    of_cluster = column(
+        _("run by the panel"), "cluster", row_link, ordering="cluster__name"
+    )
+    status = status_column
+    created = created_column
+    last_seen = last_seen_column
 
     def get_fieldsets(self, request: HttpRequest, obj: Store | None = None) -> Any:
         if obj is None:
@@ -82,21 +88,6 @@ class StoreAdmin(ActionModelAdmin):
     ) -> tuple[str, ...]:
         return _READONLY_FIELDS if obj else ()
 
-    def get_form(
-        self,
-        request: HttpRequest,
-        obj: Store | None = None,
-        change: bool = False,  # noqa: FBT001, FBT002 (Django's signature)
-        **kwargs: Any,
-    ) -> type[ModelForm]:
-        return form_with_error(AnonymousAccessForm if obj else StoreForm, request)
-
-    def render_change_form(
-        self, request: HttpRequest, context: dict[str, Any], *args: Any, **kwargs: Any
-    ) -> HttpResponse:
-        context |= {"show_save_and_add_another": False, "show_save_and_continue": False}
-        return super().render_change_form(request, context, *args, **kwargs)
-
     def save_model(
         self,
         request: HttpRequest,
@@ -108,50 +99,28 @@ class StoreAdmin(ActionModelAdmin):
             anonymous = form.cleaned_data["anonymous"]
             actions.change_store(get_actor(request), obj.name, anonymous=anonymous)
             return
-        store_request, action_request = (
-            form.store_request(),
-            cast("ActionRequest", request),
-        )
+        store_request = form.store_request()
         if store_request.is_external:
             store = actions.add_external_store(get_actor(request), store_request)
         else:
             actor = get_actor(request, key=form.cleaned_data["once"])
-            action_request.operation = actions.create_managed_store(
-                actor, store_request
-            )
+            operation = actions.create_managed_store(actor, store_request)
+            cast("ActionRequest", request).operation = operation
             store = Store.objects.get(name=store_request.name)
         obj.pk, obj.name = store.pk, store.name
 
-    def response_add(
-        self, request: HttpRequest, obj: Store, post_url_continue: str | None = None
-    ) -> HttpResponse:
-        operation = getattr(request, "operation", None)
-        if operation is None:
-            return super().response_add(request, obj, post_url_continue)
-        return HttpResponseRedirect(operation_url(operation.pk))
-
     # Deletion
 
-    def delete_view(
-        self,
-        request: HttpRequest,
-        object_id: str,
-        extra_context: dict[str, Any] | None = None,
-    ) -> HttpResponse:
-        store = self.get_object(request, unquote(object_id))
-        if not self.has_delete_permission(request, store):
-            raise PermissionDenied
-        if store is None:
-            raise Http404
+    def confirm_deletion(self, request: HttpRequest, row: Store) -> HttpResponse:
         form = StoreDeleteForm(request.POST or None)
         if form.is_valid():
             try:
-                return self._delete(request, store, form.cleaned_data["confirm"])
+                return self._delete(request, row, form.cleaned_data["confirm"])
             except SpecError as error:
                 form.add_problems(error)
             except PanelError as error:
                 messages.error(request, format_error(error))
-        return self._render_confirmation(request, store, form)
+        return self._render_confirmation(request, row, form)
 
     def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
         deleted, name = Store.objects.filter(pk=store.pk), store.name
@@ -181,46 +150,18 @@ class StoreAdmin(ActionModelAdmin):
         template = "admin/clusters/store/delete.html"
         return TemplateResponse(request, template, context)
 
-    # Safeguard: if Django ever calls these, the action rejects the empty confirmation.
+    # Safeguard: if Django ever calls this, the action rejects the empty confirmation.
     def delete_model(self, request: HttpRequest, obj: Store) -> None:
         actions.delete_store(get_actor(request), obj.name, confirm="")
 
-    def delete_queryset(self, request: HttpRequest, queryset: QuerySet[Store]) -> None:
-        for store in queryset:
-            self.delete_model(request, store)
-
-    def get_actions(self, request: HttpRequest) -> dict[str, Any]:
-        available = super().get_actions(request)
-        available.pop("delete_selected", None)
-        return available
-
     # Other actions
 
-    @admin.action(permissions=["view"], description=_("Check now"))
-    def look(self, request: HttpRequest, queryset: QuerySet[Store]) -> None:
-        def apply(store: Store) -> str:
-            actions.check_store(get_actor(request), store.name)
-            return gettext("Checking %s.") % store.name
-
-        apply_to_each(request, queryset, apply)
+    @row_action(_("Check now"), permission="view")
+    def look(self, request: HttpRequest, store: Store) -> str:
+        actions.check_store(get_actor(request), store.name)
+        return gettext("Checking %s.") % store.name
 
     # List columns
-
-    @admin.display(description=_("run by the panel"), ordering="cluster__name")
-    def of_cluster(self, store: Store) -> str:
-        return row_link(store.cluster)
-
-    @admin.display(description=_("status"), ordering="observation__status")
-    def status(self, store: Store) -> str:
-        return format_status(store)
-
-    @admin.display(description=_("created"), ordering="created_at")
-    def created(self, store: Store) -> str:
-        return format_time(store.created_at)
-
-    @admin.display(description=_("last seen"))
-    def last_seen(self, store: Store) -> str:
-        return row_link(getattr(store, "observation", None))
 
     @admin.display(description=_("explanation"))
     def why(self, store: Store) -> str:
