@@ -55,6 +55,15 @@ class SpecError(PanelError):
         super().__init__(self.problems[0].text, code=self.problems[0].code)
 
 
+def field_problem(field: str, code: str, text: Text) -> Problem:
+    return Problem(field=field, code=code, text=text)
+
+
+def field_error(field: str, code: str, text: Text) -> SpecError:
+    """Return the error for a request with one problem."""
+    return SpecError([field_problem(field, code, text)])
+
+
 class ConflictError(PanelError):
     """Another operation holds the cluster, or what was read has changed since."""
 

@@ -16,7 +16,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import SpecError, field_error
 from clusters.core.text import Text, say
 
 _PrivateKey = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
@@ -95,7 +95,7 @@ def parse_certificates(written: str, field: str) -> str:
             text = say("This is a private key, not a certificate. Are the two swapped?")
         elif _is_der(written):
             text = _der_message("openssl x509 -inform DER -in FILE -out FILE.pem")
-        raise _error(field, "certificate_invalid", text) from error
+        raise field_error(field, "certificate_invalid", text) from error
     return pem
 
 
@@ -155,7 +155,7 @@ def parse_fingerprint(written: str, field: str) -> str:
         "{command}",
         command="ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub",
     )
-    raise _error(field, "fingerprint_invalid", text)
+    raise field_error(field, "fingerprint_invalid", text)
 
 
 def _find_blocks(written: str) -> Iterator[_Block]:
@@ -177,7 +177,7 @@ def _load_private_key(written: str, field: str, decrypt_command: str) -> _Privat
             "Remove the passphrase from a copy of the file: {command}",
             command=decrypt_command,
         )
-        raise _error(field, "key_has_passphrase", text)
+        raise field_error(field, "key_has_passphrase", text)
     try:
         key = _load(block)
     except UnsupportedAlgorithm as error:
@@ -221,7 +221,7 @@ def _not_a_private_key(written: str, field: str) -> SpecError:
             "This is a public key. Give the private key, which is usually the file "
             "of the same name without “.pub”."
         )
-        return _error(field, "key_is_public", text)
+        return field_error(field, "key_is_public", text)
     if written.startswith("PuTTY-User-Key-File"):
         text = say(
             "This key is in PuTTY's format. Convert it: {command}",
@@ -241,7 +241,7 @@ def _not_a_private_key(written: str, field: str) -> SpecError:
             "This is not a complete private key in OpenSSH or PEM format. Give the "
             "contents of the file, including its BEGIN and END lines."
         )
-    return _error(field, "key_invalid", text)
+    return field_error(field, "key_invalid", text)
 
 
 def _is_der(written: str) -> bool:
@@ -258,8 +258,4 @@ def _der_message(command: str) -> Text:
 
 def _unsupported(field: str) -> SpecError:
     text = say("This type of key is not supported. Use an Ed25519, ECDSA or RSA key.")
-    return _error(field, "key_invalid", text)
-
-
-def _error(field: str, code: str, text: Text) -> SpecError:
-    return SpecError([Problem(field=field, code=code, text=text)])
+    return field_error(field, "key_invalid", text)

@@ -18,7 +18,13 @@ from clusters.core.auth.clients import (
 from clusters.core.auth.descriptions import describe_keys
 from clusters.core.auth.permissions import FULL_ACCESS
 from clusters.core.auth.state import ALL_KEYS_ROLE, ROOT, AuthState
-from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.errors import (
+    ConflictError,
+    NotFoundError,
+    Problem,
+    SpecError,
+    field_error,
+)
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import Text, say
 
@@ -99,7 +105,7 @@ def _admit_certificates(now: PlanningContext) -> Iterator[AuthCall]:
             "users yourself.",
             role=role,
         )
-        raise _invalid("create_users", "role_exists", text)
+        raise field_error("create_users", "role_exists", text)
     for name in names:
         if name not in state.users:
             yield AuthCall(Method.ADD_USER, name)
@@ -114,7 +120,7 @@ def _disable(_change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
 def _add_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if change.name in now.state.users:
         text = say("The user {name} already exists.", name=change.name)
-        raise _invalid("name", "user_exists", text)
+        raise field_error("name", "user_exists", text)
     yield AuthCall(Method.ADD_USER, change.name, password=change.password or "")
     yield from _grant_roles(change, now.state)
 
@@ -132,13 +138,13 @@ def _change_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
         if role in granted:
             yield AuthCall(Method.REVOKE_ROLE, user, role)
         elif role not in now.state.roles:
-            raise _invalid("roles", "no_such_role", _no_such_role(role))
+            raise field_error("roles", "no_such_role", _no_such_role(role))
 
 
 def _grant_roles(change: AuthChange, state: AuthState) -> Iterator[AuthCall]:
     for role in dict.fromkeys(change.grant_roles):
         if role != ROOT and role not in state.roles:
-            raise _invalid("roles", "no_such_role", _no_such_role(role))
+            raise field_error("roles", "no_such_role", _no_such_role(role))
         if role not in state.users.get(change.name, ()):
             yield AuthCall(Method.GRANT_ROLE, change.name, role)
 
@@ -152,7 +158,7 @@ def _remove_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
 def _add_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if change.name in now.state.roles:
         text = say("The role {name} already exists.", name=change.name)
-        raise _invalid("name", "role_exists", text)
+        raise field_error("name", "role_exists", text)
     added = AuthCall(Method.ADD_ROLE, role=change.name)
     yield added
     if change.grant:
@@ -181,7 +187,7 @@ def _change_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
                 "The role has no permission on exactly {keys}.",
                 keys=describe_keys(permission.keys),
             )
-            raise _invalid("key", "no_such_permission", text)
+            raise field_error("key", "no_such_permission", text)
         yield AuthCall(Method.REVOKE_PERMISSION, role=role, permission=permission)
 
 
@@ -237,10 +243,6 @@ def _panel_user_error(user: str) -> ConflictError:
             "its credentials instead."
         ),
     )
-
-
-def _invalid(field: str, code: str, text: Text) -> SpecError:
-    return SpecError([Problem(field=field, code=code, text=text)])
 
 
 _PLANNERS: Mapping[

@@ -5,9 +5,9 @@ from dataclasses import replace
 from urllib.parse import parse_qs, unquote
 
 from clusters.core.backups.destinations import BUCKET, DestinationAddress
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import SpecError, field_error
 from clusters.core.network.urls import url_problem
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
 _URI = re.compile(r"(?P<scheme>s3[an]?|gs|oss|cos|b2|r2)://(?P<path>.*)", re.IGNORECASE)
 _ARN = re.compile(r"arn:(?P<partition>aws[a-z-]*):s3:::(?P<path>.*?)(/\*)?")
@@ -67,15 +67,13 @@ def _from_uri(location: DestinationAddress, uri: re.Match[str]) -> DestinationAd
     endpoint = location.endpoint or (_GOOGLE if scheme == "gs" else "")
     if not endpoint and not scheme.startswith("s3"):
         text = say("Enter the S3 endpoint that your provider shows for this bucket.")
-        raise _field_error("endpoint", "endpoint_missing", text)
+        raise field_error("endpoint", "endpoint_missing", text)
     return replace(location, address=BUCKET + uri["path"], endpoint=endpoint)
 
 
 def _from_arn(location: DestinationAddress, arn: re.Match[str]) -> DestinationAddress:
     if arn["partition"] != "aws" and not (location.region or location.endpoint):
-        raise _field_error(
-            "region", "region_missing", say("Enter the bucket's region.")
-        )
+        raise field_error("region", "region_missing", say("Enter the bucket's region."))
     return replace(location, address=BUCKET + arn["path"])
 
 
@@ -100,7 +98,7 @@ def _from_url(location: DestinationAddress, url: re.Match[str]) -> DestinationAd
     """
     host, bucket = url["host"].lower(), ""
     if problem := url_problem(_scheme(url) + host):
-        raise _field_error("address", "address_invalid", problem)
+        raise field_error("address", "address_invalid", problem)
     if service := _parse_service_host(host):
         bucket = service.get("bucket", "")
     elif location.virtual_host:
@@ -115,7 +113,7 @@ def _from_url(location: DestinationAddress, url: re.Match[str]) -> DestinationAd
         and _with_endpoint(named).endpoint.rstrip("/") != found.endpoint
     ):
         text = say("The address names another server. Leave this field empty.")
-        raise _field_error("endpoint", "endpoint_conflict", text)
+        raise field_error("endpoint", "endpoint_conflict", text)
     return found
 
 
@@ -132,7 +130,7 @@ def _with_endpoint(location: DestinationAddress) -> DestinationAddress:
         return replace(location, endpoint=_scheme(url) + host + path)
     if path or service.get("bucket", location.bucket) != location.bucket:
         text = say("This URL names another bucket or folder than the address does.")
-        raise _field_error("endpoint", "endpoint_conflict", text)
+        raise field_error("endpoint", "endpoint_conflict", text)
     # No wildcard certificate covers a bucket name with a dot.
     in_host = "bucket" in service and "." not in location.bucket
     return replace(
@@ -159,8 +157,4 @@ def _scheme(url: re.Match[str]) -> str:
 
 def _no_bucket_error() -> SpecError:
     text = say("Enter the URL of a bucket, such as https://s3.example.com/backups.")
-    return _field_error("address", "address_invalid", text)
-
-
-def _field_error(field: str, code: str, text: Text) -> SpecError:
-    return SpecError([Problem(field=field, code=code, text=text)])
+    return field_error("address", "address_invalid", text)

@@ -5,11 +5,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.names import is_dns_label
 from clusters.core.network.urls import url_problem
 from clusters.core.provisioning.validation import dns_label_message
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
 BUCKET = "s3://"
 MIN_PASSPHRASE_LENGTH = 8
@@ -96,14 +96,14 @@ def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
     """Yield the problems that can be found without contacting the destination."""
     location, secrets = request.where, request.secrets
     if not is_dns_label(request.name):
-        yield _problem("name", "name_invalid", dns_label_message())
+        yield field_problem("name", "name_invalid", dns_label_message())
     yield from (
         _bucket_problems(location) if location.is_bucket else _folder_problems(location)
     )
     yield from key_problems(location, secrets)
     if secrets.passphrase and len(secrets.passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
-        yield _problem("passphrase", "passphrase_short", text)
+        yield field_problem("passphrase", "passphrase_short", text)
 
 
 def key_problems(
@@ -118,10 +118,10 @@ def key_problems(
     for name, value in given.items():
         if location.is_bucket and not value:
             text = say("An S3 server needs an access key ID and its secret.")
-            yield _problem(name, "key_missing", text)
+            yield field_problem(name, "key_missing", text)
         if value and not (value.isascii() and value.isprintable() and " " not in value):
             text = say("Use the key as the server shows it, without spaces.")
-            yield _problem(name, "key_invalid", text)
+            yield field_problem(name, "key_invalid", text)
 
 
 def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
@@ -130,15 +130,15 @@ def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
         text = say(
             "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
         )
-        yield _problem("address", "address_invalid", text)
+        yield field_problem("address", "address_invalid", text)
         return  # a bucket may be intended
     if ".." in parts or "." in parts or location.address.strip("/") == "":
         text = say("Enter the folder's full path, without “.” and “..”.")
-        yield _problem("address", "address_invalid", text)
+        yield field_problem("address", "address_invalid", text)
     for name in ("endpoint", "region", "virtual_host", "ca"):
         if getattr(location, name):
             text = say("This is for S3 only. Leave it empty for a folder.")
-            yield _problem(name, "only_for_buckets", text)
+            yield field_problem(name, "only_for_buckets", text)
 
 
 def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
@@ -147,22 +147,18 @@ def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
             "The name of a bucket has 3 to 63 lowercase letters, digits, dots and "
             "hyphens."
         )
-        yield _problem("address", "bucket_invalid", text)
+        yield field_problem("address", "bucket_invalid", text)
     segments = location.prefix.split("/") if location.prefix else []
     if not all(_FOLDER_NAME.fullmatch(s) and s.strip(".") for s in segments):
         text = say(
             "The folder in the bucket may contain letters, digits and _ . = + - "
             "between single slashes."
         )
-        yield _problem("address", "folder_invalid", text)
+        yield field_problem("address", "folder_invalid", text)
     if location.endpoint and (problem := url_problem(location.endpoint)):
-        yield _problem("endpoint", "endpoint_invalid", problem)
+        yield field_problem("endpoint", "endpoint_invalid", problem)
     if location.region and not _REGION.fullmatch(location.region):
         text = say("Use lowercase letters, digits and hyphens, such as eu-central-1.")
-        yield _problem("region", "region_invalid", text)
+        yield field_problem("region", "region_invalid", text)
     if location.ca and _PEM not in location.ca:
-        yield _problem("ca", "ca_invalid", say("This is not a PEM certificate."))
-
-
-def _problem(name: str, code: str, text: Text) -> Problem:
-    return Problem(field=name, code=code, text=text)
+        yield field_problem("ca", "ca_invalid", say("This is not a PEM certificate."))

@@ -6,6 +6,7 @@ from ipaddress import ip_address
 
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.services import Service
+from clusters.core.network.urls import is_ip_address
 from clusters.core.text import say
 
 # etcd's defaults.
@@ -184,7 +185,7 @@ def _url_matches(one: str, other: str, service: Service) -> bool:
     hosts = {host, other_host}
     if _LOCAL in hosts or any(_is_loopback(each) for each in hosts):
         return False
-    names = {each for each in hosts if not _is_address(each)}
+    names = {each for each in hosts if not is_ip_address(each)}
     if len(names) == len(hosts):
         return names <= {name.lower() for name in service.names}
     # A name and an address: compare with the service's fixed addresses, if any.
@@ -203,16 +204,8 @@ def _parts(url: str) -> tuple[str, str, str]:
     return scheme, host.strip("[]"), port
 
 
-def _is_address(host: str) -> bool:
-    try:
-        ip_address(host)
-    except ValueError:
-        return False
-    return True
-
-
 def _is_loopback(host: str) -> bool:
-    return _is_address(host) and ip_address(host).is_loopback
+    return is_ip_address(host) and ip_address(host).is_loopback
 
 
 def _check_lists_agree(

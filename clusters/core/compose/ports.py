@@ -1,8 +1,9 @@
 """Parser for a service's `ports`, in Compose's short and long syntax."""
 
-import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass
+
+from clusters.core.network.urls import is_ip_address
 
 _MAX_PORT = 65_535
 _MAX_RANGE_SIZE = 100
@@ -41,7 +42,7 @@ def _read(
     inside: str, outside: str, address: str, protocol: str
 ) -> tuple[PublishedPort, ...] | None:
     address = address.removeprefix("[").removesuffix("]")
-    if address and not _is_address(address):
+    if address and not is_ip_address(address):
         return None
     if (protocol or "tcp").lower() != "tcp":
         return ()
@@ -75,11 +76,3 @@ def _range(written: str) -> range:
         return range(0)
     low, high = int(first), int(last)
     return range(low, high + 1) if 1 <= low <= high <= _MAX_PORT else range(0)
-
-
-def _is_address(written: str) -> bool:
-    try:
-        ipaddress.ip_address(written)
-    except ValueError:
-        return False
-    return True

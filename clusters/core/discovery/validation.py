@@ -15,7 +15,7 @@ from clusters.core.discovery.compatibility import (
 )
 from clusters.core.discovery.srv_validation import srv_problems
 from clusters.core.discovery_config import StoreProtocol
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import BLOCK_MEMBERS, MAX_SIZE
 from clusters.core.hosts.publishing import spans_machines
@@ -88,22 +88,18 @@ def version_compatibility_problems(
         return  # reported by another rule
     mode = BootstrapMode(request.bootstrap)
     if found := check_mode_support(mode, version, with_tls=request.tls):
-        yield _problem("bootstrap", found.code, found.text)
+        yield field_problem("bootstrap", found.code, found.text)
     if request.extra_members > 0 and (found := check_proxy_support(mode, version)):
-        yield _problem("extra_members", found.code, found.text)
+        yield field_problem("extra_members", found.code, found.text)
     if request.serves and (
         found := check_store_support(StoreProtocol(request.serves), version)
     ):
-        yield _problem("version", found.code, found.text)
+        yield field_problem("version", found.code, found.text)
 
 
 def is_compatible_version(request: ClusterRequest, version: Version) -> bool:
     """Return whether the release supports everything the request needs."""
     return not any(True for _ in version_compatibility_problems(request, version))
-
-
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)
 
 
 def _unused_field_problems(
@@ -112,7 +108,7 @@ def _unused_field_problems(
     given = {name for name, value in asdict(request.discovery).items() if value}
     for name in sorted(given - FIELDS[mode]):
         text = say("This setting does not apply to the mode {mode}.", mode=mode.value)
-        yield _problem(f"discovery.{name}", "discovery_field_unused", text)
+        yield field_problem(f"discovery.{name}", "discovery_field_unused", text)
 
 
 def _extra_member_problems(request: ClusterRequest) -> Iterator[Problem]:
@@ -120,7 +116,7 @@ def _extra_member_problems(request: ClusterRequest) -> Iterator[Problem]:
     maximum = BLOCK_MEMBERS - min(max(request.size, 1), MAX_SIZE)
     if not 0 <= extra <= maximum:
         text = say("Choose 0 to {most} extra members.", most=maximum)
-        yield _problem("extra_members", "extra_members_invalid", text)
+        yield field_problem("extra_members", "extra_members_invalid", text)
 
 
 def _store_problems(
@@ -132,12 +128,12 @@ def _store_problems(
     discovery = request.discovery
     if discovery.token and not _TOKEN.fullmatch(discovery.token):
         text = say("Use at most 128 letters, digits, dots, hyphens and underscores.")
-        yield _problem("discovery.token", "ticket_invalid", text)
+        yield field_problem("discovery.token", "ticket_invalid", text)
     if discovery.url:
         return
     store = select_store(request, protocol, resources, chosen)
     if store is None:
-        yield _problem("discovery.store", *_no_store(discovery.store, protocol))
+        yield field_problem("discovery.store", *_no_store(discovery.store, protocol))
         return
     if store.protocol != protocol:
         text = say(
@@ -146,9 +142,9 @@ def _store_problems(
             has=store.protocol,
             needs=protocol.value,
         )
-        yield _problem("discovery.store", "store_protocol", text)
+        yield field_problem("discovery.store", "store_protocol", text)
     elif not store_url_for_members(store, request, chosen):
-        yield _problem(
+        yield field_problem(
             "discovery.store",
             "store_out_of_reach",
             _unreachable_store_message(store, request, chosen),
@@ -197,14 +193,14 @@ def _url_problems(
     for name in ("store", "token"):
         if getattr(discovery, name):
             text = say("The discovery URL already contains this. Remove one of them.")
-            yield _problem(f"discovery.{name}", "discovery_said_twice", text)
+            yield field_problem(f"discovery.{name}", "discovery_said_twice", text)
     problem = url_problem(discovery.url)
     if problem is not None:
-        yield _problem("discovery.url", "discovery_url_invalid", problem)
+        yield field_problem("discovery.url", "discovery_url_invalid", problem)
         return
     address = parse_url(discovery.url)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
-        yield _problem(
+        yield field_problem(
             "discovery.url", "discovery_url_loopback", _loopback_message(chosen)
         )
 
@@ -232,7 +228,7 @@ def _v2_path_problems(request: ClusterRequest) -> Iterator[Problem]:
             "/v2/keys/discovery/TOKEN. For a URL of the public service, use the mode "
             "discovery_public."
         )
-        yield _problem("discovery.url", "discovery_url_path", text)
+        yield field_problem("discovery.url", "discovery_url_path", text)
 
 
 def _public_problems(
@@ -244,11 +240,11 @@ def _public_problems(
     service = discovery.service or origin_of(discovery.url) or resources.public_service
     problem = url_problem(service)
     if problem is not None:
-        yield _problem("discovery.service", "service_address_invalid", problem)
+        yield field_problem("discovery.service", "service_address_invalid", problem)
         return
     address = parse_url(service)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
-        yield _problem(
+        yield field_problem(
             "discovery.service", "service_loopback", _loopback_message(chosen)
         )
     yield from _url_problems(request, chosen)
@@ -257,7 +253,7 @@ def _public_problems(
         return
     if discovery.service and not same_origin(discovery.url, service):
         text = say("This is not a URL of {service}.", service=service)
-        yield _problem("discovery.url", "service_answer_foreign", text)
+        yield field_problem("discovery.url", "service_answer_foreign", text)
     elif not _PUBLIC_PATH.fullmatch(own.path):
         text = say("A token of the public service has 32 hexadecimal digits.")
-        yield _problem("discovery.url", "discovery_url_path", text)
+        yield field_problem("discovery.url", "discovery_url_path", text)

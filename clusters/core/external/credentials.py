@@ -4,9 +4,9 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from clusters.core import keys
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import field_error
 from clusters.core.external.request import CA_TOO_LONG, MAX_LOGIN_LENGTH, MAX_PEM_LENGTH
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
 _END_OF_CERTIFICATE = "-----END CERTIFICATE-----\n"
 _MAX_CHAIN_LENGTH = 20
@@ -27,24 +27,24 @@ def parse_client_certificate(certificate: str, key: str) -> tuple[str, str]:
     if not certificate.strip():
         if key.strip():
             text = say("Give the client certificate that belongs to this key.")
-            raise _error("certificate", "required", text)
+            raise field_error("certificate", "required", text)
         return "", ""
     pem = _parse_certificates(certificate, "certificate")
     if not key.strip() and "PRIVATE KEY" not in certificate:
         text = say("Give the private key of the client certificate.")
-        raise _error("key", "required", text)
+        raise field_error("key", "required", text)
     key = _parse_key(key if key.strip() else certificate)
     chain = [one + _END_OF_CERTIFICATE for one in pem.split(_END_OF_CERTIFICATE)[:-1]]
     if len(chain) > _MAX_CHAIN_LENGTH:
         text = say("Give at most {most} certificates.", most=_MAX_CHAIN_LENGTH)
-        raise _error("certificate", "too_long", text)
+        raise field_error("certificate", "too_long", text)
     leaf = next((one for one in chain if keys.is_key_of(key, one)), None)
     if leaf is None:
         text = say(
             "This key does not belong to the client certificate. Give the two files "
             "that were issued together."
         )
-        raise _error("key", "key_mismatch", text)
+        raise field_error("key", "key_mismatch", text)
     return "".join(dict.fromkeys([leaf, *chain])), key
 
 
@@ -59,10 +59,10 @@ def parse_login(user: str, password: str) -> tuple[str, str]:
         _require_length(value, field, MAX_LOGIN_LENGTH)
         if not value:
             text = say("Give both the user name and the password, or neither.")
-            raise _error(field, "required", text)
+            raise field_error(field, "required", text)
         if any(c == "\0" or "\ud800" <= c <= "\udfff" for c in value):
             text = say("Use valid UTF-8 text without null characters.")
-            raise _error(field, "invalid", text)
+            raise field_error(field, "invalid", text)
     return user, password
 
 
@@ -85,7 +85,7 @@ def _parse_key(written: str) -> str:
             "gRPC cannot use this key. Issue a certificate with an ECDSA P-256 key or "
             "an RSA key of 2048 bits."
         )
-        raise _error("key", "key_unusable", text)
+        raise field_error("key", "key_unusable", text)
     return key
 
 
@@ -99,14 +99,10 @@ def _require_pem(written: str, field: str, convert_command: str) -> None:
             "{command}",
             command=convert_command,
         )
-        raise _error(field, "not_pem", text)
+        raise field_error(field, "not_pem", text)
 
 
 def _require_length(written: str, field: str, most: int) -> None:
     if len(written) > most:
         text = say("At most {most} characters.", most=most)
-        raise _error(field, "too_long", CA_TOO_LONG if field == "ca" else text)
-
-
-def _error(field: str, code: str, text: Text) -> SpecError:
-    return SpecError([Problem(field=field, code=code, text=text)])
+        raise field_error(field, "too_long", CA_TOO_LONG if field == "ca" else text)

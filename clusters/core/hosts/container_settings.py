@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.capabilities import HostCapabilities
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.images import image_problems, image_version, split_reference
 from clusters.core.names import LABEL
 from clusters.core.quantities import (
@@ -19,7 +19,7 @@ from clusters.core.quantities import (
 )
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
 # Changes by request field name; None resets a setting. Only the labels that are named
 # change.
@@ -118,7 +118,7 @@ def _problems(
         is_limit = name in {"memory", "cpus"}
         if not (capabilities.resource_limits if is_limit else capabilities.containers):
             text = say("This setting applies only to members that run in containers.")
-            yield _problem(name, "no_container", text)
+            yield field_problem(name, "no_container", text)
             del given[name]
     if memory := given.get("memory"):
         yield from _memory_problems(memory, db_size)
@@ -130,7 +130,7 @@ def _problems(
 def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
     if not (count := memory_bytes(written)):
         text = say("Write a size such as 512m or 2g.")
-        yield _problem("memory", "memory_invalid", text)
+        yield field_problem("memory", "memory_invalid", text)
         return
     minimum = MIN_MEMORY + db_size // _MIB * _MIB
     if count < minimum:
@@ -141,49 +141,49 @@ def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
             unit=get_unit_name(minimum),
             base=MIN_MEMORY // _MIB,
         )
-        yield _problem("memory", "memory_too_small", text)
+        yield field_problem("memory", "memory_too_small", text)
 
 
 def _cpu_problems(written: str, hosts: Iterable[HostCandidate]) -> Iterator[Problem]:
     if (count := parse_cpus(written)) is None:
         text = say("Write a number such as 0.5 or 2.")
-        yield _problem("cpus", "cpus_invalid", text)
+        yield field_problem("cpus", "cpus_invalid", text)
         return
     if count < MIN_CPUS:
         text = say(
             "With less than {least} CPUs, members miss heartbeats.", least=MIN_CPUS
         )
-        yield _problem("cpus", "cpus_too_few", text)
+        yield field_problem("cpus", "cpus_too_few", text)
     for host in hosts:
         available = host.facts.processors if host.facts else None
         if available and count > available:
             text = say("{host} has {count} CPUs.", host=host.name, count=available)
-            yield _problem("cpus", "cpus_too_many", text)
+            yield field_problem("cpus", "cpus_too_many", text)
 
 
 def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
     if len(labels) > MAX_LABELS:
         text = say("At most {most} labels are possible.", most=MAX_LABELS)
-        yield _problem("labels", "labels_too_many", text)
+        yield field_problem("labels", "labels_too_many", text)
         return
     for key, value in labels.items():
         is_plain = key.isprintable() and not {*key} & {*" =\"'"}
         if not (0 < len(key) <= _MAX_KEY_LENGTH and is_plain):
             text = say("“{name}” is not a valid label name.", name=key[:60])
-            yield _problem("labels", "label_invalid", text)
+            yield field_problem("labels", "label_invalid", text)
         elif is_reserved(key):
             text = say(
                 "The label “{name}” is reserved by the panel or the Docker engine.",
                 name=key[:60],
             )
-            yield _problem("labels", "label_reserved", text)
+            yield field_problem("labels", "label_reserved", text)
         elif value and not (len(value) <= _MAX_VALUE_LENGTH and value.isprintable()):
             text = say(
                 "The value of {name} must be one line of at most {most} characters.",
                 name=key[:60],
                 most=_MAX_VALUE_LENGTH,
             )
-            yield _problem("labels", "label_invalid", text)
+            yield field_problem("labels", "label_invalid", text)
 
 
 def _new_image_problems(image: str, version: str) -> Iterator[Problem]:
@@ -201,7 +201,3 @@ def _new_image_problems(image: str, version: str) -> Iterator[Problem]:
         yield Problem(
             field="image", code="image_release_untold", text=text, can_accept=True
         )
-
-
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)

@@ -6,14 +6,14 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from clusters.core import keys
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import Problem, SpecError, field_problem
 from clusters.core.hosts import addresses
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.addresses import Server, Transport
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS, parse_fields, trim
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.spec import HostKind
-from clusters.core.text import Text, quote, say
+from clusters.core.text import quote, say
 
 SSH_FIELDS = ("private_key", "host_key", "jump_host", "jump_host_key")
 TLS_FIELDS = ("ca", "certificate", "key")
@@ -126,10 +126,10 @@ def _parse_address(
     if "address" not in values:
         limit = HOST_FIELDS["address"].max_length
         text = say("At most {most} characters.", most=limit)
-        raise SpecError([_problem("address", "too_long", text)])
+        raise SpecError([field_problem("address", "too_long", text)])
     if not written:
         text = say("This field is required.")
-        raise SpecError([_problem("address", "required", text)])
+        raise SpecError([field_problem("address", "required", text)])
     if not current.kind.capabilities.containers:
         return addresses.parse_ssh_address(written, "address")
     has_tls = any(given.get(name) for name in TLS_FIELDS) or bool(current.ca)
@@ -159,7 +159,7 @@ def _credential_problems(
     current: HostSettings, new: HostSettings, given: Mapping[str, str]
 ) -> Iterator[Problem]:
     if new.jump_host_key and not new.jump_host and given.get("jump_host_key"):
-        yield _problem("jump_host", "required", say("This field is required."))
+        yield field_problem("jump_host", "required", say("This field is required."))
     key_file = addresses.get_identity_file(given.get("address", ""))
     if key_file and not new.private_key:
         text = say(
@@ -167,13 +167,13 @@ def _credential_problems(
             "Give that key, or remove -i from the address to use the panel's key.",
             path=quote(key_file, 100),
         )
-        yield _problem("private_key", "required", text)
+        yield field_problem("private_key", "required", text)
     if new.server != current.server and (missing := _find_reused(current, new, given)):
         text = say(
             "The stored credentials are used only for the address that they were "
             "given for. Enter them again for the new address."
         )
-        yield from (_problem(name, "credentials_needed", text) for name in missing)
+        yield from (field_problem(name, "credentials_needed", text) for name in missing)
     elif new.transport == Transport.TCP and (
         new.address != current.address or not given.keys().isdisjoint(TLS_FIELDS)
     ):
@@ -201,7 +201,7 @@ def _tls_problems(new: HostSettings) -> Iterator[Problem]:
                 "the address controls the engine. Give the TLS certificates, or use "
                 "ssh://USER@HOST."
             )
-            yield _problem("address", "address_without_tls", text)
+            yield field_problem("address", "address_without_tls", text)
         return
     needed = TLS_FIELDS if new.certificate or new.key else ("ca",)
     for name in needed:
@@ -209,13 +209,13 @@ def _tls_problems(new: HostSettings) -> Iterator[Problem]:
             text = say(
                 "TLS needs the CA certificate, and a client certificate needs its key."
             )
-            yield _problem(name, "required", text)
+            yield field_problem(name, "required", text)
     if new.certificate and new.key and not keys.is_key_of(new.key, new.certificate):
         text = say(
             "This key does not belong to the client certificate. Give the cert.pem "
             "and key.pem that were created together."
         )
-        yield _problem("key", "key_mismatch", text)
+        yield field_problem("key", "key_mismatch", text)
 
 
 def _unused_problem(name: str) -> Problem:
@@ -225,8 +225,4 @@ def _unused_problem(name: str) -> Problem:
         text = say("This applies only to a Docker engine with a tcp:// address.")
     else:
         text = say("This kind of host has no such setting. Leave it empty.")
-    return _problem(name, "field_unused", text)
-
-
-def _problem(name: str, code: str, text: Text) -> Problem:
-    return Problem(field=name, code=code, text=text)
+    return field_problem(name, "field_unused", text)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.hosts.failure_domains import find_new_fatal_loss
 from clusters.core.hosts.publishing import host_address_problems, no_tls_problem
 from clusters.core.members.eligibility import new_host_problems
@@ -47,7 +47,7 @@ def _subject_problems(request: MoveRequest) -> Iterator[Problem]:
             "a store on the other host instead.",
             name=spec.name,
         )
-        yield _problem("members", "store_cannot_move", text)
+        yield field_problem("members", "store_cannot_move", text)
     proxies = [
         m.name
         for m in spec.proxies
@@ -59,7 +59,7 @@ def _subject_problems(request: MoveRequest) -> Iterator[Problem]:
             "the other hosts instead.",
             names=", ".join(proxies),
         )
-        yield _problem("member", "member_is_proxy", text)
+        yield field_problem("member", "member_is_proxy", text)
     moving = {name for pair in request.begun_moves for name in pair}
     unfinished = [
         m.name for m in spec.peers if _is_unfinished(m) and m.name not in moving
@@ -70,7 +70,7 @@ def _subject_problems(request: MoveRequest) -> Iterator[Problem]:
             "remove {names}.",
             names=", ".join(unfinished),
         )
-        yield _problem("members", "change_unfinished", text)
+        yield field_problem("members", "change_unfinished", text)
 
 
 def _is_unfinished(member: MemberSpec) -> bool:
@@ -83,7 +83,7 @@ def _host_problems(request: MoveRequest) -> Iterator[Problem]:
             text = say(
                 "The members are already on {host}. Choose another host.", host=host
             )
-            yield _problem("hosts", "nobody_moves", text)
+            yield field_problem("hosts", "nobody_moves", text)
         else:
             spec = spec_for_host(request, host)
             yield from new_host_problems(spec, host, request.candidates)
@@ -94,7 +94,7 @@ def _host_problems(request: MoveRequest) -> Iterator[Problem]:
             "or name one to see why it cannot.",
             name=request.spec.name,
         )
-        yield _problem("hosts", "host_missing", text)
+        yield field_problem("hosts", "host_missing", text)
     yield from _begun_move_problems(request)
 
 
@@ -110,7 +110,7 @@ def _origin_problems(request: MoveRequest) -> Iterator[Problem]:
                 host=host,
                 reason=facts.reason,
             )
-            yield _problem("members", "source_unreachable", text)
+            yield field_problem("members", "source_unreachable", text)
     same_kind = [h for h, each in candidates.items() if each.kind == spec.host_kind]
     named = [host for host in request.hosts if host in same_kind]
     targets = named if request.hosts else get_target_hosts(request) or same_kind
@@ -135,7 +135,7 @@ def _begun_move_problems(request: MoveRequest) -> Iterator[Problem]:
                 new=new,
                 host=host,
             )
-            yield _problem("members", "change_unfinished", text)
+            yield field_problem("members", "change_unfinished", text)
 
 
 def _member_problems(request: MoveRequest) -> Iterator[Problem]:
@@ -146,7 +146,7 @@ def _member_problems(request: MoveRequest) -> Iterator[Problem]:
     down = ", ".join(name for name in needed if name not in request.observed.serving)
     if down:
         text = say("{names} must serve first.", names=down)
-        yield _problem("members", "member_down", text)
+        yield field_problem("members", "member_down", text)
     elif assigned:
         yield from joining_problems(spec, request.observed, (), request.candidates)
 
@@ -154,7 +154,7 @@ def _member_problems(request: MoveRequest) -> Iterator[Problem]:
 def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
     spec = request.spec
     if not move.moves and not move.publishes:
-        yield _problem("hosts", "nobody_moves", _nothing_to_move_message(request))
+        yield field_problem("hosts", "nobody_moves", _nothing_to_move_message(request))
     elif move.publishes and spec.bootstrap == BootstrapMode.DNS_SRV:
         text = say(
             "The members of {name} reach each other by DNS records that are valid on "
@@ -162,7 +162,7 @@ def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
             "instead.",
             name=spec.name,
         )
-        yield _problem("members", "places_in_dns", text)
+        yield field_problem("members", "places_in_dns", text)
     elif spec.has_own_dns and move.result(spec).hosts[0] != spec.hosts[0]:
         text = say(
             "The name server of {name} runs on {host} with {member}, and cannot be "
@@ -171,14 +171,14 @@ def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
             host=spec.hosts[0],
             member=spec.members[0].name,
         )
-        yield _problem("members", "places_in_dns", text)
+        yield field_problem("members", "places_in_dns", text)
     elif move.publishes and spec.proxies:
         text = say(
             "The proxies of {name} know the members by addresses that would change. "
             "Restore a snapshot as a new cluster on the other hosts instead.",
             name=spec.name,
         )
-        yield _problem("members", "has_proxies", text)
+        yield field_problem("members", "has_proxies", text)
 
 
 def _nothing_to_move_message(request: MoveRequest) -> Text:
@@ -210,7 +210,3 @@ def _warnings(request: MoveRequest, move: Move) -> Iterator[Problem]:
             loss=loss.text,
         )
         yield Problem(field="hosts", code=LOWERS_TOLERANCE, text=text, can_accept=True)
-
-
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)

@@ -1,7 +1,6 @@
 """Validation of moving members away from unreachable hosts."""
 
 from collections.abc import Iterator
-from ipaddress import IPv4Address
 
 from clusters.core.errors import Problem
 from clusters.core.hosts.publishing import no_tls_problem
@@ -17,6 +16,7 @@ from clusters.core.members.relocation import (
     relocate_members,
     relocated_bind_address,
 )
+from clusters.core.network.urls import is_ipv4
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, BootstrapMode, Role
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
@@ -115,7 +115,7 @@ def _address_problems(relocation: Relocation) -> Iterator[Problem]:
             hosts=", ".join(target.hosts),
         )
         yield _problem("several_machines", text)
-    elif not _is_address(address):
+    elif not is_ipv4(address):
         text = say(
             "The address of {host} is a hostname, but member ports are published on an "
             "IPv4 address. Use that IPv4 address in the host's address.",
@@ -132,14 +132,6 @@ def _address_problems(relocation: Relocation) -> Iterator[Problem]:
         }
     ):
         yield exposed_address_problem(address, "hosts")
-
-
-def _is_address(written: str) -> bool:
-    try:
-        IPv4Address(written)
-    except ValueError:
-        return False
-    return True
 
 
 def _no_host_message(relocation: Relocation) -> Text:

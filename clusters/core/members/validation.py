@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.topology import MAX_SIZE, SIZES, quorum
 from clusters.core.hosts.validation import unusable_host_problems
 from clusters.core.members.eligibility import get_default_hosts, new_host_problems
@@ -92,10 +92,10 @@ def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]
             "{name} is a discovery store, which always has exactly one member.",
             name=spec.name,
         )
-        yield _problem(field, "store_has_one_member", text)
+        yield field_problem(field, "store_has_one_member", text)
     elif not 1 <= size <= MAX_SIZE:
         text = say("A cluster has 1 to {most} members.", most=MAX_SIZE)
-        yield _problem(field, "size_invalid", text)
+        yield field_problem(field, "size_invalid", text)
 
 
 def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
@@ -105,10 +105,10 @@ def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
         text = say(
             "Choose 1, 3, 5 or 7 members: an even number adds no fault tolerance."
         )
-        yield _problem("size", "size_invalid", text)
+        yield field_problem("size", "size_invalid", text)
     elif size == spec.size:
         text = say("The cluster already has this size ({size}).", size=size)
-        yield _problem("size", "size_unchanged", text)
+        yield field_problem("size", "size_unchanged", text)
 
 
 def even_size_problems(size: int) -> Iterator[Problem]:
@@ -143,7 +143,7 @@ def joining_problems(
             names=", ".join(down),
             version=spec.version,
         )
-        yield _problem("members", "other_member_down", text)
+        yield field_problem("members", "other_member_down", text)
     if candidates and not hosts and not get_default_hosts(spec, candidates):
         hosts = spec.hosts  # to report why none of them is eligible
     for host in dict.fromkeys(hosts):
@@ -161,30 +161,30 @@ def member_host_problems(
 def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
     """Validate a new member's name; if it is empty, the panel chooses one."""
     if name and not is_dns_label(name):
-        yield _problem("name", "name_invalid", dns_label_message())
+        yield field_problem("name", "name_invalid", dns_label_message())
     elif any(member.name == name for member in spec.members):
         text = say(
             "{cluster} already has a member named {name}.", cluster=spec.name, name=name
         )
-        yield _problem("name", "name_taken", text)
+        yield field_problem("name", "name_taken", text)
     elif any(old.member == name for old in spec.old_data):
         text = say(
             "The data of an earlier {name} is kept for a day. Choose another name.",
             name=name,
         )
-        yield _problem("name", "name_taken", text)
+        yield field_problem("name", "name_taken", text)
 
 
 def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]:
     if member.role == Role.PROXY:
         text = say("{name} is a proxy, not a member.", name=member.name)
-        yield _problem("member", "member_is_proxy", text)
+        yield field_problem("member", "member_is_proxy", text)
     elif spec.size == 1 and member.counts:
         text = say(
             "{name} is the only member. Delete the cluster if you no longer need it.",
             name=member.name,
         )
-        yield _problem("member", "last_member", text)
+        yield field_problem("member", "last_member", text)
 
 
 def move_leader_problems(
@@ -196,12 +196,12 @@ def move_leader_problems(
             "{name} is not a voting member, so it cannot be the leader.",
             name=member.name,
         )
-        yield _problem("member", "member_not_voter", text)
+        yield field_problem("member", "member_not_voter", text)
     elif member.name not in observed.serving:
         text = say(
             "{name} is not serving, so it cannot be the leader.", name=member.name
         )
-        yield _problem("member", "member_down", text)
+        yield field_problem("member", "member_down", text)
 
 
 def starting_problems(
@@ -211,7 +211,7 @@ def starting_problems(
         yield _lost_problem(member)
     elif member.name in observed.running and not member.is_stopped:
         text = say("{name} is already running.", name=member.name)
-        yield _problem("member", "member_running", text)
+        yield field_problem("member", "member_running", text)
 
 
 def restarting_problems(
@@ -226,7 +226,7 @@ def restarting_problems(
 
 def _lost_problem(member: MemberSpec) -> Problem:
     text = say("{name} has lost its data and cannot start.", name=member.name)
-    return _problem("member", "member_lost", text)
+    return field_problem("member", "member_lost", text)
 
 
 def stopping_problems(
@@ -234,7 +234,7 @@ def stopping_problems(
 ) -> Iterator[Problem]:
     if member.is_stopped or member.name not in observed.running:
         text = say("{name} is not running.", name=member.name)
-        yield _problem("member", "member_not_running", text)
+        yield field_problem("member", "member_not_running", text)
 
 
 def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
@@ -281,7 +281,7 @@ def all_serve_problems(
     down = ", ".join(name for name in expected if name not in observed.serving)
     if down:
         text = say("{names} must serve first.", names=down)
-        yield _problem("members", "other_member_down", text)
+        yield field_problem("members", "other_member_down", text)
 
 
 def choose_members_to_remove(
@@ -313,7 +313,3 @@ def choose_members_to_remove(
         ]
         removed.append(staying.pop(ranks.index(min(ranks))).name)
     return tuple(removed)
-
-
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)

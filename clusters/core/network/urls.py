@@ -93,6 +93,14 @@ def is_loopback(host: str) -> bool:
     return ip is not None and ip.is_loopback
 
 
+def is_ip_address(text: str) -> bool:
+    try:
+        ip_address(text)
+    except ValueError:
+        return False
+    return True
+
+
 def is_ipv4(host: str) -> bool:
     return _canonical_ipv4(host) is not None
 

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from clusters.core.capabilities import HostCapabilities
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.topology import BLOCK_MEMBERS, FIRST_PORT, LAST_PORT
 from clusters.core.hosts.default_host import no_host_problems
 from clusters.core.hosts.publishing import (
@@ -70,10 +70,6 @@ def is_object_name(name: str) -> bool:
     return _OBJECT.fullmatch(name) is not None
 
 
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)
-
-
 def _host_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
@@ -121,7 +117,7 @@ def _process_problems(
 ) -> Iterator[Problem]:
     if request.network and not capabilities.networks:
         text = no_network_message(capabilities)
-        yield _problem("network", "network_on_processes", text)
+        yield field_problem("network", "network_on_processes", text)
     if request.image and not capabilities.images:
         text = say(
             "Processes on this machine run an installed etcd, not an image. Choose a "
@@ -132,7 +128,7 @@ def _process_problems(
                 "Members on a systemd host run an etcd release, not an image. Choose a "
                 "version instead."
             )
-        yield _problem("image", "image_on_processes", text)
+        yield field_problem("image", "image_on_processes", text)
 
 
 def _network_problems(
@@ -140,7 +136,7 @@ def _network_problems(
 ) -> Iterator[Problem]:
     if request.network and not is_object_name(request.network):
         text = say("Use letters, digits, dots, hyphens and underscores.")
-        yield _problem("network", "network_invalid", text)
+        yield field_problem("network", "network_invalid", text)
     engines = [
         candidate for candidate in chosen if candidate.capabilities.needs_overlay
     ]
@@ -151,7 +147,7 @@ def _network_problems(
             "Members on several engines need a network that spans them. Choose an "
             "attachable overlay network."
         )
-        yield _problem("network", "network_missing", text)
+        yield field_problem("network", "network_missing", text)
 
 
 def _address_problems(
@@ -161,11 +157,11 @@ def _address_problems(
         address = ipaddress.ip_address(request.bind_address)
     except ValueError:
         text = say("Use an IP address of the host, such as 127.0.0.1.")
-        yield _problem("bind_address", "address_invalid", text)
+        yield field_problem("bind_address", "address_invalid", text)
         return
     if address.version != 4:  # noqa: PLR2004 (IPv4)
         text = say("Use an IPv4 address.")
-        yield _problem("bind_address", "address_invalid", text)
+        yield field_problem("bind_address", "address_invalid", text)
     elif is_published and str(address) not in {LOOPBACK, ANY_ADDRESS}:
         text = say(
             "The members cannot bind to {address}: each publishes its ports on the "
@@ -173,7 +169,7 @@ def _address_problems(
             "0.0.0.0 for all interfaces.",
             address=str(address),
         )
-        yield _problem("bind_address", "bind_address_unusable", text)
+        yield field_problem("bind_address", "bind_address_unusable", text)
     elif not (address.is_loopback or request.tls):
         yield exposed_address_problem(
             str(address), "bind_address", offers_tls=not request.serves
@@ -197,7 +193,7 @@ def _port_problems(
                 count=len(ports),
                 size=count,
             )
-            yield _problem(field, "ports_count", text)
+            yield field_problem(field, "ports_count", text)
         for index, port in enumerate(ports):
             host = hosts[index % len(hosts)]
             yield from _one_port_problems(field, port, candidates.get(host))
@@ -205,7 +201,7 @@ def _port_problems(
                 text = _duplicate_port_message(
                     port, same_list=first_named[host, port] == field
                 )
-                yield _problem(field, "port_twice", text)
+                yield field_problem(field, "port_twice", text)
             first_named.setdefault((host, port), field)
 
 
@@ -226,7 +222,7 @@ def _one_port_problems(
             low=FIRST_PORT,
             high=LAST_PORT,
         )
-        yield _problem(field, "port_out_of_range", text)
+        yield field_problem(field, "port_out_of_range", text)
     if candidate is not None and port in candidate.leased:
         text = say(
             "The cluster {cluster} already uses port {port} on {host}.",
@@ -234,4 +230,4 @@ def _one_port_problems(
             host=candidate.name,
             cluster=candidate.leased[port],
         )
-        yield _problem(field, "port_leased", text)
+        yield field_problem(field, "port_leased", text)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from clusters.core.discovery_config import StoreProtocol
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.names import RESERVED, is_dns_label
 from clusters.core.network.urls import url_problem
 from clusters.core.provisioning.placement import is_object_name
@@ -17,23 +17,23 @@ def managed_store_problems(request: StoreRequest) -> Iterator[Problem]:
     yield from _protocol_problems(request)
     if request.volume and not is_object_name(request.volume):
         text = say("Use letters, digits, dots, hyphens and underscores.")
-        yield _problem("volume", "volume_invalid", text)
+        yield field_problem("volume", "volume_invalid", text)
 
 
 def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
     """Validate a request for an external store."""
     yield from _protocol_problems(request)
     if not is_dns_label(request.name) or request.name in RESERVED:
-        yield _problem("name", "name_invalid", dns_label_message())
+        yield field_problem("name", "name_invalid", dns_label_message())
     if not request.member_url:
         text = say(
             "Enter the address that members connect to, such as http://192.0.2.7:2379."
         )
-        yield _problem("member_url", "store_address_missing", text)
+        yield field_problem("member_url", "store_address_missing", text)
     for field in ("member_url", "panel_url"):
         url = getattr(request, field)
         if error := _address_problem(request, url):
-            yield _problem(field, "store_address_invalid", error)
+            yield field_problem(field, "store_address_invalid", error)
     access = request.access
     if request.protocol == StoreProtocol.V2 and any(
         (access.user, access.password, access.ca, access.cert, access.key)
@@ -41,13 +41,13 @@ def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
         text = say(
             "v2 discovery does not support authentication or client certificates."
         )
-        yield _problem("user", "access_unused", text)
+        yield field_problem("user", "access_unused", text)
     if bool(access.user) != bool(access.password):
         text = say("Enter both a user name and a password.")
-        yield _problem("password", "login_incomplete", text)
+        yield field_problem("password", "login_incomplete", text)
     if bool(access.cert) != bool(access.key):
         text = say("Add the private key of the client certificate.")
-        yield _problem("key", "certificate_incomplete", text)
+        yield field_problem("key", "certificate_incomplete", text)
 
 
 def _address_problem(request: StoreRequest, url: str) -> Text | None:
@@ -65,8 +65,4 @@ def _protocol_problems(request: StoreRequest) -> Iterator[Problem]:
     names = [protocol.value for protocol in StoreProtocol]
     if request.protocol not in names:
         text = say("Choose one of: {names}.", names=", ".join(names))
-        yield _problem("protocol", "store_protocol_unknown", text)
-
-
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)
+        yield field_problem("protocol", "store_protocol_unknown", text)

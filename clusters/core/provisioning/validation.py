@@ -8,21 +8,11 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from clusters.core.discovery.validation import discovery_problems
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.images import image_problems
 from clusters.core.etcd.options import option_problems
-from clusters.core.etcd.releases import (
-    MINOR_RELEASES,
-    NEWEST,
-    Version,
-    get_advisories,
-)
-from clusters.core.etcd.topology import (
-    MAX_SIZE,
-    SIZES,
-    failures_survived,
-    quorum,
-)
+from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, get_advisories
+from clusters.core.etcd.topology import MAX_SIZE, SIZES, failures_survived, quorum
 from clusters.core.hosts.container_settings import request_setting_problems
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.names import RESERVED, is_dns_label
@@ -75,15 +65,11 @@ def unaccepted_problems(
     return tuple(p for p in blocking if not (p.can_accept and p.code in accept))
 
 
-def _problem(field: str, code: str, text: Text) -> Problem:
-    return Problem(field=field, code=code, text=text)
-
-
 def _name_problems(request: ClusterRequest) -> Iterator[Problem]:
     if not is_dns_label(request.name):
-        yield _problem("name", "name_invalid", dns_label_message())
+        yield field_problem("name", "name_invalid", dns_label_message())
     elif request.name in RESERVED:
-        yield _problem(
+        yield field_problem(
             "name",
             "name_reserved",
             say("“{name}” is reserved; choose another name.", name=request.name),
@@ -102,7 +88,7 @@ def _size_problems(request: ClusterRequest) -> Iterator[Problem]:
     if size in SIZES:
         return
     if not 1 <= size <= MAX_SIZE:
-        yield _problem("size", "size_invalid", say("Choose 1, 3, 5 or 7 members."))
+        yield field_problem("size", "size_invalid", say("Choose 1, 3, 5 or 7 members."))
         return
     yield Problem(
         field="size", code="size_even", text=even_size_message(size), can_accept=True
@@ -134,20 +120,20 @@ def _member_name_problems(request: ClusterRequest) -> Iterator[Problem]:
             count=len(names),
             size=count,
         )
-        yield _problem("member_names", "member_names_count", text)
+        yield field_problem("member_names", "member_names_count", text)
     for name in names:
         if not is_dns_label(name):
             text = say("“{name}”: {rule}", name=name[:60], rule=dns_label_message())
-            yield _problem("member_names", "member_name_invalid", text)
+            yield field_problem("member_names", "member_name_invalid", text)
         elif name in RESERVED:
             text = say("“{name}” is reserved; choose another name.", name=name)
-            yield _problem("member_names", "member_name_reserved", text)
+            yield field_problem("member_names", "member_name_reserved", text)
     for name in [name for name, count in Counter(names).items() if count > 1]:
         text = say(
             "Two members are named {name}. Member names must be unique.",
             name=name[:60],
         )
-        yield _problem("member_names", "member_name_twice", text)
+        yield field_problem("member_names", "member_name_twice", text)
 
 
 def _bootstrap_problems(
@@ -158,7 +144,7 @@ def _bootstrap_problems(
     modes = [mode.value for mode in BootstrapMode]
     if request.bootstrap not in modes:
         text = say("Choose one of: {names}.", names=", ".join(modes))
-        yield _problem("bootstrap", "bootstrap_unknown", text)
+        yield field_problem("bootstrap", "bootstrap_unknown", text)
         return
     yield from discovery_problems(request, candidates, resources)
 
@@ -172,13 +158,13 @@ def _tls_problems(request: ClusterRequest) -> Iterator[Problem]:
             text = say(
                 "This setting needs TLS. Turn TLS on (--tls), or leave it empty."
             )
-            yield _problem(name, "needs_tls", text)
+            yield field_problem(name, "needs_tls", text)
 
 
 def _token_problems(request: ClusterRequest) -> Iterator[Problem]:
     if request.cluster_token and not _TOKEN.fullmatch(request.cluster_token):
         text = say("Use at most 128 letters, digits, dots, hyphens and underscores.")
-        yield _problem("cluster_token", "token_invalid", text)
+        yield field_problem("cluster_token", "token_invalid", text)
 
 
 def version_problems(written: str) -> Iterator[Problem]:
@@ -192,7 +178,7 @@ def version_problems(written: str) -> Iterator[Problem]:
             if version is None
             else _unsupported_version_message(version)
         )
-        yield _problem("version", "version_unknown", text)
+        yield field_problem("version", "version_unknown", text)
         return
     for advisory in get_advisories(version):
         if advisory.must_accept:

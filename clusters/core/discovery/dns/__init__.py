@@ -3,12 +3,12 @@
 Names are lowercase and have no trailing dot, except in zone file lines.
 """
 
-import ipaddress
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from clusters.core.discovery_config import AddressRecord, SrvRecord
+from clusters.core.network.urls import is_ip_address
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.core.tls_state import NO_TLS, TlsState
@@ -102,7 +102,7 @@ def domain_problem(written: str) -> Text | None:
     labels = domain.split(".")
     if not domain:
         return say("Enter the domain that contains the records, such as example.com.")
-    if _is_address(domain) or labels[-1].isdecimal() or domain == "localhost":
+    if is_ip_address(domain) or labels[-1].isdecimal() or domain == "localhost":
         return say("“{name}” is a host. Enter a domain.", name=domain[:60])
     if len(domain) > MAX_DOMAIN_LENGTH:
         return say(
@@ -142,7 +142,7 @@ def service_name_problem(written: str) -> Text | None:
 
 def name_server_problem(written: str) -> Text | None:
     """Return why members cannot use this name server, or None."""
-    if not _is_address(written):
+    if not is_ip_address(written):
         return say(
             "“{address}” is not an IP address. Members use port 53 of a name server's "
             "address, such as 10.0.0.53.",
@@ -183,14 +183,6 @@ def zone_lines(zone: Zone, ttl: int = DEFAULT_TTL) -> tuple[str, ...]:
         ),
         *(f"{r.name}. {ttl} IN A {r.address}" for r in address_records(zone)),
     )
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True
 
 
 def build_zone(spec: ClusterSpec) -> Zone:
