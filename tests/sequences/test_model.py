@@ -89,5 +89,5 @@ def test_every_kind_of_operation_has_a_step():
 
 
 def test_every_step_is_documented():
-    page = (ROOT / "docs/internals/sequence-test.md").read_text()
+    page = (ROOT / "tests/sequences/README.md").read_text()
     assert [n for n in TABLE if f"`{n}`" not in page and f"`{n}:" not in page] == []
