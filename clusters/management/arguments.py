@@ -7,6 +7,7 @@ from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.option_input import option_name, option_value
@@ -29,16 +30,28 @@ _REPEATED = (
     FieldKind.ALIASES,
     FieldKind.LABELS,
 )
+# The sections of `--help` below the everyday options, with their request fields.
+_GROUPS = {
+    gettext_noop("names and addresses"): (
+        *("cluster_token", "member_names", "member_aliases"),
+        *("client_ports", "peer_ports", "bind_address"),
+    ),
+    gettext_noop("with --tls"): ("server_names", "ca_certificate", "ca_key"),
+    gettext_noop("on Docker hosts"): ("image", "memory", "cpus", "labels", "network"),
+    gettext_noop("how members find each other"): ("bootstrap", "extra_members"),
+}
 
 
 def add_request_arguments(parser: CommandParser) -> None:
     parser.add_argument("name", help=translate(CLUSTER_FIELDS["name"].help))
-    discovery = parser.add_argument_group(_("how members find each other"))
+    groups: dict[str, ActionsContainer] = {}
+    for title, names in _GROUPS.items():
+        groups |= dict.fromkeys(names, parser.add_argument_group(_(title)))
     for name, row in CLUSTER_FIELDS.items():
         if name != "name":
-            add_argument(discovery if name == "bootstrap" else parser, row)
+            add_argument(groups.get(name, parser), row)
     for row in DISCOVERY_FIELDS.values():
-        add_argument(discovery, row)
+        add_argument(groups["bootstrap"], row)
     parser.add_argument(
         "--option",
         action="append",

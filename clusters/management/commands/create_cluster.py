@@ -36,6 +36,7 @@ class Command(ProvisioningCommand):
         super().run_from_argv(rewrite_etcd_flags(argv))
 
     def add_arguments(self, parser: CommandParser) -> None:
+        parser.usage = "%(prog)s name [options]"
         add_request_arguments(parser)
         parser.add_argument(
             "--dry-run",
