@@ -63,7 +63,8 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         after = parse_number(request.GET.get("after", ""))
         context["lines"] = _read_log(operation_id, after)
         return render(request, "operations/_progress.html", context)
-    context["lines"] = _read_log(operation_id)
+    context["lines"] = lines = _read_log(operation_id)
+    context["has_problems"] = any(line.level in {"warn", "error"} for line in lines)
     context["audit_entries"] = operation_entries(get_actor(request), operation_id)
     return render(request, "operations/detail.html", context)
 

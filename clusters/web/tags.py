@@ -38,11 +38,11 @@ _MINUTE, _HOUR, _DAY = 60, 3600, 86400
 # Navigation entries by the first segment of a page's path.
 _NAV_SECTIONS = {
     **dict.fromkeys(("", "clusters"), "clusters"),
-    **dict.fromkeys(("hosts", "add-host"), "hosts"),
+    **dict.fromkeys(("hosts", "add-host", "stores", "tokens"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "alerts": "alerts",
     **dict.fromkeys(("operations", "audit"), "activity"),
-    **dict.fromkeys(("users", "stores", "tokens", "channels"), "settings"),
+    **dict.fromkeys(("users", "channels"), "settings"),
 }
 
 

@@ -112,8 +112,8 @@ def fill_ports(page, numbers):
 def assert_all_healthy(page, line):
     """Assert that the members on the page match those that etcdctl lists."""
     page.get_by_role("link", name="Open the cluster").click()
-    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
-        timeout=LONG_TIMEOUT_MS
+    expect(page.locator("#quorum")).to_contain_text(
+        "3 of 3 serving", timeout=LONG_TIMEOUT_MS
     )
     open_tab(page, "Members")
     endpoint = page.locator("#endpoints").text_content().split(",")[0]

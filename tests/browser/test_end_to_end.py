@@ -93,8 +93,8 @@ def wait_for_success(page, title):
 
 def compare_members(page, predicted):
     """Assert that the plan, the page and etcdctl agree on the members."""
-    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
-        timeout=LONG_TIMEOUT_MS
+    expect(page.locator("#quorum")).to_contain_text(
+        "3 of 3 serving", timeout=LONG_TIMEOUT_MS
     )
     open_tab(page, "Members")
     expect(

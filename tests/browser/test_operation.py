@@ -18,6 +18,12 @@ def running(web, docker):
     return operation
 
 
+def open_with_log(tab, running):
+    page = tab.open(running.path)
+    page.get_by_text("Full log").click()
+    return page
+
+
 def numbers(page):
     lines = page.locator("#log li").all()
     return [int(line.get_attribute("data-number")) for line in lines]
@@ -28,7 +34,7 @@ def line(page, text):
 
 
 def test_lines_and_steps_update_live(tab, running):
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     expect(line(page, "planned")).to_be_visible()
     running.step("etcd1", "running")
     running.say("etcd1 is being made")
@@ -43,7 +49,7 @@ def test_lines_and_steps_update_live(tab, running):
 
 
 def test_the_end_is_shown_and_announced(tab, running):
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     running.say("done")
     running.end("succeeded", explanation=say("All members are serving.").as_json())
     expect(page.locator("#operation[data-over]")).to_be_visible()
@@ -56,7 +62,7 @@ def test_the_end_is_shown_and_announced(tab, running):
 
 
 def test_progress_bar_updates(tab, running):
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     running.step("etcd1", "running", progress={"current": 1, "total": 4})
     bar = page.locator(".step-gauge progress")
     expect(bar).to_have_attribute("value", "1")
@@ -66,17 +72,17 @@ def test_progress_bar_updates(tab, running):
 
 
 def test_reload_neither_loses_nor_duplicates_lines(tab, running):
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     running.say("two", "three")
     expect(line(page, "three")).to_be_visible()
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     running.say("four")
     expect(line(page, "four")).to_be_visible()
     assert numbers(page) == [1, 2, 3, 4]
 
 
 def test_lost_connection_is_reported_and_recovered(tab, running, web):
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     expect(line(page, "planned")).to_be_visible()
     web.stop()
     expect(page.locator("#connection")).to_be_visible()
@@ -94,7 +100,7 @@ def test_lost_connection_is_reported_and_recovered(tab, running, web):
 
 def test_page_polls_if_the_stream_fails(tab, running):
     tab.page.route("**/events/**", lambda route: route.abort())
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     running.say("by asking")
     running.step("etcd1", "running")
     expect(line(page, "by asking")).to_be_visible()
@@ -103,7 +109,7 @@ def test_page_polls_if_the_stream_fails(tab, running):
 
 def test_log_autoscrolls_until_the_user_scrolls_away(tab, running):
     running.say(*[f"early {n}" for n in range(200)])
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     log = page.locator("#log")
     button = page.locator("#log-follow")
 
@@ -124,6 +130,7 @@ def test_log_autoscrolls_until_the_user_scrolls_away(tab, running):
 
 def test_log_search_and_level_filter_apply_to_new_lines(tab, running):
     page = tab.open(running.path)
+    expect(line(page, "planned")).to_be_hidden()  # until a warning opens the log
     running.say("wrong turn", level="warn")
     running.say("all lost", level="error")
     expect(line(page, "all lost")).to_be_visible()
@@ -142,7 +149,7 @@ def test_log_search_and_level_filter_apply_to_new_lines(tab, running):
 
 def test_the_log_can_be_copied(tab, running):
     tab.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    page = tab.open(running.path)
+    page = open_with_log(tab, running)
     page.click("[data-copy=log]")
     expect(page.locator("#announcement")).to_have_text("Copied")
     copied = page.evaluate("navigator.clipboard.readText()")

@@ -85,7 +85,7 @@ def test_an_item_that_is_not_listed_is_refused(cluster, api, path):
 def test_dismissing_on_the_overview_also_hides_the_advisory(cluster, client, ann, api):
     client.force_login(ann)
     page = client.get(PAGE).content.decode()
-    assert (page.count(OLD), page.count("(also reported above)")) == (2, 1)
+    assert (page.count(OLD), page.count("1 reported above")) == (2, 1)
     path = f"{PAGE}checkup/release_unsupported/"
     page = client.post(f"{path}dismiss/", follow=True).content.decode()
     assert (page.count(OLD), page.count("Dismissed by ann")) == (1, 1)

@@ -128,8 +128,9 @@ def test_the_actions_menu_has_restore_and_one_entry_for_space(visitor, cluster):
 
 def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
     record_restore(cluster)
-    banner = visitor.get(TABS["Overview"]).root.id("banner")
-    assert links(banner) == ["/clusters/demo/undo-restore/"]
+    overview = visitor.get(TABS["Overview"]).root
+    assert not overview.all(cls="banner")
+    assert links(overview.id("undo")) == ["/clusters/demo/undo-restore/"]
     assert "Undo restore" not in visitor.get(TABS["Members"]).text
 
     record_degraded(cluster)
@@ -243,7 +244,9 @@ def test_an_undo_is_not_shown_as_a_restore(visitor, cluster, undos, text):
         operation = builders.operation_row("demo", "restore", request=request)
         operation.steps.create(seq=0, kind="keep_data", state="succeeded")
         builders.end(operation)
-    assert text in visitor.get("/clusters/demo/").root.id("banner").text
+    assert text in visitor.get("/clusters/demo/").root.id("undo").text
+    heading = visitor.get("/clusters/demo/undo-restore/").root.one("h1").text
+    assert heading == f"{'Redo' if undos == 1 else 'Undo'} the restore of demo?"
     activity = visitor.get("/operations/").text
     assert activity.count("Restore demo") == 1
     assert activity.count("Undo the restore of demo") == undos

@@ -39,6 +39,7 @@ def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
         "snapshots": rows,
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
+        "undo": queries.pre_restore_view(name),
         "failed_test": verification_failure(cluster),
         "backup_warnings": partial(backup_warnings, cluster),  # only if external
         "verified": queries.last_verification(cluster),
@@ -70,8 +71,8 @@ def snapshot_list(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def take(request: HttpRequest, name: str) -> HttpResponse:
-    operation = actions.take_snapshot(get_actor(request), name)
-    return redirect("operation", operation_id=operation.pk)
+    actions.take_snapshot(get_actor(request), name)
+    return redirect("cluster_backups", name=name)
 
 
 @require_POST

@@ -39,10 +39,12 @@ def card_context(cluster: ClusterPage) -> dict[str, Any]:
         *(warning.code for warning in cluster.warnings),
         *(mark.code for mark in marks),
     }
+    repeated = [i for i in report.open_items if shown & _NOTICES.get(i.code, set())]
     return {
         "cluster": replace(cluster, marks=marks),
         "checkup": report,
-        "shown_above": {code for code, notices in _NOTICES.items() if notices & shown},
+        "new_items": [item for item in report.open_items if item not in repeated],
+        "repeated_items": repeated,
     }
 
 

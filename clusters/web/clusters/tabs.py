@@ -94,7 +94,6 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "tab": tab,
         "tabs": [each for each in TABS if each.is_offered(request, cluster)],
         "active_operation": _active_operation(cluster),
-        "undo": queries.pre_restore_view(name),
         "commands": commands,
         "panel_commands": panel_commands(cluster, commands),
         **tab.context(request, cluster),
@@ -147,6 +146,7 @@ def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
 def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "destinations": queries.destination_list(),
+        "attempt": next((o for o in cluster.operations if o.kind == "snapshot"), None),
         **snapshots.card_context(cluster.name),
     }
 

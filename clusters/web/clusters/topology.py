@@ -61,6 +61,11 @@ class Topology:
     def has_zones(self) -> bool:
         return any(zone.name for zone in self.zones)
 
+    @property
+    def is_informative(self) -> bool:
+        """Return whether the picture shows more than the list of members does."""
+        return bool(self.broken) or sum(len(zone.hosts) for zone in self.zones) > 1
+
 
 def build_topology(members: Sequence[MemberRow], broken: Sequence[Link]) -> Topology:
     """Lay out the members; `broken` has pairs of member keys."""

@@ -127,13 +127,14 @@ def test_token_has_the_permissions_of_its_user(ann):
 
 
 def test_menu_depends_on_the_role(visitor, ann):
-    everyones = ["/account/#api-tokens", "/stores/"]
+    everyones = ["/account/#api-tokens"]
+    assert visitor.get("/hosts/").root.one("a", href="/stores/")
     menu = visitor.get("/").root.id("settings-menu")
     assert [a["href"] for a in menu.all("a")] == everyones
     ann.is_superuser = ann.is_staff = True
     ann.save()
     menu = visitor.get("/").root.id("settings-menu")
-    admins = ["/users/", "/channels/", *everyones, "/admin/"]
+    admins = ["/users/", "/channels/", *everyones]
     assert [a["href"] for a in menu.all("a")] == admins
     menu = visitor.get("/").root.id("account-menu")
     assert [a["href"] for a in menu.all("a")] == ["/account/"]

@@ -90,10 +90,10 @@ def test_disabled_user_is_logged_out(ann):
 
 
 def test_the_admin_site_is_offered_to_staff_only(visitor, ann):
-    assert "Admin site" not in visitor.get("/").text
+    assert "Admin site" not in visitor.get("/account/").text
     ann.is_staff = True
     ann.save()
-    assert "Admin site" in visitor.get("/").text
+    assert "Admin site" in visitor.get("/account/").text
 
 
 def test_a_password_can_be_changed(visitor, ann):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.text import say
 from clusters.models import Operation, Restriction, Snapshot, SnapshotSchedule
 from tests import builders
 from tests.stored_snapshots import store_snapshot
@@ -27,7 +28,13 @@ def test_cluster_without_snapshots_offers_to_take_one(visitor, docker):
     assert "No snapshots yet." in card.text
     page = visitor.post("/clusters/a/snapshots/take/")
     operation = Operation.objects.get(kind="snapshot")
-    assert page.redirect_url == f"/operations/{operation.pk}/"
+    assert page.redirect_url == "/clusters/a/backups/"
+    attempt = visitor.get(page.redirect_url).root.id("attempt")
+    assert attempt.one("a")["href"] == f"/operations/{operation.pk}/"
+    builders.end(operation, "failed", explanation=say("The disk is full.").as_json())
+    assert "The disk is full." in visitor.get(page.redirect_url).root.id("attempt").text
+    builders.end(builders.operation_row("a", "snapshot"))
+    assert 'id="attempt"' not in visitor.get(page.redirect_url).html
 
 
 def test_cluster_page_shows_the_newest_snapshots(visitor, kept):

@@ -62,11 +62,19 @@ def test_members_are_grouped_by_zone_and_host(visitor, cluster):
 
 
 def test_a_member_that_is_down_has_no_link(visitor, docker):
-    record_degraded(builders.cluster_row("demo"))
+    record_degraded(spread_cluster("demo", [("", "m1"), ("", "m2"), ("", "m3")]))
     card = picture(visitor)
     assert "unreachable: etcd3" in card.one("li", cls="tone-bad").text
     assert arcs(card, "link") == [(0, 1)]
     assert "zone" not in card.text.lower()
+
+
+def test_one_host_has_a_picture_only_for_a_broken_link(visitor, docker):
+    cluster = spread_cluster("demo", [("", "m1")] * 3)
+    assert 'id="topology"' not in visitor.get("/clusters/demo/").html
+    for _ in range(2):
+        record_links(cluster, ("etcd1", "etcd3"))
+    assert arcs(picture(visitor), "broken") == [(0, 2)]
 
 
 def test_a_proxy_does_not_follow_the_leader(visitor, cluster):

@@ -69,7 +69,8 @@ def test_skipping_releases_links_to_the_first_intermediate_one(visitor, docker):
 @pytest.mark.parametrize("act", ["restart", "stop", "lead"])
 def test_member_action_starts_once_with_one_button(visitor, demo, act):
     page = visitor.get(f"{MEMBER}{act}/")
-    assert "Needed for quorum 2 2 2" in page.text
+    unchanged = "Unchanged: the cluster survives 1 more failure"
+    assert (unchanged if act == "lead" else "Needed for quorum 2 2 2") in page.text
     first, again = (
         visitor.post(f"{MEMBER}{act}/", hidden_fields(page)) for _ in range(2)
     )

@@ -1,6 +1,7 @@
 // The operation log: follow, filter by level, search, and skip duplicate lines.
 
 const list = document.getElementById("log");
+const fold = document.getElementById("log-fold");
 const template = document.getElementById("log-line");
 const search = document.getElementById("log-search");
 const level = document.getElementById("log-level");
@@ -58,6 +59,7 @@ function add(element) {
   if (number <= last) return;
   last = number;
   list.append(element);
+  if (ranks[element.dataset.level] > 0) fold.open = true;
   const wanted = search.value.trim().toLowerCase();
   filterLine(element, wanted);
   if (wanted || level.value !== "info") count(wanted);
@@ -85,6 +87,11 @@ if (marks) CSS.highlights.set("log-search", marks);
 search.addEventListener("input", filterAll);
 level.addEventListener("change", filterAll);
 follow.addEventListener("click", () => setFollowing(!isFollowing()));
+fold.addEventListener("toggle", () => setFollowing(isFollowing()));
+// Only for a click: a warning that opens the log must not move the page.
+fold.querySelector("summary").addEventListener("click", () => {
+  requestAnimationFrame(() => fold.open && fold.scrollIntoView({ block: "nearest" }));
+});
 list.addEventListener("scroll", () => {
   if (isFollowing() !== isAtEnd()) follow.setAttribute("aria-pressed", String(isAtEnd()));
 });
