@@ -159,7 +159,8 @@ class OperationRules:
     planner: Callable[[ClusterSpec, ObservedCluster], Plan]
     # Builds the target definition from the current one and the request.
     target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = unchanged_spec
-    # Counted from when the plan is frozen; a rollback has its own limit.
+    # Counted from when the plan is frozen; a rollback has its own limit. It interrupts
+    # a running step, so it must exceed the timeout of each step that the plan can have.
     deadline_minutes: int
     permission: ClusterPermission
     title: Callable[[str], Text]
@@ -229,7 +230,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "create": OperationRules(
         planner=plan_create,
         target=with_revision_choice,
-        deadline_minutes=45,  # mostly for a slow image pull
+        deadline_minutes=120,  # for a slow image pull, and restoring a snapshot
         permission=ClusterPermission.ADD,
         title=lambda name: say("Create {name}", name=name),
         watch_label=say("Watch the create"),
@@ -241,7 +242,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "delete": OperationRules(
         planner=plan_removal,
         target=with_safety_snapshot,
-        deadline_minutes=30,
+        deadline_minutes=90,  # for a final snapshot
         permission=ClusterPermission.DELETE,
         title=lambda name: say("Delete {name}", name=name),
         watch_label=say("Watch the delete"),
@@ -266,7 +267,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "disconnect": OperationRules(
         planner=plan_disconnect,
         target=with_safety_snapshot,
-        deadline_minutes=60,  # for a final snapshot
+        deadline_minutes=90,  # for a final snapshot
         permission=ClusterPermission.DELETE,
         title=lambda name: say("Disconnect {name}", name=name),
         watch_label=say("Watch the disconnect"),
@@ -277,7 +278,7 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "repair": OperationRules(
         planner=plan_repair,
-        deadline_minutes=10,
+        deadline_minutes=60,  # for an image pull, or a learner that catches up
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Repair {name}", name=name),
         watch_label=say("Watch the repair"),
@@ -289,7 +290,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "replace": OperationRules(
         planner=plan_replace,
         target=with_replacement,
-        deadline_minutes=60,  # mostly for copying a large database
+        deadline_minutes=90,  # mostly for copying a large database
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace a member of {name}", name=name),
         watch_label=say("Watch the replacement"),
@@ -301,7 +302,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "add": OperationRules(
         planner=plan_membership_change,
         target=with_target_members,
-        deadline_minutes=60,
+        deadline_minutes=120,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Add a member to {name}", name=name),
         watch_label=say("Watch the new member join"),
@@ -313,7 +314,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "remove": OperationRules(
         planner=plan_membership_change,
         target=with_target_members,
-        deadline_minutes=10,
+        deadline_minutes=90,  # for the safety snapshot
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Remove a member of {name}", name=name),
         watch_label=say("Watch the removal"),
@@ -477,7 +478,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "replace_ca": OperationRules(
         planner=plan_ca_replacement,
         target=with_tls_rounds,
-        deadline_minutes=30,
+        deadline_minutes=60,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace the CAs of {name}", name=name),
         watch_label=say("Watch the members restart"),
@@ -488,7 +489,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "compact": OperationRules(
         planner=plan_compact,
         target=with_target_members,
-        deadline_minutes=10,
+        deadline_minutes=15,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Compact {name}", name=name),
         watch_label=say("Watch the compaction"),
@@ -546,7 +547,7 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "snapshot": OperationRules(
         planner=plan_snapshot,
-        deadline_minutes=60,
+        deadline_minutes=65,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Take a snapshot of {name}", name=name),
         watch_label=say("Watch the snapshot"),
@@ -560,7 +561,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "prove": OperationRules(
         planner=plan_verification,
         target=with_snapshot,
-        deadline_minutes=60,
+        deadline_minutes=65,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Verify a snapshot of {name}", name=name),
         watch_label=say("Watch the verification"),
@@ -585,7 +586,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "restore_keys": OperationRules(
         planner=plan_key_restore,
         target=with_snapshot,
-        deadline_minutes=60,
+        deadline_minutes=65,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore keys of {name}", name=name),
         watch_label=say("Watch the keys being restored"),
