@@ -3,11 +3,12 @@
 from contextlib import suppress
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.enqueue import announce_read, enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
 from clusters.actions.waiting import count_waiting_read
 from clusters.actions.worker_requests import ask_worker
@@ -53,15 +54,18 @@ def _get_action_name(arguments: Arguments) -> str:
     return f"etcd_auth.{getattr(arguments['change'], 'kind', 'change')}"
 
 
-@audited(_get_action_name, cluster="name", target="change.name")
+@action(
+    _get_action_name,
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="name",
+    target="change.name",
+)
 def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     """Make the change and return the new state.
 
     Raises SpecError for invalid input and unaccepted warnings, and ConflictError if the
     change would lock the panel out or cannot be made now.
     """
-    authorize(actor)
-    require_managed(name)
     cluster = find_cluster(name)
     if problems := tuple(validate_change(change)):
         raise SpecError(problems)
@@ -95,8 +99,7 @@ def _record_change(actor: Actor, cluster: Cluster, change: AuthChange) -> None:
         "create_users": change.create_users,
     }
     new = {name: value for name, value in requested.items() if value}
-    action = f"etcd_auth.{change.kind}"
-    record(actor, action, target=change.name, cluster=cluster, new=new)
+    record(actor, target=change.name, cluster=cluster, new=new)
 
 
 def _describe_permission(permission: Permission) -> dict[str, str]:

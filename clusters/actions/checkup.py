@@ -2,12 +2,10 @@
 
 from django.db.models.functions import Now
 
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.core.checkup.rules import RULES
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
@@ -15,7 +13,7 @@ from clusters.models import CheckupDismissal
 from clusters.queries.checkup.report import checkup_report, no_such_item_error
 
 
-@audited_change("checkup.dismiss", subjects.checkup_item)
+@atomic_action("checkup.dismiss", Policy.CHANGE_CLUSTER, subjects.checkup_item)
 def dismiss_checkup_item(
     actor: Actor, name: str, code: str, fingerprint: str = ""
 ) -> None:
@@ -23,7 +21,6 @@ def dismiss_checkup_item(
 
     `fingerprint` is that of the item which the user saw.
     """
-    authorize(actor)
     cluster, item = find_cluster(name), checkup_report(name).item(code)
     if fingerprint and fingerprint != item.fingerprint:
         raise ConflictError(
@@ -45,10 +42,9 @@ def dismiss_checkup_item(
     )
 
 
-@audited_change("checkup.restore", subjects.checkup_item)
+@atomic_action("checkup.restore", Policy.CHANGE_CLUSTER, subjects.checkup_item)
 def restore_checkup_item(actor: Actor, name: str, code: str) -> None:
     """End the dismissal of an item. Idempotent."""
-    authorize(actor)
     cluster = find_cluster(name)
     if code not in RULES:
         raise no_such_item_error(code)

@@ -3,18 +3,16 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.actions.audit import (
-    audited,
-)
+from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.submission import Actor
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Operation
 from clusters.queries.compose.import_preview import ImportView
 
 
-@audited("cluster.import", cluster="view.request.name")
+@action("cluster.import", Policy.CHANGE_PANEL, cluster="view.request.name")
 def import_cluster(
     actor: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
 ) -> Operation:
@@ -22,7 +20,6 @@ def import_cluster(
 
     Raises SpecError with all problems of the file, and then saves nothing.
     """
-    authorize(actor)
     if view.problems:
         raise SpecError(view.problems)
     if view.request is None:

@@ -4,13 +4,11 @@ from collections.abc import Iterator, Sequence
 
 from django.db import transaction
 
-from clusters.actions.audit import (
-    audited,
-    record,
-)
+from clusters.actions.audit import record
 from clusters.actions.enqueue import enqueue_credentials_test
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.actions.worker_requests import ask_worker
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
@@ -20,7 +18,6 @@ from clusters.core.tls_state import TlsMode, TlsState
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import LoginLostError, encrypt_login
-from clusters.models.external_rules import require_managed
 
 # A member may need a second to check a password, longer on a busy machine.
 MAX_WAIT_SECONDS = 10.0
@@ -31,7 +28,7 @@ _MAX_LENGTH = 1000
 _USER_FIELD_CODES = frozenset({"login_too_weak", "login_not_wanted"})
 
 
-@audited("cluster.set_credentials", cluster="name")
+@action("cluster.set_credentials", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
 def set_login(
     actor: Actor, name: str, *, user: str, password: str, accept: Sequence[str] = ()
 ) -> None:
@@ -40,8 +37,6 @@ def set_login(
     SpecError names the field at fault. If no member can test them, e.g. without a
     quorum, `login_untested` must be accepted.
     """
-    authorize(actor)
-    require_managed(name)
     if problems := tuple(_validate_credentials(user, password)):
         raise SpecError(problems)
     cluster = find_cluster(name)
@@ -65,14 +60,12 @@ def set_login(
             Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
         # A name that etcd has not accepted may be a password in the wrong field.
         new = {"tested": is_tested, **({"user": user} if is_tested else {})}
-        record(actor, "cluster.set_credentials", cluster=cluster, new=new)
+        record(actor, cluster=cluster, new=new)
 
 
-@audited("cluster.remove_credentials", cluster="name")
+@action("cluster.remove_credentials", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
 def forget_login(actor: Actor, name: str) -> None:
     """Remove the credentials, leaving the panel only unauthenticated access."""
-    authorize(actor)
-    require_managed(name)
     cluster = find_cluster(name)
     if _is_only_copy(cluster):
         raise ConflictError(
@@ -86,7 +79,7 @@ def forget_login(actor: Actor, name: str) -> None:
     rows = Cluster.objects.filter(pk=cluster.pk).exclude(sealed_login="")
     with transaction.atomic():
         if rows.update(sealed_login=""):
-            record(actor, "cluster.remove_credentials", cluster=cluster)
+            record(actor, cluster=cluster)
 
 
 def _is_only_copy(cluster: Cluster) -> bool:

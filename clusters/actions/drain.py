@@ -7,10 +7,7 @@ from django.db import IntegrityError, transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.advisory_log import log_advisory
-from clusters.actions.audit import (
-    audited,
-    record,
-)
+from clusters.actions.audit import record
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.members.changes import (
@@ -18,10 +15,9 @@ from clusters.actions.members.changes import (
     serialize_change_request,
     start_change,
 )
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
-    AccessLevel,
     Actor,
-    authorize,
     concurrent_change_error,
 )
 from clusters.core.members.validation import BREAKS_QUORUM
@@ -45,7 +41,7 @@ class Drain:
     operations: tuple[Operation, ...]
 
 
-@audited("host.drain", target="request.host")
+@action("host.drain", Policy.MANAGE_HOSTS, target="request.host")
 def drain_host(
     actor: Actor,
     request: DrainRequest,
@@ -58,7 +54,6 @@ def drain_host(
     A repeated request returns the operations that are still running, so it needs no
     idempotency key. `previewed` is the fingerprint of the plan that the user saw.
     """
-    authorize(actor, AccessLevel.MANAGE_HOSTS)
     for cluster in clusters_on_host(request.host):
         refresh_observation(cluster.name)
     for _ in range(_MAX_ATTEMPTS):
@@ -78,7 +73,7 @@ def _start(
 ) -> Drain:
     if Host.objects.filter(name=plan.host, is_drained=False).update(is_drained=True):
         old, new = {"is_drained": False}, {"is_drained": True}
-        record(actor, "host.drain", target=plan.host, old=old, new=new)
+        record(actor, target=plan.host, old=old, new=new)
     operations = [
         *Operation.objects.filter(pk__in=[each.operation for each in plan.running]),
         *(_start_move(actor, request, change, accept) for change in plan.changes),

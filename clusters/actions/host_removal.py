@@ -6,11 +6,8 @@ from django.db import transaction
 from django.db.models import F
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
-from clusters.actions.hosts import authorize_host_changes
+from clusters.actions.audit import subjects
+from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import Actor
 from clusters.models import Cluster, Host
 from clusters.queries.hosts.status import find_host
@@ -21,7 +18,7 @@ from clusters.queries.hosts.usage import (
 )
 
 
-@audited_change("host.remove", subjects.host)
+@atomic_action("host.remove", Policy.MANAGE_HOSTS, subjects.host)
 def remove_host(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     """Remove a host and its credentials, without contacting the machine.
 
@@ -29,7 +26,6 @@ def remove_host(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     retained data of former members unless `host_has_data` is accepted. For the members
     of deleted clusters, that is an advisory warning.
     """
-    authorize_host_changes(actor)
     with transaction.atomic():
         # Requests that place members lock the same row.
         host = find_host(name, Host.objects.select_for_update())

@@ -8,14 +8,9 @@ from django.db import IntegrityError, transaction
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record,
-    record_addition,
-    subjects,
-)
+from clusters.actions.audit import record, record_settings, subjects
 from clusters.actions.enqueue import enqueue_host_checks
+from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.access import Authentication
@@ -47,13 +42,12 @@ def authorize_host_changes(actor: Actor) -> None:
 
 
 @sensitive_variables()
-@audited("host.add", subjects.host)
+@action("host.add", Policy.MANAGE_HOSTS, subjects.host)
 def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
     """Save a host with the given HOST_FIELDS, and have a worker check it at once.
 
     An empty name is derived from the address.
     """
-    authorize_host_changes(actor)
     host = Host(name=trim(name))
     try:
         settings = build_settings(parse_kind(kind), given)
@@ -70,7 +64,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
             _lock_hosts()
             _reject_duplicate(host, settings)
             _save(host, settings)
-            record_addition(actor, "host.add", subjects.host({"name": host.name}))
+            record_settings(actor, subjects.host({"name": host.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(_name_problems(host.name)) from error
     transaction.on_commit(enqueue_host_checks)
@@ -78,7 +72,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
 
 
 @sensitive_variables()
-@audited_change("host.change", subjects.host)
+@atomic_action("host.change", Policy.MANAGE_HOSTS, subjects.host)
 def change_host(
     actor: Actor,
     name: str,
@@ -93,7 +87,6 @@ def change_host(
     new address that leads to another machine makes it unusable. So does a host that
     external clusters are reached through: their credentials must not go elsewhere.
     """
-    authorize_host_changes(actor)
     with transaction.atomic():
         _lock_hosts()
         host = find_host(name, Host.objects.select_for_update())
@@ -128,22 +121,20 @@ def _request_check(host: Host) -> None:
     transaction.on_commit(enqueue_host_checks)
 
 
-@audited_change("host.accept_engine", subjects.host)
+@atomic_action("host.accept_engine", Policy.CHANGE_PANEL, subjects.host)
 def accept_engine(actor: Actor, name: str) -> None:
     """Accept the Docker engine or the machine that now answers at the host's address.
 
     Members whose data is not on it count as lost. Raises NotFoundError for an unknown
     host.
     """
-    authorize(actor)
     Host.objects.filter(pk=find_host(name).pk).update(engine_id="")
     transaction.on_commit(enqueue_host_checks)
 
 
-@audited("panel.replace_ssh_key")
+@action("panel.replace_ssh_key", Policy.MANAGE_HOSTS)
 def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
     """Generate a new SSH key for the panel, and return its public key."""
-    authorize_host_changes(actor)
     with transaction.atomic():
         _lock_hosts()
         hosts = Host.objects.filter(authentication=Authentication.PANEL_KEY)
@@ -159,7 +150,7 @@ def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
         public_key = Installation.ssh_public_key()
         # Workers keep a host's connection and key until the host's row changes.
         hosts.update(encrypted_credentials=encrypt_fields({"panel_key": public_key}))
-        record(actor, "panel.replace_ssh_key", new={"public_key": public_key})
+        record(actor, new={"public_key": public_key})
         transaction.on_commit(enqueue_host_checks)
         return public_key
 

@@ -10,10 +10,10 @@ from clusters.models.external_rules import require_permitted
 
 
 def find_cluster(name: str) -> Cluster:
-    cluster = Cluster.objects.filter(name=name).first()
-    if cluster is None:
-        raise cluster_not_found_error(name)
-    return cluster
+    # Databases reject some characters, such as NUL.
+    if name.isprintable() and (cluster := Cluster.objects.filter(name=name).first()):
+        return cluster
+    raise cluster_not_found_error(name)
 
 
 def cluster_not_found_error(name: str) -> NotFoundError:

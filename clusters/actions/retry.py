@@ -5,10 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
-from clusters.actions.audit import (
-    audited,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
 from clusters.actions.external.connect import retry_connect
@@ -18,10 +15,10 @@ from clusters.actions.members.changes import (
     replace_member,
 )
 from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_operation
+from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
 from clusters.actions.submission import (
     Actor,
-    authorize,
     key_reused_error,
     run_idempotent,
     start_operation,
@@ -40,7 +37,7 @@ from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.operations.progress import stopped_at_snapshot
 
 
-@audited("operation.retry", subjects.operation)
+@action("operation.retry", Policy.CHANGE_OPERATION, subjects.operation)
 def retry_operation(
     actor: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
 ) -> Operation:
@@ -50,7 +47,6 @@ def retry_operation(
     A cluster that has since taken the name is not touched. `snapshot=False` skips the
     safety snapshot at which the operation stopped.
     """
-    authorize(actor)
     # A retry has no form for warnings. Its log shows the advisory ones.
     actor = replace(actor, asks_acceptance=False)
     old = find_operation(operation_id)

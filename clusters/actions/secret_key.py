@@ -8,11 +8,9 @@ from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (the key is one of Django's own)
 
-from clusters.actions.audit import (
-    audited,
-    record,
-)
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.audit import record
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, PanelError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors, write_secret
@@ -20,23 +18,22 @@ from clusters.models.encryption import known_keys
 from clusters.models.reencryption import ReencryptionReport, reencrypt_all
 
 
-@audited("panel.rotate_secret_key")
+@action("panel.rotate_secret_key", Policy.MANAGE_USERS)
 def rotate_secret_key(actor: Actor) -> ReencryptionReport:
     """Re-encrypt all secrets; a key that is kept in the home is first replaced.
 
     A key from the environment must have been replaced by the user, with the old one
     among the fallbacks.
     """
-    authorize(actor, AccessLevel.MANAGE_USERS)
     current, *older = known_keys()
     key_file: Path | None = settings.PANEL_SECRET_KEY_FILE
     if key_file is None:
         if not older:
             raise _no_new_key_error()
-        record(actor, "panel.rotate_secret_key")
+        record(actor)
         return reencrypt_all(current, older)
     with translate_os_errors(key_file.parent), while_stopped():
-        record(actor, "panel.rotate_secret_key")  # first: files have no rollback
+        record(actor)  # first: files have no rollback
         return reencrypt_all(*_replace_key(key_file))
 
 

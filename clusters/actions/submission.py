@@ -76,17 +76,43 @@ class AccessLevel(StrEnum):
     MANAGE_TOKENS = "manage_tokens"
     READ_LOGS = "read_logs"
     READ_VALUES = "read_values"
+    DOWNLOAD_SNAPSHOTS = "download_snapshots"
     CHANGE = "change"
     MANAGE_HOSTS = "manage_hosts"
     MANAGE_USERS = "manage_users"
+    MANAGE_NOTIFICATIONS = "manage_notifications"
+    APPROVE_KEYS = "approve_keys"
+    APPROVE_ARCHIVES = "approve_archives"
 
 
 _VIEWER_LEVELS = (AccessLevel.VIEW, AccessLevel.MANAGE_TOKENS)
-_MANAGEMENT_LEVELS = (
-    AccessLevel.MANAGE_TOKENS,
-    AccessLevel.MANAGE_HOSTS,
-    AccessLevel.MANAGE_USERS,
-)
+# Every other level is in one of these tables, with its refusal for a lower role.
+_OPERATOR_LEVELS = {
+    AccessLevel.READ_LOGS: say(
+        "Your account has the Viewer role and cannot read members' logs."
+    ),
+    AccessLevel.READ_VALUES: say(
+        "Your account has the Viewer role and cannot read values."
+    ),
+    AccessLevel.DOWNLOAD_SNAPSHOTS: say(
+        "Viewers cannot download snapshots, which contain all of a cluster's data."
+    ),
+    AccessLevel.CHANGE: say(
+        "Your account has the Viewer role and cannot make changes."
+    ),
+}
+_ADMIN_LEVELS = {
+    AccessLevel.MANAGE_HOSTS: say("Only an admin can manage hosts."),
+    AccessLevel.MANAGE_USERS: say("Only an admin can manage users."),
+    AccessLevel.MANAGE_NOTIFICATIONS: say("Only an admin can manage notifications."),
+    AccessLevel.APPROVE_KEYS: say(
+        "Only an admin can approve or change a destination for CA keys."
+    ),
+    AccessLevel.APPROVE_ARCHIVES: say(
+        "Only an admin can approve or change a destination for panel archives."
+    ),
+}
+_MANAGEMENT_LEVELS = (AccessLevel.MANAGE_TOKENS, *_ADMIN_LEVELS)
 
 
 def authorize(
@@ -127,25 +153,11 @@ def _require_visible(scope: ClusterScope, cluster: Cluster | str) -> None:
 def _require_role(user: User, level: AccessLevel) -> None:
     if user.is_superuser:
         return
-    if level == AccessLevel.MANAGE_HOSTS:
-        raise PanelError(
-            say("Only an admin can manage hosts."), code="superuser_needed"
-        )
-    if level == AccessLevel.MANAGE_USERS:
-        raise PanelError(
-            say("Only an admin can manage users."), code="superuser_needed"
-        )
-    if not is_viewer(user):
-        return
-    if level == AccessLevel.READ_LOGS:
-        text = say("Your account has the Viewer role and cannot read members' logs.")
-    elif level == AccessLevel.READ_VALUES:
-        text = say("Your account has the Viewer role and cannot read values.")
-    else:
-        text = say("Your account has the Viewer role and cannot make changes.")
-    raise PanelError(
-        text, code="only_looks", advice=say("Ask an admin for the Operator role.")
-    )
+    if level in _ADMIN_LEVELS:
+        raise PanelError(_ADMIN_LEVELS[level], code="superuser_needed")
+    if is_viewer(user):
+        advice = say("Ask an admin for the Operator role.")
+        raise PanelError(_OPERATOR_LEVELS[level], code="only_looks", advice=advice)
 
 
 def _require_token_rights(token: ApiToken, level: AccessLevel) -> None:

@@ -6,15 +6,15 @@ from django.db import transaction
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.enqueue import enqueue_host_checks, enqueue_snapshot_maintenance
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.epochs import CODES, PanelState
 from clusters.models import Installation, Operation, Place, TlsDelivery
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, Via
 from clusters.models.panel_state import get_panel_state
 
-_ACTION = "panel.take_over"
 _MICROSECONDS = 1_000_000
 
 
@@ -30,19 +30,18 @@ def mark_restored() -> None:
     Place.objects.update(owner="", busy_until=None, listed_at=None, next_try_at=None)
 
 
-@audited(_ACTION)
+@action("panel.take_over", Policy.MANAGE_HOSTS)
 def take_over(actor: Actor) -> PanelState:
     """Give the panel a new epoch, unless it makes changes already. Idempotent.
 
     Workers try to record it on each host and destination before a change there.
     They end the operations of earlier epochs; a paused one waits for a user as before.
     """
-    authorize(actor, AccessLevel.MANAGE_HOSTS)
     with transaction.atomic():
         Installation.objects.select_for_update().first()
         before = get_panel_state()
         if before.may_make_changes:
-            record(actor, _ACTION)
+            record(actor)
             return before
         epoch = _choose_epoch(before)
         Installation.objects.update(epoch=epoch, awaits_takeover=False)
@@ -50,7 +49,7 @@ def take_over(actor: Actor) -> PanelState:
         paused.exclude(paused_at=None).update(epoch=epoch)
         _resume_background_work()
         old = {"status": before.status.value, "epoch": before.epoch}
-        record(actor, _ACTION, old=old, new={"status": "active", "epoch": epoch})
+        record(actor, old=old, new={"status": "active", "epoch": epoch})
         transaction.on_commit(enqueue_host_checks)
         transaction.on_commit(enqueue_snapshot_maintenance)
     return get_panel_state()

@@ -1,4 +1,4 @@
-"""Decide whether a token that is limited to clusters may use a route or a command."""
+"""Decide whether a token that is limited to clusters may reach an object."""
 
 import uuid
 from enum import StrEnum
@@ -16,10 +16,10 @@ from clusters.models.cluster_scope import ClusterScope
 
 
 class TokenScope(StrEnum):
-    """How a route or command treats a token that is limited to clusters.
+    """How an action, route or command treats a token that is limited to clusters.
 
-    Each declares one as `token_scope`. If its input can name a second cluster or
-    snapshot, it also checks that one, with `require_token_scope`.
+    If its input can name a second cluster or snapshot, it also checks that one, with
+    `require_token_scope`.
     """
 
     # It concerns the whole panel. This is the default.
@@ -32,6 +32,14 @@ class TokenScope(StrEnum):
     FILTERED = "filtered"
     # It shows and changes nothing of any cluster.
     UNRESTRICTED = "unrestricted"
+
+
+# The parameter of a URL or an action that holds the target
+TARGET_PARAMETERS = {
+    TokenScope.CLUSTER: "name",
+    TokenScope.OPERATION: "operation_id",
+    TokenScope.SNAPSHOT: "snapshot_id",
+}
 
 
 def require_token_scope(

@@ -17,7 +17,12 @@ from rest_framework.views import APIView
 
 from clusters.actions import Actor
 from clusters.actions.audit.entries import get_interface
-from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.actions.policy import EntryPoint
+from clusters.actions.token_scope import (
+    TARGET_PARAMETERS,
+    TokenScope,
+    require_token_scope,
+)
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.fields import StrictSerializer
 from clusters.api.parsers import JsonParser
@@ -30,19 +35,14 @@ from clusters.queries.advisory import collect_advisory
 
 READ_METHODS = ("GET", "HEAD")
 _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
-# The URL parameter that holds the target
-_TARGETS = {
-    TokenScope.CLUSTER: "name",
-    TokenScope.OPERATION: "operation_id",
-    TokenScope.SNAPSHOT: "snapshot_id",
-}
 
 
-class ApiView(APIView):
+class ApiView(EntryPoint, APIView):
     """Base JSON view: requires a session or token and adds a request ID."""
 
     # How a token that is limited to clusters applies: one rule, or one for each method,
     # as in `{"GET": TokenScope.FILTERED}`. A method without a rule is refused.
+    # `performs` sets it from an action, which checks the role itself.
     token_scope: ClassVar[TokenScope | Mapping[str, TokenScope]] = TokenScope.REFUSED
     # For the schema: a GET answers 409 for an object to which the URL does not apply.
     reads_can_conflict = False
@@ -72,7 +72,8 @@ class ApiView(APIView):
         super().check_permissions(request)
         if isinstance(request.auth, ApiToken):
             rule = self.get_token_scope(request.method or "")
-            target = self.kwargs[_TARGETS[rule]] if rule in _TARGETS else ""
+            parameter = TARGET_PARAMETERS.get(rule)
+            target = self.kwargs[parameter] if parameter else ""
             require_token_scope(self.get_actor(), rule, target)
 
     @classmethod

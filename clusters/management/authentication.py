@@ -7,8 +7,6 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.actions.authentication import change_auth
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.auth.change import AuthChange
 from clusters.core.auth.permissions import Access, Permission, build_permission
 from clusters.core.errors import Problem, SpecError
@@ -30,9 +28,7 @@ from clusters.queries.cluster_rows import find_cluster
 class AuthCommand(PanelCommand):
     """Makes one change, then prints the users and roles."""
 
-    is_managed_only = True
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = change_auth
 
     def add_change_arguments(self, parser: CommandParser) -> None:
         """Add the arguments that follow the cluster's name."""

@@ -20,6 +20,7 @@ from django.utils.translation import gettext as _
 from clusters.actions import Actor
 from clusters.actions.audit import record_refusal, subjects
 from clusters.actions.audit.entries import ClusterArgument
+from clusters.actions.policy import EntryPoint
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.errors import (
@@ -61,7 +62,7 @@ class ExitCode(IntEnum):
     INTERRUPTED = 130
 
 
-class PanelCommand(BaseCommand):
+class PanelCommand(EntryPoint, BaseCommand):
     """Calls an action or a query, prints the result and ends with an exit code.
 
     Each entry of `examples` holds the arguments of one example in the help.
@@ -71,18 +72,19 @@ class PanelCommand(BaseCommand):
     modules `files` and `prompts` for input, output, files and waiting.
     """
 
+    # `performs` sets `access`, `token_scope` and `is_managed_only` from an action.
     # What a remote user needs, as for the matching REST route. None means that the
     # command runs only on the panel's machine.
     access: AccessLevel | None = None
     # For a token limited to clusters. The target is the argument `name`, `operation` or
     # `snapshot`; pass `self.actor.scope` to lookups and lists.
     token_scope = TokenScope.REFUSED
+    # Refuse an external cluster as the argument `name`, before any prompt.
+    is_managed_only = False
 
     examples: tuple[str, ...] = ()
     # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.
     invoked_as = "manage.py"
-    # Refuse an external cluster as the argument `name`, before any prompt.
-    is_managed_only = False
 
     requires_system_checks = ()  # slower than the command itself
     suppressed_base_arguments = {  # noqa: RUF012 (as Django declares it)

@@ -10,6 +10,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 
 from clusters.actions import Actor
+from clusters.actions.policy import authorize_action, get_policy
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
@@ -18,6 +19,7 @@ from clusters.core.errors import (
     PanelError,
     SpecError,
 )
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
 from clusters.queries.texts import translate
 
@@ -48,6 +50,24 @@ def handle_panel_errors(view: View[Params]) -> View[Params]:
             return render_error(request, error)
 
     return wrapper
+
+
+def requires(action: Callable[..., object]) -> Callable[[View[Params]], View[Params]]:
+    """Like `handle_panel_errors`, and first refuse what the action's policy refuses."""
+
+    def decorate(view: View[Params]) -> View[Params]:
+        @wraps(view)
+        def wrapper(
+            request: HttpRequest, /, *args: Params.args, **kwargs: Params.kwargs
+        ) -> HttpResponse:
+            if get_policy(action).is_managed_only:
+                require_managed(str(kwargs["name"]))
+            authorize_action(get_actor(request), action)
+            return view(request, *args, **kwargs)
+
+        return handle_panel_errors(wrapper)
+
+    return decorate
 
 
 def render_error(request: HttpRequest, error: PanelError) -> HttpResponse:

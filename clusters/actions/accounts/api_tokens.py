@@ -7,7 +7,8 @@ from django.contrib.auth import get_user_model
 from django.db import transaction
 from knox.crypto import hash_token
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.names import is_dns_label
@@ -52,7 +53,7 @@ def create_token(
     return str(plain)
 
 
-@audited("api_token.create", target="name")
+@action("api_token.create", Policy.MANAGE_OWN_ACCOUNT, target="name")
 def new_api_token(
     actor: Actor,
     name: str,
@@ -68,8 +69,8 @@ def new_api_token(
     own token.
     """
     actor_name = actor.user.get_username() if actor.user else ""
-    is_own = username in {"", actor_name}
-    authorize(actor, AccessLevel.MANAGE_TOKENS if is_own else AccessLevel.MANAGE_USERS)
+    if username not in {"", actor_name}:
+        authorize(actor, AccessLevel.MANAGE_USERS)
     owner = username or actor_name
     with transaction.atomic():
         plain = create_token(
@@ -78,14 +79,13 @@ def new_api_token(
         limits = {"days": days, "read_only": read_only, "clusters": clusters}
         if actor.token is not None and _shorten(plain, actor.token.expiry):
             limits["expires_at"] = actor.token.expiry.isoformat()
-        record(actor, "api_token.create", target=name, new={"user": owner, **limits})
+        record(actor, target=name, new={"user": owner, **limits})
     return plain
 
 
-@audited("api_token.revoke")
+@action("api_token.revoke", Policy.MANAGE_OWN_ACCOUNT)
 def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     """Revoke one of the actor's tokens; a superuser may revoke any."""
-    authorize(actor, AccessLevel.MANAGE_TOKENS)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
     if not actor.is_admin:
         tokens = tokens.filter(user=actor.user)
@@ -95,7 +95,7 @@ def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     with transaction.atomic():
         tokens.delete()
         old = {"user": token.user.get_username()}
-        record(actor, "api_token.revoke", target=token.name, old=old)
+        record(actor, target=token.name, old=old)
     return token
 
 

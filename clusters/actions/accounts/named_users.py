@@ -9,8 +9,8 @@ from django.db import transaction
 from django.urls import reverse
 
 from clusters.actions.accounts import users
-from clusters.actions.audit import audited
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.old_names import OLD_ROLES
 from clusters.core.text import say
@@ -30,31 +30,29 @@ class UserChange:
     is_active: bool | None = None
 
 
-@audited("user.list")
+@action("user.list", Policy.MANAGE_USERS)
 def list_users(actor: Actor) -> tuple[UserDetails, ...]:
-    authorize(actor, AccessLevel.MANAGE_USERS)
     rows = sorted(user_list(), key=lambda row: row.name)  # regardless of collation
     return tuple(map(user_details, rows))
 
 
-@audited("user.show", target="name")
+@action("user.show", Policy.MANAGE_USERS, target="name")
 def show_user(actor: Actor, name: str) -> UserDetails:
-    return user_details(_find_user(actor, name))
+    return user_details(_find_user(name))
 
 
-@audited("user.create", target="name")
+@action("user.create", Policy.MANAGE_USERS, target="name")
 def add_user(actor: Actor, name: str, role: str = DEFAULT_ROLE) -> UserDetails:
     """Create a user without a password."""
-    authorize(actor, AccessLevel.MANAGE_USERS)
     request = users.UserRequest(name=name, role=parse_role(role))
     return user_details(user_row(users.create_user(actor, request).pk))
 
 
-@audited("user.change", target="name")
+@action("user.change", Policy.MANAGE_USERS, target="name")
 def update_user(actor: Actor, name: str, change: UserChange) -> UserDetails:
     """Apply a change; ConflictError if no admin would be left."""
     with transaction.atomic():
-        row = _find_user(actor, name)
+        row = _find_user(name)
         request = users.UserRequest(
             name=row.name if change.name is None else change.name,
             role=row.role if change.role is None else parse_role(change.role),
@@ -64,16 +62,16 @@ def update_user(actor: Actor, name: str, change: UserChange) -> UserDetails:
         return user_details(user_row(row.id))
 
 
-@audited("user.delete", target="name")
+@action("user.delete", Policy.MANAGE_USERS, target="name")
 def remove_user(actor: Actor, name: str, *, confirm: str) -> None:
     """Delete a user and their tokens; ConflictError if no admin would be left."""
-    users.delete_user(actor, _find_user(actor, name).id, confirm=confirm)
+    users.delete_user(actor, _find_user(name).id, confirm=confirm)
 
 
-@audited("user.issue_password_link", target="name")
+@action("user.issue_password_link", Policy.MANAGE_USERS, target="name")
 def create_password_path(actor: Actor, name: str) -> str:
     """Return the path of a one-time page on which the user sets a password."""
-    row = _find_user(actor, name)
+    row = _find_user(name)
     if not row.is_active:
         raise ConflictError(
             say("{name} is disabled and cannot log in.", name=row.name),
@@ -92,8 +90,7 @@ def parse_role(name: str) -> str:
     return stored
 
 
-def _find_user(actor: Actor, name: str) -> UserRow:
-    authorize(actor, AccessLevel.MANAGE_USERS)
+def _find_user(name: str) -> UserRow:
     if not name.isprintable():  # databases reject NUL and surrogates
         raise NotFoundError(say("There is no such user."), code="no_such_user")
     return user_named(name)

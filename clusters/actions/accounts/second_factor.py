@@ -14,14 +14,15 @@ from clusters.actions.accounts.second_factor_codes import (
     wrong_code_error,
 )
 from clusters.actions.accounts.sessions import end_sessions
-from clusters.actions.audit import audited, record
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.audit import record
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
 from clusters.queries.login_methods import has_second_factor
 
 
-@audited("second_factor.enable", target="actor.name")
+@action("second_factor.enable", Policy.MANAGE_OWN_ACCOUNT, target="actor.name")
 def enable_second_factor(
     actor: Actor, secret: str, code: str, *, session_key: str | None
 ) -> list[str]:
@@ -44,44 +45,45 @@ def enable_second_factor(
         row.data["last_step"] = step
         row.save()
         end_sessions(user, keep=session_key)
-        record(actor, "second_factor.enable", target=user.username)
+        record(actor, target=user.username)
         return _replace_recovery_codes(user)
 
 
-@audited("second_factor.verify", target="actor.name")
+@action("second_factor.verify", Policy.MANAGE_OWN_ACCOUNT, target="actor.name")
 def verify_second_factor(actor: Actor, code: str) -> str:
     """Check the code of a user who gave the right password; return its kind."""
     user = _get_own_user(actor)
     kind = use_code(user, code)
-    record(actor, "second_factor.verify", target=user.username, new={"method": kind})
+    record(actor, target=user.username, new={"method": kind})
     return kind
 
 
-@audited("second_factor.renew_recovery_codes", target="actor.name")
+@action(
+    "second_factor.renew_recovery_codes", Policy.MANAGE_OWN_ACCOUNT, target="actor.name"
+)
 def renew_recovery_codes(actor: Actor, code: str) -> list[str]:
     """Replace all recovery codes, and return the new ones."""
     user = _get_own_user(actor)
     use_code(user, code)
     with transaction.atomic():
         _lock(user)
-        record(actor, "second_factor.renew_recovery_codes", target=user.username)
+        record(actor, target=user.username)
         return _replace_recovery_codes(user)
 
 
-@audited("second_factor.disable", target="actor.name")
+@action("second_factor.disable", Policy.MANAGE_OWN_ACCOUNT, target="actor.name")
 def disable_second_factor(actor: Actor, code: str) -> None:
     """Remove the actor's own second factor."""
     user = _get_own_user(actor)
     use_code(user, code)
     with transaction.atomic():
         Authenticator.objects.filter(user=user).delete()
-        record(actor, "second_factor.disable", target=user.username)
+        record(actor, target=user.username)
 
 
-@audited("second_factor.reset", target="user_id")
+@action("second_factor.reset", Policy.MANAGE_USERS, target="user_id")
 def reset_second_factor(actor: Actor, user_id: int) -> None:
     """Remove another user's second factor, and end their sessions."""
-    authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = User.objects.filter(pk=user_id).first()
         if user is None:
@@ -95,11 +97,10 @@ def reset_second_factor(actor: Actor, user_id: int) -> None:
         if not Authenticator.objects.filter(user=user).delete()[0]:
             raise no_second_factor_error(user)
         end_sessions(user)
-        record(actor, "second_factor.reset", target=user.username)
+        record(actor, target=user.username)
 
 
 def _get_own_user(actor: Actor) -> User:
-    authorize(actor, AccessLevel.MANAGE_TOKENS)
     if actor.user is None:
         raise PanelError(say("Log in to do this."), code="not_allowed")
     return actor.user

@@ -6,7 +6,7 @@ from django.db.models import QuerySet
 from knox.settings import CONSTANTS
 
 from clusters.actions.accounts.named_users import show_user
-from clusters.actions.audit import audited
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError
 from clusters.core.old_names import OLD_ROLES
@@ -40,7 +40,7 @@ def get_identity(actor: Actor) -> Identity:
     )
 
 
-@audited("api_token.list", target="user")
+@action("api_token.list", Policy.MANAGE_OWN_ACCOUNT, target="user")
 def list_api_tokens(actor: Actor, user: str = "") -> tuple[TokenDetails, ...]:
     """Return the actor's tokens. An admin gets those of all users, or of `user`."""
     rows = _visible_tokens(actor)
@@ -51,6 +51,7 @@ def list_api_tokens(actor: Actor, user: str = "") -> tuple[TokenDetails, ...]:
 
 def find_api_token(actor: Actor, key: str) -> TokenDetails:
     """Return a token by its key or its complete value."""
+    authorize(actor, AccessLevel.MANAGE_TOKENS)
     rows = _visible_tokens(actor)
     if key.isascii() and key.isprintable():
         key = key[: CONSTANTS.TOKEN_KEY_LENGTH]
@@ -60,6 +61,5 @@ def find_api_token(actor: Actor, key: str) -> TokenDetails:
 
 
 def _visible_tokens(actor: Actor) -> QuerySet[ApiToken]:
-    authorize(actor, AccessLevel.MANAGE_TOKENS)
     rows: QuerySet[ApiToken] = ApiToken.objects.all()
     return rows if actor.is_admin else rows.filter(user=actor.user)

@@ -13,11 +13,9 @@ from clusters.actions.accounts.local_accounts import (
     require_local_account,
     require_mapped_access,
 )
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.audit import subjects
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Restriction
@@ -34,22 +32,20 @@ class UserRequest:
     is_active: bool = True
 
 
-@audited_change("user.create", subjects.user)
+@atomic_action("user.create", Policy.MANAGE_USERS, subjects.user)
 def create_user(actor: Actor, request: UserRequest) -> User:
     """Create a user without a password; `password_link` lets them choose one."""
-    authorize(actor, AccessLevel.MANAGE_USERS)
     user = User()
     user.set_unusable_password()
     return _save_user(user, request)
 
 
-@audited_change("user.change", subjects.user)
+@atomic_action("user.change", Policy.MANAGE_USERS, subjects.user)
 def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
     """Rename a user, change their role, or deactivate them at once.
 
     Raises ConflictError if no superuser would be left.
     """
-    authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = _find_user(user_id)
         require_mapped_access(user, request.role, is_active=request.is_active)
@@ -59,10 +55,9 @@ def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
         return _save_user(user, request)
 
 
-@audited_change("user.delete", subjects.user)
+@atomic_action("user.delete", Policy.MANAGE_USERS, subjects.user)
 def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
     """Delete a user and their API tokens; the log of operations keeps the name."""
-    authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = _find_user(user_id)
         if confirm != user.username:
@@ -72,13 +67,14 @@ def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
         user.delete()
 
 
-@audited_change("user.issue_password_link", subjects.user, always=True)
+@atomic_action(
+    "user.issue_password_link", Policy.MANAGE_USERS, subjects.user, always=True
+)
 def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     """Return the user ID and token for a one-time link to set a password.
 
     The current password works until the link is used.
     """
-    authorize(actor, AccessLevel.MANAGE_USERS)
     user = _find_user(user_id)
     require_local_account(user)
     uid = urlsafe_base64_encode(force_bytes(user.pk))

@@ -1,12 +1,13 @@
 """Change the settings of a built-in alert rule, or reset them."""
 
-from clusters.actions.audit import audited_change, subjects
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.audit import subjects
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.core.alerts.rule_settings import Setting, find_rule, parse_settings
 from clusters.models import AlertRuleOverride
 
 
-@audited_change("alert_rule.change", subjects.alert_rule)
+@atomic_action("alert_rule.change", Policy.CHANGE_PANEL, subjects.alert_rule)
 def change_alert_rule(
     actor: Actor, name: str, *, enabled: bool | None = None, **settings: Setting
 ) -> None:
@@ -14,7 +15,6 @@ def change_alert_rule(
 
     A setting that is None returns to its default; one that is left out stays.
     """
-    authorize(actor)
     rule = find_rule(name)
     values = parse_settings(rule, settings)
     if enabled is not None:
@@ -23,8 +23,7 @@ def change_alert_rule(
         AlertRuleOverride.objects.update_or_create(rule=rule.name, defaults=values)
 
 
-@audited_change("alert_rule.reset", subjects.alert_rule)
+@atomic_action("alert_rule.reset", Policy.CHANGE_PANEL, subjects.alert_rule)
 def reset_alert_rule(actor: Actor, name: str) -> None:
     """Turn a rule on, with its default settings. Idempotent."""
-    authorize(actor)
     AlertRuleOverride.objects.filter(rule=find_rule(name).name).delete()

@@ -8,12 +8,10 @@ from django.db import transaction
 from django.db.models.functions import Least, Now
 
 from clusters.actions.alerts.silence_period import parse_period
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.alerts.rule_settings import find_rule
 from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
@@ -26,7 +24,7 @@ from clusters.queries.hosts.status import find_host
 Found = TypeVar("Found")
 
 
-@audited_change("silence.create", subjects.silence)
+@atomic_action("silence.create", Policy.CHANGE_SILENCE, subjects.silence)
 def create_silence(  # noqa: PLR0913 (the fields of a silence)
     actor: Actor,
     *,
@@ -42,7 +40,6 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
 
     An empty name matches all. Give either `ends_at` or `duration`.
     """
-    authorize(actor)
     _require_token_cluster(actor, cluster)
     with transaction.atomic():
         found_rule = _find("rule", find_rule, rule)
@@ -63,10 +60,9 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
     return silence
 
 
-@audited_change("silence.expire", subjects.silence)
+@atomic_action("silence.expire", Policy.CHANGE_SILENCE, subjects.silence)
 def expire_silence(actor: Actor, silence_id: uuid.UUID) -> None:
     """End an active or scheduled silence now. Idempotent."""
-    authorize(actor)
     silence = silence_row(silence_id, scope=actor.scope)
     Silence.objects.filter(pk=silence.id, ends_at__gt=Now()).update(
         starts_at=Least("starts_at", Now()), ends_at=Now()

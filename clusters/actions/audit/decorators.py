@@ -1,4 +1,7 @@
-"""Decorators that record the refusals and the changes of an action."""
+"""Decorators that record the refusals and the changes of an action.
+
+Actions get them through those of `actions.policy`.
+"""
 
 import inspect
 import uuid
@@ -9,7 +12,11 @@ from typing import Any, ParamSpec, TypeVar
 
 from django.db import transaction
 
-from clusters.actions.audit.context import get_current_action, running_action
+from clusters.actions.audit.context import (
+    get_current_action,
+    get_running_name,
+    running_action,
+)
 from clusters.actions.audit.entries import ClusterArgument, Requester, Settings, record
 from clusters.actions.audit.refusals import record_refusal
 from clusters.core.epochs import needs_active_panel
@@ -61,25 +68,26 @@ def audited(
     cluster: str = "",
     target: str = "",
 ) -> Callable[[Callable[P, R]], Callable[P, R]]:
-    """Record each PanelError of an action, which must have an `actor` parameter.
+    """Record each PanelError of an action, unless another action has called it.
 
-    `cluster` and `target` name parameters or their attributes, such as `request.name`.
-    If they have to be looked up, pass `describe` instead. While the panel may not make
-    changes, every action is refused unless `core.epochs` exempts it.
+    While the panel may not make changes, every action is refused unless `core.epochs`
+    exempts it.
     """
 
     def describe_by_name(arguments: Arguments) -> Subject:
         return Subject(
-            target=_resolve(arguments, target), cluster=_resolve(arguments, cluster)
+            target=resolve_argument(arguments, target),
+            cluster=resolve_argument(arguments, cluster),
         )
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
         @wraps(function)
         def wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
-            if get_current_action() is not None:
-                return function(*args, **kwargs)
-            arguments = _bind(function, args, kwargs)
+            arguments = bind_arguments(function, args, kwargs)
             name = action if isinstance(action, str) else action(arguments)
+            if get_current_action() is not None:
+                with running_action(name):
+                    return function(*args, **kwargs)
             try:
                 if needs_active_panel(name):
                     require_active_panel()
@@ -97,30 +105,21 @@ def audited(
     return decorate
 
 
-def audited_change(
-    action: str, describe: Describe, *, always: bool = False
-) -> Callable[[Callable[P, R]], Callable[P, R]]:
-    """Run an action in a transaction, and record the settings that it changed.
+def with_changes_recorded(
+    function: Callable[P, R], describe: Describe, *, always: bool
+) -> Callable[P, R]:
+    @wraps(function)
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
+        arguments = bind_arguments(function, args, kwargs)
+        with transaction.atomic():
+            before = describe(arguments)
+            result = function(*args, **kwargs)
+            after = describe({**arguments, "result": result})
+            name = get_running_name()
+            record_change(arguments["actor"], name, before, after, always=always)
+        return result
 
-    `describe` runs before and after it. If no setting differs, only `always` writes an
-    entry. On SQLite the whole action holds the write lock. One that waits for a worker,
-    parses private keys or reads files must use `audited` and `record_change` instead.
-    """
-
-    def decorate(function: Callable[P, R]) -> Callable[P, R]:
-        @wraps(function)
-        def wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
-            arguments = _bind(function, args, kwargs)
-            with transaction.atomic():
-                before = describe(arguments)
-                result = function(*args, **kwargs)
-                after = describe({**arguments, "result": result})
-                record_change(arguments["actor"], action, before, after, always=always)
-            return result
-
-        return audited(action, describe)(wrapper)
-
-    return decorate
+    return wrapper
 
 
 def record_change(
@@ -153,6 +152,13 @@ def record_addition(actor: Requester, action: str, added: Subject) -> None:
     record_change(actor, action, Subject(), added)
 
 
+def record_settings(
+    actor: Requester, after: Subject, *, before: Subject | None = None
+) -> None:
+    """Record what the calling action has changed or added."""
+    record_change(actor, get_running_name(), before or Subject(), after)
+
+
 def _require_own_cluster(subject: Subject) -> None:
     name = getattr(subject.cluster, "name", subject.cluster)
     if isinstance(name, str) and is_dns_label(name):
@@ -168,7 +174,7 @@ def _subtract(settings: Settings, other: Settings) -> dict[str, Any]:
     }
 
 
-def _bind(
+def bind_arguments(
     function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]
 ) -> Arguments:
     bound = inspect.signature(function).bind(*args, **kwargs)
@@ -176,7 +182,7 @@ def _bind(
     return bound.arguments
 
 
-def _resolve(arguments: Arguments, path: str) -> str:
+def resolve_argument(arguments: Arguments, path: str) -> str:
     if not path:
         return ""
     parameter, *attributes = path.split(".")

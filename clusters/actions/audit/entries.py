@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 from django.db import Error as DatabaseError
 from django.db import transaction
 
+from clusters.actions.audit.context import get_running_name
 from clusters.core.audit.redaction import redact_settings, redact_text
 from clusters.models import Cluster
 from clusters.models.audit import AuditEntry, Outcome
@@ -47,9 +48,9 @@ class Requester(Protocol):
     def token(self) -> "ApiToken | None": ...
 
 
-def record(  # noqa: PLR0913 (the parts of an entry, as keywords)
+def record(
     actor: Requester,
-    action: str,
+    action: str = "",
     *,
     target: str = "",
     cluster: ClusterArgument = None,
@@ -59,8 +60,10 @@ def record(  # noqa: PLR0913 (the parts of an entry, as keywords)
 ) -> None:
     """Write the entry of a successful request, in the caller's transaction.
 
-    A database error propagates: what cannot be recorded must not happen.
+    `action` defaults to the name of the calling action. A database error propagates:
+    what cannot be recorded must not happen.
     """
+    action = action or get_running_name()
     entry = build_entry(actor, action, target=target, cluster=cluster)
     entry.old, entry.new = redact_settings(old or {}), redact_settings(new or {})
     entry.operation_id = operation_id

@@ -8,13 +8,9 @@ from pathlib import Path
 from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
 
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record_addition,
-    subjects,
-)
+from clusters.actions.audit import record_settings, subjects
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
+from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.backups.bucket_addresses import parse_address
 from clusters.core.backups.destinations import (
@@ -23,8 +19,8 @@ from clusters.core.backups.destinations import (
     key_problems,
 )
 from clusters.core.backups.manifest import FOLDER
-from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
-from clusters.core.text import Text, say
+from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.text import say
 from clusters.models import Place, Snapshot
 from clusters.models.encryption import DecryptionError
 from clusters.queries.backups.destinations import (
@@ -34,10 +30,9 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.snapshots import get_snapshot
 
 
-@audited("destination.add", subjects.destination)
+@action("destination.add", Policy.CHANGE_PANEL, subjects.destination)
 def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
-    authorize(actor)
     request = replace(request, where=parse_address(request.where))
     if errors := (
         *destination_problems(request),
@@ -55,7 +50,7 @@ def add_destination(actor: Actor, request: DestinationRequest) -> Place:
         with transaction.atomic():
             destination.save(force_insert=True)
             added = subjects.destination({"name": destination.name})
-            record_addition(actor, "destination.add", added)
+            record_settings(actor, added)
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(destination_name_problems(request.name)) from error
     transaction.on_commit(enqueue_snapshot_maintenance)
@@ -75,7 +70,7 @@ def _reject_snapshot_folder(request: DestinationRequest) -> None:
         raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
-@audited_change("destination.change_key", subjects.destination)
+@atomic_action("destination.change_key", Policy.CHANGE_PANEL, subjects.destination)
 def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
     """Replace the access key of a bucket, e.g. after it has expired."""
     destination = _find_to_change(actor, name)
@@ -98,10 +93,9 @@ def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Pla
     return _sync_now(destination)
 
 
-@audited_change("destination.approve", subjects.destination)
+@atomic_action("destination.approve", Policy.APPROVE_KEYS, subjects.destination)
 def approve_destination(actor: Actor, name: str, *, approved: bool = True) -> Place:
     """Allow an encrypted destination to store CA keys, or have them deleted there."""
-    authorize_key_approval(actor)
     with transaction.atomic():
         destination = find_destination(name)
         if approved and not destination.is_encrypted:
@@ -118,10 +112,11 @@ def approve_destination(actor: Actor, name: str, *, approved: bool = True) -> Pl
         return _sync_now(destination)
 
 
-@audited_change("destination.approve_archives", subjects.destination)
+@atomic_action(
+    "destination.approve_archives", Policy.APPROVE_ARCHIVES, subjects.destination
+)
 def approve_archives(actor: Actor, name: str, *, approved: bool = True) -> Place:
     """Allow an encrypted destination to store panel archives, or have them deleted."""
-    authorize_archive_approval(actor)
     destination = find_destination(name)
     if approved and not destination.is_encrypted:
         text = say(
@@ -139,34 +134,17 @@ def approve_archives(actor: Actor, name: str, *, approved: bool = True) -> Place
 
 def authorize_key_approval(actor: Actor) -> None:
     """Raise PanelError unless the actor may decide where CA keys are stored."""
-    text = say("Only an admin can approve or change a destination for CA keys.")
-    _require_admin(actor, text)
-
-
-def authorize_archive_approval(actor: Actor) -> None:
-    """Raise PanelError unless the actor may decide where panel archives are stored."""
-    text = say("Only an admin can approve or change a destination for panel archives.")
-    _require_admin(actor, text)
-
-
-def _require_admin(actor: Actor, refusal: Text) -> None:
-    try:
-        authorize(actor, AccessLevel.MANAGE_HOSTS)
-    except PanelError as error:
-        if error.code != "superuser_needed":
-            raise
-        raise PanelError(refusal, code=error.code) from error
+    authorize(actor, AccessLevel.APPROVE_KEYS)
 
 
 def _find_to_change(actor: Actor, name: str) -> Place:
     """Return a destination; only an admin may stop the updates of keys and archives."""
-    authorize(actor)
     destination = find_destination(name)
     is_withdrawing = destination.key_copies.filter(is_withdrawn=True).exists()
     if destination.approved_for_keys or is_withdrawing:
         authorize_key_approval(actor)
     if destination.approved_for_archives or destination.archives_withdrawn:
-        authorize_archive_approval(actor)
+        authorize(actor, AccessLevel.APPROVE_ARCHIVES)
     return destination
 
 
@@ -176,7 +154,7 @@ def check_destination(actor: Actor, name: str) -> Place:
     return _sync_now(find_destination(name))
 
 
-@audited_change("destination.remove", subjects.destination)
+@atomic_action("destination.remove", Policy.CHANGE_PANEL, subjects.destination)
 def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     """Remove a destination from the panel, leaving its files in place."""
     destination = _find_to_change(actor, name)
@@ -187,10 +165,9 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     transaction.on_commit(enqueue_snapshot_maintenance)
 
 
-@audited_change("snapshot.fetch", subjects.snapshot)
+@atomic_action("snapshot.fetch", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     """Download a snapshot that exists only at a destination."""
-    authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.is_here:
         return row

@@ -7,10 +7,11 @@ from contextlib import closing
 from dataclasses import asdict, replace
 from typing import Any
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.backups.key_comparison import (
@@ -42,7 +43,7 @@ SnapshotId = uuid.UUID | str
 _MAX_SECONDS = 600
 
 
-@audited("snapshot.compare", cluster="name", target="snapshot_id")
+@action("snapshot.compare", Policy.READ_VALUES, cluster="name", target="snapshot_id")
 def compare_snapshot(
     actor: Actor, name: str, snapshot_id: SnapshotId, query: ComparisonQuery
 ) -> Comparison:
@@ -50,36 +51,35 @@ def compare_snapshot(
 
     Raises ConflictError while the snapshot is being copied from a destination.
     """
-    cluster, row = find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    cluster, row = find_subjects(actor, name, snapshot_id)
     if problems := list(query_problems(query)):
         raise SpecError(problems)
     comparison = run_comparison(cluster, row, query)
     scope = {"keys": query.keys} if query.keys else {"prefix": query.prefix}
     details = {**scope, "revision": comparison.revision}
-    record(actor, "snapshot.compare", cluster=cluster, target=str(row.pk), new=details)
+    record(actor, cluster=cluster, target=str(row.pk), new=details)
     return comparison
 
 
-@audited("snapshot.read_value", cluster="name", target="key")
+@action("snapshot.read_value", Policy.READ_VALUES, cluster="name", target="key")
 def diff_snapshot_key(
     actor: Actor, name: str, snapshot_id: SnapshotId, key: str, revision: int = 0
 ) -> ValueDiff:
     """Return how one key's value in the snapshot differs from that in the cluster."""
-    cluster, row = find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    cluster, row = find_subjects(actor, name, snapshot_id)
     query = ComparisonQuery(keys=(key,), revision=revision)
     if problems := list(query_problems(query)):
         raise SpecError(problems)
     values = from_wire(ComparedValues, _ask_worker(COMPARE_VALUES, cluster, row, query))
     details = {"snapshot": str(row.pk), "revision": values.revision}
-    record(actor, "snapshot.read_value", cluster=cluster, target=key, new=details)
+    record(actor, cluster=cluster, target=key, new=details)
     return build_value_diff(values)
 
 
 def find_subjects(
-    actor: Actor, level: AccessLevel, name: str, snapshot_id: SnapshotId
+    actor: Actor, name: str, snapshot_id: SnapshotId
 ) -> tuple[Cluster, Snapshot]:
-    """Return the cluster and the snapshot, if the actor may use both."""
-    authorize(actor, level, cluster=name)
+    """Return the cluster and the snapshot, which a limited token must reach too."""
     cluster, row = find_cluster(name), get_snapshot(snapshot_id)
     require_token_scope(actor, TokenScope.SNAPSHOT, row.pk)
     return cluster, row

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import audited
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.key_comparison import (
     SnapshotId,
@@ -14,8 +13,8 @@ from clusters.actions.backups.key_comparison import (
     run_comparison,
 )
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
-    AccessLevel,
     Actor,
     get_active_operation,
     run_idempotent,
@@ -69,7 +68,7 @@ class KeyRestorePreview:
     problems: tuple[Problem, ...] = ()
 
 
-@audited("snapshot.compare", cluster="name", target="snapshot_id")
+@action("snapshot.compare", Policy.READ_VALUES, cluster="name", target="snapshot_id")
 def preview_key_restore(
     actor: Actor,
     name: str,
@@ -80,7 +79,7 @@ def preview_key_restore(
     accept: Sequence[str] = (),
 ) -> KeyRestorePreview:
     """Compare the selected keys; raise SpecError unless the snapshot has them."""
-    cluster, row = find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    cluster, row = find_subjects(actor, name, snapshot_id)
     if problems := list(selection_problems(selection)):
         raise SpecError(problems)
     query = _build_query(selection, revision)
@@ -112,8 +111,10 @@ def preview_key_restore(
     )
 
 
-@audited("cluster.restore_keys", cluster="name", target="snapshot_id")
-def restore_keys(  # noqa: PLR0913 (a public function; its options are keywords)
+@action(
+    "cluster.restore_keys", Policy.CHANGE_CLUSTER, cluster="name", target="snapshot_id"
+)
+def restore_keys(
     actor: Actor,
     name: str,
     snapshot_id: SnapshotId,
@@ -128,7 +129,7 @@ def restore_keys(  # noqa: PLR0913 (a public function; its options are keywords)
     `revision` and `cluster_id` come from a comparison. The ID changes when the whole
     cluster is restored, after which the same revision may hold other data.
     """
-    cluster, row = find_subjects(actor, AccessLevel.CHANGE, name, snapshot_id)
+    cluster, row = find_subjects(actor, name, snapshot_id)
     kind = OperationKind.RESTORE_KEYS
     require_permitted(name, kind)
     problems = [*selection_problems(selection), *revision_problems(revision, minimum=1)]

@@ -9,7 +9,8 @@ from pathlib import Path
 from django.conf import settings  # noqa: TID251 (the home and the secret keys)
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
+from clusters.actions.policy import Policy, action
 from clusters.actions.secret_key import while_stopped
 from clusters.actions.submission import Actor
 from clusters.actions.takeover import mark_restored
@@ -61,7 +62,7 @@ class RestoredPanel:
 
 
 @sensitive_variables()
-@audited("panel.backup", target="path")
+@action("panel.backup", Policy.MANAGE_USERS, target="path")
 def backup_panel(actor: Actor, path: Path, passphrase: str) -> int:
     """Write an archive of the database and the secret keys, and return its size."""
     _require_local(actor)
@@ -78,7 +79,7 @@ def backup_panel(actor: Actor, path: Path, passphrase: str) -> int:
         ):
             write_archive(file, records, identity, lock_identity(identity, passphrase))
             size = file.tell()
-            record(actor, "panel.backup", target=str(path), new={"size": size})
+            record(actor, target=str(path), new={"size": size})
     except OSError as error:
         reason = describe_os_error(error)
         text = say("Cannot write {path}: {why}", path=str(path), why=reason)

@@ -9,10 +9,7 @@ from typing import Any
 from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.authentication import refresh_users
 from clusters.actions.backups.upload_verification import (
@@ -22,9 +19,9 @@ from clusters.actions.backups.upload_verification import (
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     get_active_operation,
     run_idempotent,
 )
@@ -34,7 +31,6 @@ from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
-from clusters.models.external_rules import require_managed
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 from clusters.queries.backups.external import (
@@ -55,10 +51,9 @@ from clusters.queries.backups.undo import (
 )
 
 
-@audited("snapshot.verify", subjects.snapshot)
+@action("snapshot.verify", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     """Test-restore a snapshot and compare it with what its cluster held."""
-    authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.manifest.get("uploaded"):
         return verify_uploaded_snapshot(actor, row)
@@ -73,7 +68,7 @@ def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     )
 
 
-@audited("cluster.restore", subjects.snapshot)
+@action("cluster.restore", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def restore_in_place(
     actor: Actor,
     snapshot_id: uuid.UUID | str,
@@ -86,7 +81,6 @@ def restore_in_place(
 
     Its current data is saved as a snapshot, which `undo_restore` restores.
     """
-    authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.manifest.get("external"):
         raise manual_restore_error(row.cluster_name, str(row.pk))
@@ -116,7 +110,7 @@ def restore_in_place(
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
-@audited("cluster.undo_restore", cluster="name")
+@action("cluster.undo_restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
 def undo_restore(
     actor: Actor,
     name: str,
@@ -130,8 +124,6 @@ def undo_restore(
 
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
-    authorize(actor)
-    require_managed(name)
     _require_confirmation(find_cluster(name).name, confirm)
     request = {
         "name": name,
@@ -167,8 +159,8 @@ def undo_restore(
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
-@audited("cluster.recover", cluster="name")
-def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
+@action("cluster.recover", Policy.CHANGE_CLUSTER, cluster="name")
+def recover_cluster(
     actor: Actor,
     name: str,
     *,
@@ -184,7 +176,6 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     turn, or to hosts that the panel chooses. `shown` is the fingerprint of the recovery
     that the user saw and confirmed.
     """
-    authorize(actor)
     refuse_external_recovery(name)
     cluster = find_cluster(name)
     request: dict[str, Any] = {

@@ -5,11 +5,9 @@ from collections.abc import Sequence
 
 from django.db import transaction
 
-from clusters.actions.audit import (
-    audited,
-)
+from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.submission import Actor
 from clusters.core.backups.restore_settings import (
     UNCHANGED,
     RestoreSettings,
@@ -21,7 +19,9 @@ from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
 
 
-@audited("cluster.restore_as_new", cluster="name", target="snapshot_id")
+@action(
+    "cluster.restore_as_new", Policy.CHANGE_PANEL, cluster="name", target="snapshot_id"
+)
 def restore_as_new(
     actor: Actor,
     snapshot_id: uuid.UUID | str,
@@ -35,7 +35,6 @@ def restore_as_new(
 
     Without `hosts` it uses the original hosts or, if one is gone, the first usable one.
     """
-    authorize(actor)
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
     with transaction.atomic():

@@ -6,18 +6,16 @@ from django.db import transaction
 from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.models import SnapshotSchedule
 from clusters.queries.backups.schedules import preview_schedule
 
 
-@audited_change("snapshot.change_schedule", subjects.schedule)
+@atomic_action("snapshot.change_schedule", Policy.CHANGE_CLUSTER, subjects.schedule)
 def change_schedule(
     actor: Actor,
     name: str,
@@ -30,7 +28,6 @@ def change_schedule(
     Raises SpecError naming the snapshots that the new rule would delete, unless that
     warning is accepted.
     """
-    authorize(actor)
     cluster = find_cluster(name)
     found = preview_schedule(name, changes)
     require_accepted(actor, found.problems, accept)

@@ -13,28 +13,22 @@ from django.db import transaction
 from django.db.models.functions import Now
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record,
-    subjects,
-)
+from clusters.actions.audit import record, subjects
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     get_active_operation,
     run_idempotent,
 )
 from clusters.core.backups.manifest import FOLDER, snapshot_file_path
-from clusters.core.errors import ConflictError, NotFoundError, PanelError
+from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.models import Operation, PlaceCopy, Snapshot
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
-from clusters.models.roles import is_viewer
 from clusters.models.snapshot_capacity import get_keys_in_use
 from clusters.queries.backups.destinations import deletion_warnings
 from clusters.queries.backups.snapshots import get_snapshot
@@ -49,10 +43,9 @@ class SnapshotFile:
     size: int
 
 
-@audited("snapshot.take", cluster="name")
+@action("snapshot.take", Policy.CHANGE_CLUSTER, cluster="name")
 def take_snapshot(actor: Actor, name: str) -> Operation:
     """Save a snapshot to the panel's disk, preempting an automatic one."""
-    authorize(actor)
     request = {"name": name}
     return run_idempotent(
         actor, OperationKind.SNAPSHOT, request, partial(_take, actor, request)
@@ -69,19 +62,17 @@ def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
     )
 
 
-@audited_change("snapshot.pin", subjects.snapshot)
+@atomic_action("snapshot.pin", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
     """Pin a snapshot to exempt it from retention, or unpin it."""
-    authorize(actor)
     return _update_snapshot(snapshot_id, pinned=pinned)
 
 
-@audited_change("snapshot.delete", subjects.snapshot)
+@atomic_action("snapshot.delete", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def delete_snapshot(
     actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
     """Mark a snapshot as deleted; a worker then removes its files for good."""
-    authorize(actor)
     if get_snapshot(snapshot_id).key in get_keys_in_use():
         raise ConflictError(
             say("An operation in progress uses this snapshot."),
@@ -96,31 +87,20 @@ def delete_snapshot(
         return _update_snapshot(snapshot_id, deleted_at=Now())
 
 
-@audited("snapshot.adopt_folder")
+@action("snapshot.adopt_folder", Policy.CHANGE_PANEL)
 def adopt_snapshot_folder(actor: Actor) -> Path:
     """Make this process's snapshot folder the panel's. No file is deleted."""
-    authorize(actor)
     root = Path(settings.PANEL_HOME) / FOLDER
     with transaction.atomic():
-        record(actor, "snapshot.adopt_folder", target=str(root))
+        record(actor, target=str(root))
         adopt_folder(root)
     transaction.on_commit(enqueue_snapshot_maintenance)
     return root
 
 
-@audited("snapshot.download", subjects.snapshot)
+@action("snapshot.download", Policy.DOWNLOAD_SNAPSHOT, subjects.snapshot)
 def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
     """Return a snapshot's file. Viewers are denied: it holds all cluster data."""
-    if actor.user is not None and is_viewer(actor.user):
-        raise PanelError(
-            say(
-                "Viewers cannot download snapshots, which contain all of a cluster's "
-                "data."
-            ),
-            code="only_looks",
-            advice=say("Ask an admin for the Operator role."),
-        )
-    authorize(actor)
     row = get_snapshot(snapshot_id)
     if not row.is_here:
         raise NotFoundError(
@@ -138,7 +118,7 @@ def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
             ),
         )
     cluster = subjects.describe_snapshot(row.pk).cluster
-    record(actor, "snapshot.download", target=str(row.pk), cluster=cluster)
+    record(actor, target=str(row.pk), cluster=cluster)
     # A destination's manifest may give any text as the cluster's name, such as a path.
     prefix = re.sub(r"[^A-Za-z0-9-]", "_", row.cluster_name)
     name = f"{prefix}-{row.key.rpartition('/')[2]}.db"

@@ -10,13 +10,9 @@ from pathlib import Path, PurePath
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
 from django.db import transaction
 
-from clusters.actions.audit import (
-    audited,
-    record,
-    record_refusal,
-    subjects,
-)
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.audit import record, record_refusal, subjects
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.contents import SnapshotContents, read_contents
 from clusters.backups.file_types import upload_error
@@ -105,7 +101,7 @@ class Upload:
         return Snapshot.objects.get(pk=row.pk)
 
 
-@audited("snapshot.upload", target="name")
+@action("snapshot.upload", Policy.CHANGE_PANEL, target="name")
 def upload_snapshot(
     actor: Actor, *, name: str = "", size: int = 0
 ) -> AbstractContextManager[Upload]:
@@ -113,7 +109,6 @@ def upload_snapshot(
 
     `name` is the cluster name to file it under, `size` the expected bytes, if known.
     """
-    authorize(actor)
     _validate_name(name)
     return _open_upload(actor, name, size)
 

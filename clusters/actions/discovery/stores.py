@@ -4,15 +4,10 @@ from dataclasses import replace
 
 from django.db import IntegrityError, transaction
 
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record,
-    record_addition,
-    subjects,
-)
+from clusters.actions.audit import record, record_settings, subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.enqueue import enqueue_store_check
+from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -34,10 +29,9 @@ _STORE_FIELD_BY_CLUSTER_FIELD = {
 }
 
 
-@audited("store.create", target="request.name")
+@action("store.create", Policy.CHANGE_PANEL, target="request.name")
 def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
     """Create a store that the panel runs as a single-member cluster."""
-    authorize(actor)
     problems = tuple(managed_store_problems(request))
     if problems:
         raise SpecError(problems)
@@ -80,10 +74,9 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
     )
 
 
-@audited("store.add", subjects.store)
+@action("store.add", Policy.CHANGE_PANEL, subjects.store)
 def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     """Register an existing store and enqueue its first health check."""
-    authorize(actor)
     problems = (*external_store_problems(request), *name_problems(request.name))
     if problems:
         raise SpecError(problems)
@@ -97,7 +90,7 @@ def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     try:
         with transaction.atomic():
             store.save(force_insert=True)
-            record_addition(actor, "store.add", subjects.store({"name": store.name}))
+            record_settings(actor, subjects.store({"name": store.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(name_problems(request.name)) from error
     transaction.on_commit(lambda: enqueue_store_check(store.pk))
@@ -112,23 +105,21 @@ def check_store(actor: Actor, name: str) -> Store:
     return store
 
 
-@audited_change("store.change", subjects.store)
+@atomic_action("store.change", Policy.CHANGE_PANEL, subjects.store)
 def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
     """Allow or forbid anonymous requests to /new for a store's tokens."""
-    authorize(actor)
     store = _find_store(name)
     store.anonymous = anonymous
     store.save(update_fields=["anonymous"])
     return store
 
 
-@audited("store.delete", target="name")
+@action("store.delete", Policy.CHANGE_PANEL, target="name")
 def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     """Delete a store. A managed store is deleted like a cluster.
 
     Raises ConflictError while members of a cluster are registering there.
     """
-    authorize(actor)
     if confirm != name:
         text = say(
             "Type {name} to confirm: its tokens will be deleted.", name=name[:60]
@@ -141,7 +132,7 @@ def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     with transaction.atomic():
         old = subjects.store({"name": name}).settings
         store.delete()
-        record(actor, "store.delete", target=name, old=old)
+        record(actor, target=name, old=old)
     return None
 
 

@@ -5,15 +5,12 @@ from functools import partial
 
 from django.db import transaction
 
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record,
-    subjects,
-)
+from clusters.actions.audit import record, subjects
+from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.refusals import record_anonymous
 from clusters.actions.enqueue import enqueue_token_request
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action, atomic_action
+from clusters.actions.submission import Actor
 from clusters.actions.waiting import wait_until
 from clusters.core.discovery_config import StoreProtocol
 from clusters.core.errors import (
@@ -32,7 +29,7 @@ from clusters.models.discovery_token import TokenState
 MAX_WAIT_SECONDS = 2.0
 
 
-@audited("discovery_token.create")
+@action("discovery_token.create", Policy.CHANGE_PANEL)
 def new_token(
     actor: Actor,
     *,
@@ -48,8 +45,6 @@ def new_token(
     `reached_as` is the host name that the client used for the panel; a store that
     listens on all addresses is reachable under it too.
     """
-    if not anonymous:
-        authorize(actor)
     if not 1 <= size <= MAX_SIZE:
         text = say("Choose a size from 1 to {most}.", most=MAX_SIZE)
         raise SpecError([Problem(field="size", code="size_invalid", text=text)])
@@ -64,20 +59,19 @@ def new_token(
             reached_as=reached_as,
             created_by=actor.user,
         )
-        action, target = "discovery_token.create", str(token.pk)[:8]
+        target = str(token.pk)[:8]
         if anonymous:
-            record_anonymous(actor, action, target=target)
+            record_anonymous(actor, get_running_name(), target=target)
         else:
             new = {"store": chosen.name, "size": size}
-            record(actor, action, target=target, new=new)
+            record(actor, target=target, new=new)
         transaction.on_commit(partial(enqueue_token_request, token.pk))
     return _wait_for_token(token)
 
 
-@audited_change("discovery_token.revoke", subjects.discovery_token)
+@atomic_action("discovery_token.revoke", Policy.CHANGE_PANEL, subjects.discovery_token)
 def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
     """Revoke an unused token and delete its keys from the store."""
-    authorize(actor)
     token = DiscoveryToken.objects.filter(pk=token_id).first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")

@@ -11,15 +11,13 @@ from django.utils.crypto import salted_hmac
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-)
 from clusters.actions.external.examination import (
     authorize_tunnel,
     examine_by_worker,
     lock_tunnel_host,
     settings_problems,
 )
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
     authorize,
@@ -56,6 +54,7 @@ def examine_external_cluster(
 
     SpecError has the problems of the request, or the cause of a failed connection.
     """
+    authorize(actor)
     settings = _authorize_and_parse(actor, request, needs_name=False)
     taken = name_problems(request.name) if request.name else ()
     if problems := [*taken, *settings_problems(settings)]:
@@ -64,7 +63,7 @@ def examine_external_cluster(
 
 
 @sensitive_variables()
-@audited("cluster.connect", cluster="request.name")
+@action("cluster.connect", Policy.CHANGE_PANEL, cluster="request.name")
 def connect_cluster(actor: Actor, request: ConnectRequest) -> Operation:
     """Save the settings and start the operation that examines the cluster.
 
@@ -109,7 +108,6 @@ def retry_connect(actor: Actor, old: Operation) -> Operation:
 def _authorize_and_parse(
     actor: Actor, request: ConnectRequest, *, needs_name: bool
 ) -> ConnectionSettings:
-    authorize(actor)
     if request.via.strip():
         authorize_tunnel(actor)
     checks_name = needs_name or request.name

@@ -8,11 +8,7 @@ from django.db.models import F
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-    record_change,
-    subjects,
-)
+from clusters.actions.audit import record_settings, subjects
 from clusters.actions.enqueue import enqueue_cluster_check
 from clusters.actions.external.examination import (
     authorize_tunnel,
@@ -21,9 +17,9 @@ from clusters.actions.external.examination import (
     settings_problems,
 )
 from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     concurrent_change_error,
     require_idle,
 )
@@ -42,7 +38,7 @@ from clusters.queries.external.preview import ConnectionPreview, preview_connect
 
 
 @sensitive_variables()
-@audited("cluster.change_connection", cluster="name")
+@action("cluster.change_connection", Policy.CHANGE_CLUSTER, cluster="name")
 def change_connection(
     actor: Actor,
     name: str,
@@ -56,7 +52,6 @@ def change_connection(
     SpecError has the problems of the change, the cause of a failed connection, or the
     warnings to accept. A dry run returns those warnings and saves nothing.
     """
-    authorize(actor)
     cluster = _find_connected_cluster(name)
     require_generation(cluster, generation)
     current = _read_settings(cluster.external)
@@ -74,11 +69,10 @@ def change_connection(
         before = subjects.connection({"name": name})
         _save(cluster, settings, found)
         after = subjects.connection({"name": name})
-        record_change(
+        record_settings(
             actor,
-            "cluster.change_connection",
-            replace(before, hidden=_get_secrets(current)),
             replace(after, hidden=_get_secrets(settings)),
+            before=replace(before, hidden=_get_secrets(current)),
         )
     return preview
 

@@ -1,11 +1,10 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
-from clusters.actions.audit import audited
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     concurrent_change_error,
     get_active_operation,
     run_idempotent,
@@ -27,7 +26,7 @@ def is_disconnect(actor: Actor, name: str) -> bool:
     return is_external or bool(find_new_manager(name))
 
 
-@audited("cluster.disconnect", cluster="name")
+@action("cluster.disconnect", Policy.CHANGE_CLUSTER, cluster="name")
 def disconnect_cluster(
     actor: Actor,
     name: str,
@@ -41,7 +40,6 @@ def disconnect_cluster(
     The cluster is only contacted with `snapshot`, for a final one. It may also be one
     that another panel has taken over.
     """
-    authorize(actor)
     if confirm != name:
         text = say("Type {name} to confirm: it will be disconnected.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])

@@ -6,18 +6,15 @@ from typing import Any
 from django.db import transaction
 from django.db.models import F
 
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.lookup import find_cluster, require_generation
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
 from clusters.actions.tls.server_names import validate_server_names
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Cluster
-from clusters.models.external_rules import require_managed
 
 MAX_REPLACE_AFTER_MINUTES = 1440
 MAX_FREE_SPACE_DAYS = 365
@@ -30,7 +27,7 @@ def set_repair_paused(
     return change_cluster(actor, name, {"hands_off": hands_off}, generation)
 
 
-@audited_change("cluster.change", subjects.cluster)
+@atomic_action("cluster.change", Policy.CHANGE_MANAGED_CLUSTER, subjects.cluster)
 def change_cluster(
     actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
 ) -> Cluster:
@@ -40,8 +37,6 @@ def change_cluster(
     member is replaced, `free_space_days` the days between runs that free database
     space. None means never. `server_names` replaces the extra server names.
     """
-    authorize(actor)
-    require_managed(name)
     if problems := tuple(_validate_changes(changes)):
         raise SpecError(problems)
     cluster = find_cluster(name)

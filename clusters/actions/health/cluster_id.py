@@ -2,13 +2,11 @@
 
 from django.db import transaction
 
-from clusters.actions.audit import (
-    audited,
-    record,
-)
+from clusters.actions.audit import record
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.health.watermark import RevisionWatermark
@@ -16,14 +14,13 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
 
 
-@audited("cluster.accept_id", cluster="name")
+@action("cluster.accept_id", Policy.CHANGE_CLUSTER, cluster="name")
 def accept_cluster_id(actor: Actor, name: str, *, cluster_id: str = "") -> Cluster:
     """Accept the cluster ID and the data that all members now report.
 
     `cluster_id` is the ID that the user saw; it defaults to the last observed one.
     Raises ConflictError if the members do not report it.
     """
-    authorize(actor)
     refresh_observation(name)
     cluster = find_cluster(name)
     with transaction.atomic():  # keep a health check from overwriting this
@@ -54,7 +51,6 @@ def _accept(
         )
     record(
         actor,
-        "cluster.accept_id",
         cluster=cluster,
         old={"etcd_id": cluster.etcd_id},
         new={"etcd_id": wanted, "older_data": bool(reached.fell_to)},

@@ -2,12 +2,11 @@
 
 from typing import Self, TypeVar
 
-from clusters.actions.lookup import cluster_not_found_error, find_cluster
+from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.keyspace.errors import unconfirmed_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
-from clusters.core.names import is_dns_label
 from clusters.live_reads import errors
 from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader
 from clusters.models import Cluster, Installation
@@ -19,8 +18,6 @@ _NO_OUTCOME_CODES = (*errors.CODES, "live_read_failed")
 
 def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
     authorize(actor, level, cluster=name)
-    if not is_dns_label(name):
-        raise cluster_not_found_error(name)
     cluster = find_cluster(name)
     if cluster.serves and level == AccessLevel.VIEW:
         # The keys of a discovery store contain tokens, which viewers may not see.

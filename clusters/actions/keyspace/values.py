@@ -2,13 +2,14 @@
 
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.keyspace.client import (
     KeyspaceClient,
-    find_authorized,
     request_once,
 )
-from clusters.actions.submission import AccessLevel, Actor
+from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.keyspace.diff import diff_values
 from clusters.core.keyspace.parameters import check_number, parse_key
@@ -17,13 +18,13 @@ from clusters.core.keyspace.wire import KeyRequest
 
 
 @sensitive_variables()
-@audited("key.read", cluster="name", target="key")
+@action("key.read", Policy.READ_VALUES, cluster="name", target="key")
 def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyValue:
     """Return the key at a revision, or at the current one for 0.
 
     `core.keyspace.formats.format_value` prepares the value for display.
     """
-    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    cluster = find_cluster(name)
     found = request_once(
         cluster,
         KeyRequest.VALUE,
@@ -32,15 +33,15 @@ def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyVa
         revision=check_number(revision, "revision"),
     )
     details = {"revision": found.mod_revision}
-    record(actor, "key.read", cluster=cluster, target=found.key, new=details)
+    record(actor, cluster=cluster, target=found.key, new=details)
     return found
 
 
 @sensitive_variables()
-@audited("key.history", cluster="name", target="key")
+@action("key.history", Policy.READ_VALUES, cluster="name", target="key")
 def read_history(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyHistory:
     """Return the versions up to a revision, each with the start of its value."""
-    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    cluster = find_cluster(name)
     found = request_once(
         cluster,
         KeyRequest.HISTORY,
@@ -49,17 +50,17 @@ def read_history(actor: Actor, name: str, key: str, *, revision: int = 0) -> Key
         revision=check_number(revision, "revision"),
     )
     details = {"versions": len(found.versions)}
-    record(actor, "key.history", cluster=cluster, target=found.key, new=details)
+    record(actor, cluster=cluster, target=found.key, new=details)
     return found
 
 
 @sensitive_variables()
-@audited("key.diff", cluster="name", target="key")
+@action("key.diff", Policy.READ_VALUES, cluster="name", target="key")
 def diff_revisions(
     actor: Actor, name: str, key: str, *, old: int, new: int = 0, value_format: str = ""
 ) -> KeyDiff:
     """Compare the key at the revisions `old` and `new`; 0 is the current one."""
-    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    cluster = find_cluster(name)
     parsed = parse_key(key)
     revisions = check_number(old, "old", low=1), check_number(new, "new")
     with count_waiting_read(), KeyspaceClient(cluster) as client:
@@ -68,5 +69,5 @@ def diff_revisions(
             for revision in revisions
         )
     details = {"revisions": [before.mod_revision, after.mod_revision]}
-    record(actor, "key.diff", cluster=cluster, target=after.key, new=details)
+    record(actor, cluster=cluster, target=after.key, new=details)
     return diff_values(before, after, value_format)

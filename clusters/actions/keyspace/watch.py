@@ -3,8 +3,9 @@
 import threading
 import time
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.keyspace.client import KeyspaceClient, find_authorized
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.limits import MAX_WATCH_EVENTS
@@ -52,7 +53,7 @@ class KeyWatcher:
         self._client.close()
 
 
-@audited("key.watch", cluster="name", target="prefix")
+@action("key.watch", Policy.VIEW_CLUSTER, cluster="name", target="prefix")
 def watch_keys(
     actor: Actor,
     name: str,
@@ -70,5 +71,5 @@ def watch_keys(
     parsed = parse_prefix(prefix)
     check_number(revision, "revision")
     if with_values:
-        record(actor, "key.watch", cluster=cluster, target=key_to_text(parsed))
+        record(actor, cluster=cluster, target=key_to_text(parsed))
     return KeyWatcher(cluster, parsed, revision, with_values=with_values)

@@ -3,10 +3,13 @@
 from django.db import transaction
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
+from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
-from clusters.actions.keyspace.client import find_authorized, request_once
-from clusters.actions.submission import AccessLevel, Actor
+from clusters.actions.keyspace.client import request_once
+from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS
@@ -25,7 +28,7 @@ from clusters.models.key_rules import require_keys_writable
 
 
 @sensitive_variables()
-@audited("key.put", cluster="name", target="key")
+@action("key.put", Policy.CHANGE_CLUSTER, cluster="name", target="key")
 def put_key(
     actor: Actor, name: str, key: str, value: bytes, *, mod_revision: int
 ) -> WriteResult:
@@ -33,7 +36,7 @@ def put_key(
 
     Otherwise ConflictError `key_changed` has the current one in `extra`.
     """
-    cluster = _find_writable(actor, name)
+    cluster = _find_writable(name)
     parsed = parse_key(key)
     check_value(value)
     result = request_once(
@@ -46,7 +49,6 @@ def put_key(
     )
     _record_write(
         actor,
-        "key.put",
         cluster,
         parsed,
         old={"revision": mod_revision} if mod_revision else {},
@@ -55,10 +57,10 @@ def put_key(
     return result
 
 
-@audited("key.delete", cluster="name", target="key")
+@action("key.delete", Policy.CHANGE_CLUSTER, cluster="name", target="key")
 def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> WriteResult:
     """Delete a key if it still has `mod_revision`."""
-    cluster = _find_writable(actor, name)
+    cluster = _find_writable(name)
     parsed = parse_key(key)
     result = request_once(
         cluster,
@@ -69,7 +71,6 @@ def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> Write
     )
     _record_write(
         actor,
-        "key.delete",
         cluster,
         parsed,
         old={"revision": mod_revision},
@@ -78,7 +79,7 @@ def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> Write
     return result
 
 
-@audited("key.delete_prefix", cluster="name", target="prefix")
+@action("key.delete_prefix", Policy.CHANGE_CLUSTER, cluster="name", target="prefix")
 def delete_prefix(
     actor: Actor,
     name: str,
@@ -92,7 +93,7 @@ def delete_prefix(
 
     For the empty prefix, `confirm` must be the cluster's name.
     """
-    cluster = _find_writable(actor, name)
+    cluster = _find_writable(name)
     parsed = parse_prefix(prefix)
     if not parsed and confirm != name:
         text = say(
@@ -117,7 +118,6 @@ def delete_prefix(
     )
     _record_write(
         actor,
-        "key.delete_prefix",
         cluster,
         parsed,
         old={},
@@ -126,10 +126,10 @@ def delete_prefix(
     return result
 
 
-@audited("cluster.allow_key_writes", cluster="name")
+@action("cluster.allow_key_writes", Policy.CHANGE_CLUSTER, cluster="name")
 def set_key_writes_allowed(actor: Actor, name: str, *, allowed: bool) -> None:
     """Allow or withdraw writing the keys of an external cluster. Idempotent."""
-    cluster = find_authorized(actor, name, AccessLevel.CHANGE)
+    cluster = find_cluster(name)
     if cluster.is_managed:
         text = say(
             "{name} is a managed cluster, so writing keys is always allowed.", name=name
@@ -140,22 +140,20 @@ def set_key_writes_allowed(actor: Actor, name: str, *, allowed: bool) -> None:
         if rows.update(allows_key_writes=allowed):
             record(
                 actor,
-                "cluster.allow_key_writes",
                 cluster=cluster,
                 old={"allowed": not allowed},
                 new={"allowed": allowed},
             )
 
 
-def _find_writable(actor: Actor, name: str) -> Cluster:
-    cluster = find_authorized(actor, name, AccessLevel.CHANGE)
+def _find_writable(name: str) -> Cluster:
+    cluster = find_cluster(name)
     require_keys_writable(cluster)
     return cluster
 
 
 def _record_write(
     actor: Actor,
-    action: str,
     cluster: Cluster,
     key: bytes,
     *,
@@ -163,6 +161,8 @@ def _record_write(
     new: dict[str, int],
 ) -> None:
     """etcd has applied the write, so a database error must not report a failure."""
-    entry = build_entry(actor, action, target=key_to_text(key), cluster=cluster)
+    entry = build_entry(
+        actor, get_running_name(), target=key_to_text(key), cluster=cluster
+    )
     entry.old, entry.new = old, new
     save_if_possible(entry)

@@ -12,14 +12,12 @@ from dataclasses import asdict, replace
 
 from django.db import InterfaceError, OperationalError, connection
 
-from clusters.actions.audit import (
-    audited,
-)
 from clusters.actions.audit.reads import record_log_read
 from clusters.actions.logs.batch import LogBatch, LogNotice, MemberLine, describe_gaps
 from clusters.actions.logs.query import encode_cursors, parse_log_query
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import PanelError
 from clusters.core.logs.request import (
     MAX_TAIL,
@@ -28,12 +26,10 @@ from clusters.core.logs.request import (
     LogRecord,
     LogResult,
 )
-from clusters.core.names import is_dns_label
 from clusters.core.spec import HostKind
 from clusters.live_reads import errors
 from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader, Read
 from clusters.models import Cluster, Installation
-from clusters.models.external_rules import require_managed
 
 POLL_SECONDS = 1.0
 # Each read of a journal starts an SSH session and several programs.
@@ -44,11 +40,9 @@ ROUND_WAIT_SECONDS = 1.5
 DELAYED_SECONDS = 5.0
 
 
-@audited("logs.read", cluster="name")
+@action("logs.read", Policy.READ_LOGS, cluster="name")
 def authorize_logs(actor: Actor, name: str) -> None:
     """Raise PanelError for a viewer or an external cluster."""
-    authorize(actor, AccessLevel.READ_LOGS)
-    require_managed(name)
 
 
 class LogReader:
@@ -57,8 +51,6 @@ class LogReader:
     def __init__(self, actor: Actor, name: str, params: Mapping[str, str]) -> None:
         """Check the role and the parameters of `parse_log_query`."""
         authorize_logs(actor, name)
-        if not is_dns_label(name):
-            raise cluster_not_found_error(name)
         self._cluster = find_cluster(name)
         self._hosts = self._load_hosts()
         self._query = parse_log_query(params, list(self._hosts))

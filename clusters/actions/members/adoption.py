@@ -6,14 +6,11 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     get_active_operation,
     require_idle,
 )
@@ -26,7 +23,6 @@ from clusters.core.text import say
 from clusters.core.tls_state import INITIAL_TLS, TlsState
 from clusters.models import Cluster, Host, Member, Observation, PortLease
 from clusters.models.authorities import create_authority
-from clusters.models.external_rules import require_managed
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.models.unused_authorities import delete_unused_authorities
 
@@ -37,7 +33,12 @@ _MEMBER_FIELDS = (
 )
 
 
-@audited_change("cluster.adopt_members", subjects.cluster, always=True)
+@atomic_action(
+    "cluster.adopt_members",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    subjects.cluster,
+    always=True,
+)
 def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     """Store the members, volumes, IDs, version and options found at the last check.
 
@@ -45,8 +46,6 @@ def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     ConflictError if they have changed since. CAs that the panel lacks are not adopted,
     and must be replaced next.
     """
-    authorize(actor)
-    require_managed(name)
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().get(pk=find_cluster(name).pk)
         outdated = _get_confirmed_differences(cluster, fingerprint)

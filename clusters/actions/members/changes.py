@@ -7,9 +7,6 @@ from typing import Any
 from django.db import IntegrityError, transaction
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-)
 from clusters.actions.audit.context import add_details
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.audit.operations import get_action_name
@@ -20,9 +17,9 @@ from clusters.actions.lookup import (
     require_generation,
 )
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
-    authorize,
     concurrent_change_error,
     get_active_operation,
     run_idempotent,
@@ -44,8 +41,8 @@ from clusters.queries.recommendations.next_steps import with_advice
 _MAX_ATTEMPTS = 3
 
 
-@audited("member.replace", cluster="name", target="member")
-def replace_member(  # noqa: PLR0913 (public signature; the rest are keywords)
+@action("member.replace", Policy.CHANGE_CLUSTER, cluster="name", target="member")
+def replace_member(
     actor: Actor,
     name: str,
     member: str,
@@ -60,7 +57,6 @@ def replace_member(  # noqa: PLR0913 (public signature; the rest are keywords)
     Without `host`, it stays on its host unless that is unusable or drained.
     Raises SpecError with any problems. List a warning's code in `accept` to allow it.
     """
-    authorize(actor)
     require_permitted(name, OperationKind.REPLACE)
     request = {"name": name, "member": member, "accept": sorted(accept)}
     if host:  # omitted if empty, so old hashes still match
@@ -97,8 +93,13 @@ def _get_action_name(arguments: Arguments) -> str:
     return get_action_name(getattr(arguments["change_request"], "kind", "change"))
 
 
-@audited(_get_action_name, cluster="name", target="change_request.member")
-def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
+@action(
+    _get_action_name,
+    Policy.CHANGE_CLUSTER,
+    cluster="name",
+    target="change_request.member",
+)
+def change_members(
     actor: Actor,
     name: str,
     change_request: ChangeRequest,
@@ -114,7 +115,6 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     of quorum was accepted. `previewed` is the fingerprint of the plan that the user
     saw; any other plan raises ConflictError.
     """
-    authorize(actor)
     require_permitted(name, change_request.kind)
     request = serialize_change_request(name, change_request, accept)
     submit = partial(

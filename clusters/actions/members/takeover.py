@@ -9,9 +9,10 @@ from django.db import IntegrityError, transaction
 from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.enqueue import enqueue_credentials_test, enqueue_host_checks
 from clusters.actions.members.adoption import store_definition
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     AccessLevel,
     Actor,
@@ -42,7 +43,6 @@ from clusters.models.key_backups import install_backup, saved_backups
 from clusters.models.unused_authorities import delete_unused_authorities
 from clusters.queries.provisioning.names import is_taken
 
-_ACTION = "cluster.take_over"
 # For a worker to begin; `ask_worker` then waits for its result.
 MAX_WAIT_SECONDS = 15.0
 _MAX_ID_LENGTH = 36
@@ -73,7 +73,7 @@ def survey_takeover(actor: Actor, name: str, *, panel: str = "") -> Survey:
     )
 
 
-@audited(_ACTION, cluster="name")
+@action("cluster.take_over", Policy.MANAGE_HOSTS, cluster="name")
 def take_over_cluster(
     actor: Actor,
     name: str,
@@ -87,7 +87,6 @@ def take_over_cluster(
     No member is restarted. Workers then record the takeover on its hosts, and give the
     members of a TLS cluster new certificates: the panel lacks the keys of the old ones.
     """
-    authorize(actor, AccessLevel.MANAGE_HOSTS)
     if confirm != name:
         text = say("Type {name} to confirm the takeover.", name=name[:60])
         raise refusal("not_confirmed", text, "confirm")
@@ -104,7 +103,7 @@ def take_over_cluster(
                 "tls": spec.has_certificates,
                 "accepted": sorted({problem.code for problem in found.problems}),
             }
-            record(actor, _ACTION, cluster=cluster, new=new)
+            record(actor, cluster=cluster, new=new)
             transaction.on_commit(enqueue_host_checks)
     except (IntegrityError, Host.DoesNotExist) as error:
         raise concurrent_change_error(name) from error

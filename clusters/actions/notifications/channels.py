@@ -10,18 +10,13 @@ from typing import Any, NamedTuple
 from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
 
-from clusters.actions.audit import (
-    audited,
-    audited_change,
-    record_addition,
-    record_change,
-    subjects,
-)
+from clusters.actions.audit import record_settings, subjects
 from clusters.actions.notifications.completion import cancel_pending
 from clusters.actions.notifications.composition import create_test_delivery
+from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.alerts.notification import EventKind
-from clusters.core.errors import ConflictError, PanelError, Problem, SpecError
+from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.notifications import channel_settings
 from clusters.core.notifications.addresses import (
     WEBHOOK,
@@ -73,19 +68,12 @@ class SavedChannel(NamedTuple):
 
 def authorize_notifications(actor: Actor) -> None:
     """Raise PanelError unless the actor may see and change channels."""
-    try:
-        authorize(actor, AccessLevel.MANAGE_HOSTS)
-    except PanelError as error:
-        if error.code != "superuser_needed":
-            raise
-        text = say("Only an admin can manage notifications.")
-        raise PanelError(text, code=error.code) from error
+    authorize(actor, AccessLevel.MANAGE_NOTIFICATIONS)
 
 
-@audited("channel.add", target="request.name")
+@action("channel.add", Policy.MANAGE_NOTIFICATIONS, target="request.name")
 def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
     """Save a channel. A worker then sends it the alerts that already fire."""
-    authorize_notifications(actor)
     values = _parse(request, required=("name", "url"))
     with _unique_name(), transaction.atomic():
         limit = channel_settings.MAX_CHANNELS
@@ -97,23 +85,22 @@ def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
             )
         channel = Channel()
         saved = _save(channel, values)
-        record_addition(actor, "channel.add", subjects.describe_channel(channel))
+        record_settings(actor, subjects.describe_channel(channel))
         return saved
 
 
-@audited("channel.change", subjects.channel)
+@action("channel.change", Policy.MANAGE_NOTIFICATIONS, subjects.channel)
 def change_channel(
     actor: Actor, reference: Reference, request: ChannelRequest
 ) -> SavedChannel:
     """Change the given settings. A webhook keeps its secret when its URL changes."""
-    authorize_notifications(actor)
     find_channel(reference)
     values = _parse(request)
     with _unique_name(), _locked(reference) as channel:
         before = subjects.describe_channel(channel)
         saved = _save(channel, values)
         after = subjects.describe_channel(channel)
-        record_change(actor, "channel.change", before, after)
+        record_settings(actor, after, before=before)
         if "url" in values or not channel.is_enabled:
             cancel_pending(channel)
         if "url" in values:
@@ -122,10 +109,9 @@ def change_channel(
         return saved
 
 
-@audited_change("channel.replace_secret", subjects.channel)
+@atomic_action("channel.replace_secret", Policy.MANAGE_NOTIFICATIONS, subjects.channel)
 def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
     """Generate a new signing secret. Later attempts use only the new one."""
-    authorize_notifications(actor)
     with _locked(reference) as channel:
         stored = read_secrets(channel)
         if stored is None:
@@ -139,10 +125,11 @@ def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
     return SavedChannel(channel.pk, secret)
 
 
-@audited_change("channel.test", subjects.channel, always=True)
+@atomic_action(
+    "channel.test", Policy.MANAGE_NOTIFICATIONS, subjects.channel, always=True
+)
 def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
     """Have a worker make one attempt, even if the channel is disabled."""
-    authorize_notifications(actor)
     with _locked(reference) as channel:
         row = Channel.objects.filter(pk=channel.pk)
         row.update(due_at=Now())
@@ -150,10 +137,9 @@ def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
         return waiting.first() or create_test_delivery(channel, database_now(row))
 
 
-@audited_change("channel.remove", subjects.channel)
+@atomic_action("channel.remove", Policy.MANAGE_NOTIFICATIONS, subjects.channel)
 def remove_channel(actor: Actor, reference: Reference) -> None:
     """Remove a channel with its outbox and delivery log."""
-    authorize_notifications(actor)
     with _locked(reference) as channel:
         channel.delete()
 

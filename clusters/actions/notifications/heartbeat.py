@@ -4,11 +4,8 @@ from collections.abc import Callable
 
 from django.db.models.functions import Now
 
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
-from clusters.actions.notifications.channels import authorize_notifications
+from clusters.actions.audit import subjects
+from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import Actor
 from clusters.core.notifications.addresses import normalize_url, parse_http_url
 from clusters.core.notifications.message import Outgoing, SendResult
@@ -18,9 +15,8 @@ from clusters.queries.notifications.channels import KEY_LOST
 from clusters.queries.notifications.heartbeat import INTERVAL_SECONDS, pause_reason
 
 
-@audited_change("heartbeat.set", subjects.heartbeat)
+@atomic_action("heartbeat.set", Policy.MANAGE_NOTIFICATIONS, subjects.heartbeat)
 def set_heartbeat(actor: Actor, url: str) -> None:
-    authorize_notifications(actor)
     address = parse_http_url(normalize_url(url))
     values: dict[str, object] = {
         "redacted_url": address.redacted,
@@ -32,9 +28,8 @@ def set_heartbeat(actor: Actor, url: str) -> None:
     Heartbeat.objects.update_or_create(pk=1, defaults=values)
 
 
-@audited_change("heartbeat.remove", subjects.heartbeat)
+@atomic_action("heartbeat.remove", Policy.MANAGE_NOTIFICATIONS, subjects.heartbeat)
 def remove_heartbeat(actor: Actor) -> None:
-    authorize_notifications(actor)
     Heartbeat.objects.all().delete()
 
 

@@ -6,14 +6,11 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.actions.audit import (
-    audited,
-    record,
-    subjects,
-)
+from clusters.actions.audit import record, subjects
 from clusters.actions.audit.entries import ClusterReference
 from clusters.actions.enqueue import enqueue_operation
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.models import Event, Operation
@@ -28,10 +25,9 @@ UNFINISHED_STATES = (
 )
 
 
-@audited("operation.cancel", subjects.operation)
+@action("operation.cancel", Policy.CHANGE_OPERATION, subjects.operation)
 def cancel_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Request cancellation at the next step boundary. Idempotent."""
-    authorize(actor)
     return request_cancellation(actor, find_operation(operation_id))
 
 

@@ -9,14 +9,12 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.actions.audit import (
-    audited_change,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.login_retries import retry_rejected_logins
 from clusters.actions.operations.cancellation import find_operation
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, atomic_action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
 from clusters.models import Event, Operation
@@ -26,10 +24,9 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
 
-@audited_change("operation.pause", subjects.operation)
+@atomic_action("operation.pause", Policy.CHANGE_OPERATION, subjects.operation)
 def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Request a pause before the next member. Idempotent."""
-    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         if not operation.pause_actor:
@@ -40,13 +37,12 @@ def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-@audited_change("operation.resume", subjects.operation)
+@atomic_action("operation.resume", Policy.CHANGE_OPERATION, subjects.operation)
 def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Resume an operation with a fresh deadline.
 
     The steps of a member that failed to come back are run again.
     """
-    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         require_permitted(operation.cluster_name, operation.kind)
@@ -61,7 +57,9 @@ def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-@audited_change("operation.roll_back_member", subjects.operation)
+@atomic_action(
+    "operation.roll_back_member", Policy.CHANGE_OPERATION, subjects.operation
+)
 def roll_back_member(
     actor: Actor, operation_id: uuid.UUID, *, member: str = ""
 ) -> Operation:
@@ -69,7 +67,6 @@ def roll_back_member(
 
     `member` is the one that the user was shown; no other is rolled back.
     """
-    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         if not operation.takes_back:

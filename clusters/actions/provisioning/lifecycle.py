@@ -6,20 +6,17 @@ from typing import Any
 from django.db import IntegrityError, transaction
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import (
-    audited,
-    subjects,
-)
+from clusters.actions.audit import subjects
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.external.disconnect import disconnect_cluster, is_disconnect
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.restored_keys import restore_authorities
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import (
     Actor,
-    authorize,
     concurrent_change_error,
     get_active_operation,
     require_idle,
@@ -60,7 +57,7 @@ from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 _MAX_ATTEMPTS = 3
 
 
-@audited("cluster.create", cluster="request.name")
+@action("cluster.create", Policy.CHANGE_PANEL, cluster="request.name")
 def create_cluster(
     actor: Actor, request: ClusterRequest, *, previewed: str = ""
 ) -> Operation:
@@ -69,7 +66,6 @@ def create_cluster(
     `previewed` is the fingerprint of the plan that the user saw. If the plan now
     differs, nothing is saved and ConflictError carries the difference.
     """
-    authorize(actor)
     create = partial(_create, actor, request, previewed)
     return run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
 
@@ -121,7 +117,7 @@ def _get_delete_action_name(arguments: Arguments) -> str:
     return "cluster.disconnect" if is_external or is_taken_over else "cluster.delete"
 
 
-@audited(_get_delete_action_name, cluster="name")
+@action(_get_delete_action_name, Policy.CHANGE_CLUSTER, cluster="name")
 def delete_cluster(
     actor: Actor,
     name: str,
@@ -138,7 +134,6 @@ def delete_cluster(
     automatic repair is preempted. With `skip_unreachable`, members and data on hosts
     that cannot be reached are left there. An external cluster is only disconnected.
     """
-    authorize(actor)
     if is_disconnect(actor, name):
         return disconnect_cluster(
             actor, name, confirm=confirm, generation=generation, snapshot=snapshot

@@ -7,12 +7,10 @@ from typing import TYPE_CHECKING
 from django.db import transaction
 from django.utils import timezone
 
-from clusters.actions.audit import (
-    audited,
-    record,
-)
+from clusters.actions.audit import record
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.text import say
@@ -25,7 +23,6 @@ from clusters.core.tls.client_certificates import (
 )
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.authorities import TlsKeysLostError, signing_pair
-from clusters.models.external_rules import require_managed
 from clusters.queries.advisory import report_advisory
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.tls.client_certificates import (
@@ -40,7 +37,12 @@ if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
 
 
-@audited("certificate.issue", cluster="cluster_name", target="name")
+@action(
+    "certificate.issue",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="cluster_name",
+    target="name",
+)
 def issue_certificate(
     actor: Actor,
     cluster_name: str,
@@ -56,8 +58,6 @@ def issue_certificate(
     from clusters.pki.certificates import Subject, issue
     from clusters.pki.inspection import describe
 
-    authorize(actor)
-    require_managed(cluster_name)
     name = name.strip()
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().filter(name=cluster_name).first()
@@ -85,7 +85,7 @@ def issue_certificate(
             "expires_at": row.expires_at,
             "for_gateway": for_gateway,
         }
-        record(actor, "certificate.issue", target=name, cluster=cluster, new=new)
+        record(actor, target=name, cluster=cluster, new=new)
         return IssuedCertificate(
             **asdict(build_row(row, trusted_by_any(spec))),
             ca=ca_bundle(cluster_name),
@@ -94,11 +94,14 @@ def issue_certificate(
         )
 
 
-@audited("certificate.revoke", cluster="cluster_name", target="serial")
+@action(
+    "certificate.revoke",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="cluster_name",
+    target="serial",
+)
 def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
     """Add a certificate to the members' revocation list, unless it is on it."""
-    authorize(actor)
-    require_managed(cluster_name)
     with transaction.atomic():
         cluster = find_cluster(cluster_name)
         row = find_certificate(cluster, serial)
@@ -106,9 +109,7 @@ def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
         if unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name):
             request_delivery(cluster)
             new = {"serial": row.serial}
-            record(
-                actor, "certificate.revoke", target=row.name, cluster=cluster, new=new
-            )
+            record(actor, target=row.name, cluster=cluster, new=new)
     if warning := find_revocation_warning(cluster_name):
         report_advisory([warning])  # a revocation never waits for an acceptance
 

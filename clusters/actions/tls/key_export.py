@@ -4,12 +4,10 @@ from dataclasses import replace
 
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import (
-    audited,
-    record,
-)
+from clusters.actions.audit import record
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.exports.tls_files import build_key_script, script_name
 from clusters.core.text import say
@@ -20,13 +18,17 @@ from clusters.queries.hosts.candidates import host_candidates
 
 
 @sensitive_variables()
-@audited("cluster.export_keys", cluster="name", target="format_name")
+@action(
+    "cluster.export_keys",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="name",
+    target="format_name",
+)
 def export_keys(actor: Actor, name: str, format_name: str) -> Export:
     """Return one script per host that installs the TLS files for an export format.
 
     It has the members' keys, but not those of the CAs.
     """
-    authorize(actor)
     exported = export_cluster(name, format_name)
     if not exported.key_scripts:
         text = say("This export uses no TLS files, so it has no keys.")
@@ -42,5 +44,5 @@ def export_keys(actor: Actor, name: str, format_name: str) -> Export:
         )
         for host in spec.hosts
     }
-    record(actor, "cluster.export_keys", target=format_name, cluster=name)
+    record(actor, target=format_name, cluster=name)
     return replace(exported, media="text/x-shellscript", files=tuple(scripts.items()))

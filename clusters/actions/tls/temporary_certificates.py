@@ -5,9 +5,10 @@ from datetime import datetime, timedelta
 
 from django.utils import timezone
 
-from clusters.actions.audit import audited, record
+from clusters.actions.audit import record
 from clusters.actions.lookup import find_cluster
-from clusters.actions.submission import Actor, authorize
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
 from clusters.actions.tls.client_certificates import find_signer
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import SpecError
@@ -18,10 +19,7 @@ from clusters.core.tls.temporary_certificates import (
     validate_temporary_request,
 )
 from clusters.models import AuthObservation, Cluster
-from clusters.models.external_rules import require_managed
 from clusters.queries.texts import translate
-
-_ACTION = "certificate.issue_temporary"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,7 +34,12 @@ class TemporaryCertificate:
     note: str
 
 
-@audited(_ACTION, cluster="cluster_name", target="name")
+@action(
+    "certificate.issue_temporary",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="cluster_name",
+    target="name",
+)
 def issue_temporary_certificate(
     actor: Actor, cluster_name: str, *, name: str = "", minutes: int = DEFAULT_MINUTES
 ) -> TemporaryCertificate:
@@ -47,8 +50,6 @@ def issue_temporary_certificate(
     from clusters.pki.certificates import Subject, issue
     from clusters.pki.inspection import describe
 
-    authorize(actor, cluster=cluster_name)
-    require_managed(cluster_name)
     cluster = find_cluster(cluster_name)
     name = name or default_common_name(actor.user.get_username() if actor.user else "")
     if problems := tuple(validate_temporary_request(name, minutes)):
@@ -57,7 +58,7 @@ def issue_temporary_certificate(
     pair = issue(find_signer(cluster), subject, timezone.now(), lifetime)
     leaf = describe(pair.certificate)
     details = {"serial": leaf.serial, "expires_at": leaf.not_after.isoformat()}
-    record(actor, _ACTION, cluster=cluster, target=name, new=details)
+    record(actor, cluster=cluster, target=name, new=details)
     return TemporaryCertificate(
         name=name,
         serial=leaf.serial,

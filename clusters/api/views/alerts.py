@@ -173,7 +173,7 @@ class SilenceDetail(ApiView):
 class ExpireSilence(ApiView):
     """Ends a silence."""
 
-    token_scope = TokenScope.FILTERED
+    performs = actions.expire_silence
 
     @extend_schema(
         operation_id="expire_silence",

@@ -21,7 +21,7 @@ from clusters.api.responses.certificates import (
     IssuedCertificateAnswer,
 )
 from clusters.api.schema import page_serializer
-from clusters.api.views.changes import ManagedClusterApiView
+from clusters.api.views.changes import ClusterApiView, ManagedClusterApiView
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.queries.tls.client_certificates import (
     ca_bundle,
@@ -84,8 +84,10 @@ class Certificate(ManagedClusterApiView):
         return Response(serialize(CertificateAnswer, certificate_row(name, serial)))
 
 
-class Revoke(ManagedClusterApiView):
+class Revoke(ClusterApiView):
     """Revoke a client certificate."""
+
+    performs = revoke_certificate
 
     @extend_schema(
         operation_id="revoke_certificate",

@@ -51,6 +51,7 @@ class ClusterApiView(ApiView):
     """Base view for URLs that contain a cluster name."""
 
     token_scope = TokenScope.CLUSTER
+    is_managed_only = False
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
@@ -58,13 +59,12 @@ class ClusterApiView(ApiView):
             raise NotFoundError(
                 say("There is no such cluster."), code="no_such_cluster"
             )
+        if self.is_managed_only:
+            require_managed(kwargs["name"])
 
 
 class ManagedClusterApiView(ClusterApiView):
     """Base view for URLs that do not apply to an external cluster."""
 
+    is_managed_only = True
     reads_can_conflict = True
-
-    def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
-        super().initial(request, *args, **kwargs)
-        require_managed(kwargs["name"])

@@ -8,8 +8,8 @@ from rest_framework import status
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters import actions
 from clusters.actions.members.takeover import survey_takeover, take_over_cluster
+from clusters.actions.policy import authorize_action
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.adoption import ClusterTakeoverBody
@@ -42,7 +42,7 @@ class TakeOverCluster(ApiView):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        actions.authorize_host_changes(self.get_actor())
+        authorize_action(self.get_actor(), take_over_cluster)
         query = parse_query(request, DryRunQuery)
         body = ClusterTakeoverBody(data=request.data or {})
         body.is_valid(raise_exception=True)

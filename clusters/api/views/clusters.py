@@ -40,7 +40,6 @@ from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
     ClusterApiView,
-    ManagedClusterApiView,
     accepted_response,
     idempotency_key,
 )
@@ -174,8 +173,10 @@ class Space(ClusterApiView):
         return Response(serialize(SpaceAnswer, queries.database_space(name)))
 
 
-class Adopt(ManagedClusterApiView):
+class Adopt(ClusterApiView):
     """Update an outdated definition from the running members."""
+
+    performs = actions.adopt_members
 
     @extend_schema(
         operation_id="adopt_members",

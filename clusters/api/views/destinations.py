@@ -12,10 +12,8 @@ from rest_framework.response import Response
 from clusters import actions, queries
 from clusters.actions.backups.destinations import (
     approve_archives,
-    authorize_archive_approval,
-    authorize_key_approval,
 )
-from clusters.actions.token_scope import TokenScope
+from clusters.actions.policy import authorize_action
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.destinations import (
@@ -117,7 +115,7 @@ class KeyApproval(ApiView):
         responses=PlaceAnswer,
     )
     def put(self, request: Request, name: str) -> Response:
-        authorize_key_approval(self.get_actor())
+        authorize_action(self.get_actor(), actions.approve_destination)
         parse_query(request, NoQuery)
         body = KeyApprovalBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -139,7 +137,7 @@ class ArchiveApproval(ApiView):
         responses=PlaceAnswer,
     )
     def put(self, request: Request, name: str) -> Response:
-        authorize_archive_approval(self.get_actor())
+        authorize_action(self.get_actor(), approve_archives)
         parse_query(request, NoQuery)
         body = ArchiveApprovalBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -175,7 +173,7 @@ class SyncDestination(ApiView):
 class Fetch(ApiView):
     """Copy a snapshot from a destination to the panel's disk."""
 
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.fetch_snapshot
 
     @extend_schema(
         operation_id="fetch_snapshot",

@@ -17,7 +17,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.base import ApiView
 from clusters.api.host_header import get_request_host, validate_request_host
@@ -121,7 +121,7 @@ class NewDiscoveryUrl(ApiView):
         address = request.META.get("REMOTE_ADDR", "")
         anonymous = Actor(user=None, via=Via.REST, address=address)
         actor = anonymous if user is None else self.get_actor()
-        authorize(actor)
+        authorize_action(actor, actions.new_token)
         stores = _stores_available_to(user)
         query = NewQuery(data={name: value for name, value in given.items() if value})
         query.is_valid(raise_exception=True)

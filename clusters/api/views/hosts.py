@@ -9,6 +9,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.policy import authorize_action
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.hosts import HostBody, HostChangeBody, HostDeleteQuery
@@ -42,7 +43,7 @@ class Hosts(ApiView):
         },
     )
     def post(self, request: Request) -> Response:
-        actions.authorize_host_changes(self.get_actor())
+        authorize_action(self.get_actor(), actions.add_host)
         parse_query(request, NoQuery)
         body = HostBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -76,7 +77,7 @@ class HostDetail(ApiView):
         responses=HostDetailAnswer,
     )
     def patch(self, request: Request, name: str) -> Response:
-        actions.authorize_host_changes(self.get_actor())
+        authorize_action(self.get_actor(), actions.change_host)
         parse_query(request, NoQuery)
         body = HostChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -91,7 +92,7 @@ class HostDetail(ApiView):
         responses={204: OpenApiResponse(description="The machine is not changed.")},
     )
     def delete(self, request: Request, name: str) -> Response:
-        actions.authorize_host_changes(self.get_actor())
+        authorize_action(self.get_actor(), actions.remove_host)
         accept = parse_query(request, HostDeleteQuery)["accept"]
         actions.remove_host(self.get_actor(), name, accept=accept.split(","))
         return Response(status=status.HTTP_204_NO_CONTENT)

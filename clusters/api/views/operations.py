@@ -70,7 +70,7 @@ class OneOperation(ApiView):
 class Cancel(ApiView):
     """Cancel an operation at its next step."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.cancel_operation
 
     @extend_schema(
         operation_id="cancel_operation",
@@ -88,7 +88,7 @@ class Cancel(ApiView):
 class Pause(ApiView):
     """Pause an operation before the next member."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.pause_operation
 
     @extend_schema(
         operation_id="pause_operation",
@@ -110,7 +110,7 @@ class Pause(ApiView):
 class Resume(ApiView):
     """Resume a paused operation."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.resume_operation
 
     @extend_schema(
         operation_id="resume_operation",
@@ -129,7 +129,7 @@ class Resume(ApiView):
 class RollBackMember(ApiView):
     """Roll back the most recently changed member of a paused operation."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.roll_back_member
 
     @extend_schema(
         operation_id="roll_back_member",
@@ -149,7 +149,7 @@ class RollBackMember(ApiView):
 class Dismiss(ApiView):
     """Dismiss a failed operation from the overview page."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.dismiss_failure
 
     @extend_schema(
         operation_id="dismiss_operation",
@@ -168,7 +168,7 @@ class Dismiss(ApiView):
 class Retry(ApiView):
     """Retry an operation as a new one."""
 
-    token_scope = TokenScope.OPERATION
+    performs = actions.retry_operation
 
     @extend_schema(
         operation_id="retry_operation",

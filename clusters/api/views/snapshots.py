@@ -49,7 +49,6 @@ from clusters.api.views.changes import (
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.models.cluster_scope import ClusterScope
-from clusters.models.external_rules import require_managed
 from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
@@ -188,7 +187,7 @@ class Snapshot(ApiView):
 class Verify(ApiView):
     """Verify a snapshot by a test restore."""
 
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.verify_snapshot
 
     @extend_schema(
         operation_id="verify_snapshot",
@@ -208,7 +207,7 @@ class Verify(ApiView):
 class Restore(ApiView):
     """Restore a snapshot, as a new cluster or in place."""
 
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.restore_in_place
 
     @extend_schema(
         operation_id="restore_snapshot",
@@ -260,6 +259,8 @@ class Restore(ApiView):
 class UndoRestore(ClusterApiView):
     """Return a cluster to its pre-restore data."""
 
+    performs = actions.undo_restore
+
     @extend_schema(
         operation_id="undo_restore",
         summary="Undo a restore in place",
@@ -268,7 +269,6 @@ class UndoRestore(ClusterApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
-        require_managed(name)
         parse_query(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -313,6 +313,8 @@ class Recover(ClusterApiView):
 
 class Download(ApiView):
     """Download a snapshot file for `etcdutl snapshot restore`."""
+
+    performs = actions.open_snapshot
 
     token_scope = TokenScope.SNAPSHOT
     renderer_classes = (*ApiView.renderer_classes, FileRenderer)

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 
 
@@ -18,8 +16,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Accept the members' current cluster ID and data.")
     examples = ("shop", "shop --cluster-id 8f2a2ec5c0087dcb")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.accept_cluster_id
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -7,7 +7,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.notifications.channels import ChannelRequest
-from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -20,7 +19,7 @@ class Command(PanelCommand):
         "on-call --url-file url.txt",
         "pager --url-file - --min-severity critical",
     )
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.add_channel
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

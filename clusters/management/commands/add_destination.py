@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
 from clusters.core.backups.destinations import build_destination_request
 from clusters.management.base import ExitCode, PanelCommand
@@ -35,7 +34,7 @@ class Command(PanelCommand):
         "nas /mnt/nas/etcd --passphrase-file passphrase.txt",
         "s3 s3://etcd --access-key ID --secret-key-file key",
     )
-    access = AccessLevel.CHANGE
+    performs = actions.add_destination
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))

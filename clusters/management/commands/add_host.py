@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.core.hosts.fields import HOST_FIELDS
 from clusters.core.hosts.settings import guess_kind
 from clusters.management.base import ExitCode, PanelCommand
@@ -24,7 +23,7 @@ class Command(PanelCommand):
         "db2 admin@10.0.0.12 --kind docker --private-key-file key",
         "db3 db3 --ca-file ca --certificate-file crt --key-file key",
     )
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.add_host
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     add_user_argument,
     create_password_link,
@@ -21,7 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Add a user, and print a link to set the password.")
     examples = ("ann", "bob --role viewer")
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.add_user
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 
 
@@ -18,8 +16,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Update an outdated configuration from the running members.")
     examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.adopt_members
+    is_managed_only = False  # nothing precedes the action, which records its refusal
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

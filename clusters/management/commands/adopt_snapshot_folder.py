@@ -6,7 +6,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 
 
@@ -15,7 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)
-    access = AccessLevel.CHANGE
+    performs = actions.adopt_snapshot_folder
 
     def run(self, args: Namespace) -> ExitCode:
         root = actions.adopt_snapshot_folder(self.actor)

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions import set_maintenance_allowed
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.external.maintenance import maintenance_view
 
@@ -19,8 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Allow maintenance of an external cluster.")
     examples = ("prod", "prod --withdraw")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = set_maintenance_allowed
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

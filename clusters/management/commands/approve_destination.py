@@ -9,7 +9,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.backups.destinations import approve_archives
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, key_notes, wait_for_sync
 from clusters.queries.backups.destinations import passphrase_entered_by
@@ -22,7 +21,7 @@ class Command(PanelCommand):
         "Approve an encrypted destination for CA keys or panel archives."
     )
     examples = ("offsite", "offsite --withdraw", "offsite --archives")
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.approve_destination
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))

@@ -15,7 +15,7 @@ class Command(OperationControlCommand):
     help = gettext_noop("Cancel an operation; a create is rolled back.")
     examples = ("shop --wait", "1f3a9c2e")
     expected_states = (OperationState.CANCELLED.value,)
-    action = staticmethod(actions.cancel_operation)
+    performs = actions.cancel_operation
 
     def started_message(self) -> str:
         return _("Cancelling: %(kind)s of %(cluster)s.")

@@ -8,7 +8,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.notifications.channels import ChannelRequest
-from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -18,7 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Change, disable or enable a notification channel.")
     examples = ("on-call --disable", "on-call --url-file url.txt --language zh-hans")
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.change_channel
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

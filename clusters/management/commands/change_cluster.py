@@ -9,8 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.quantities import DAY, MINUTE
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.durations import NEVER, interval
@@ -25,9 +23,7 @@ class Command(PanelCommand):
         "shop --repair off",
         "shop --server-name etcd.example.com",
     )
-    is_managed_only = True
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.change_cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

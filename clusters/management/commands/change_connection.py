@@ -9,8 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import Problem, SpecError
 from clusters.core.external.request import ConnectionChange
 from clusters.core.text import say
@@ -33,8 +31,7 @@ class Command(PanelCommand):
         "pg --endpoints db1:2379,db2:2379 --user root",
         "edge --via '' --dry-run",
     )
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.change_connection
 
     def add_arguments(self, parser: CommandParser) -> None:
         rule = _("An omitted flag keeps its setting, and an empty value removes it.")

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, wait_for_sync
 from clusters.management.files import read_text_file
@@ -19,7 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the access key of a bucket.")
     examples = ("s3 --access-key AKIA… --secret-key-file key.txt",)
-    access = AccessLevel.CHANGE
+    performs = actions.change_key
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))

@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
@@ -31,7 +30,7 @@ class Command(PanelCommand):
         "db1 --host-key SHA256:…",
         "db1 --undrain",
     )
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.change_host
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))

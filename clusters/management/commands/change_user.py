@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users
-from clusters.actions.submission import AccessLevel
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.accounts import (
@@ -23,7 +22,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Rename, disable or enable a user, or change the role.")
     examples = ("ann --role admin", "bob --no-active")
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.update_user
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

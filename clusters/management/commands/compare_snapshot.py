@@ -10,7 +10,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.backups.key_comparison import compare_snapshot, diff_snapshot_key
-from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.key_comparison import (
     DIFFERENCES,
@@ -34,8 +33,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Compare a snapshot with the keys of a running cluster.")
     examples = ("shop --prefix /config/", "1f3a9c2e --key /config/limits")
-    access = AccessLevel.READ_VALUES
-    token_scope = TokenScope.SNAPSHOT
+    performs = compare_snapshot
+    token_scope = TokenScope.SNAPSHOT  # the snapshot implies the cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_subject_arguments(parser)

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.core.errors import SpecError
 from clusters.core.external.request import ConnectRequest
 from clusters.core.provisioning.validation import unaccepted_problems
@@ -33,7 +32,7 @@ class Command(OperationStartCommand):
         "k8s --cacert ca.crt --cert c.crt --key c.key",
         "edge --endpoints 127.0.0.1:2379 --via m1 --dry-run",
     )
-    access = AccessLevel.CHANGE
+    performs = actions.connect_cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         rule = _("etcdctl's environment variables fill in for missing flags.")

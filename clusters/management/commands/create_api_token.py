@@ -10,7 +10,6 @@ from django.utils.translation import gettext_noop
 from clusters import actions
 from clusters.actions.accounts import token_listing
 from clusters.actions.accounts.api_tokens import MAX_DAYS
-from clusters.actions.submission import AccessLevel
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management import durations
@@ -22,7 +21,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Create an API token for a user and print it.")
     examples = ("--user admin --name ci", "--name grafana --read-only --cluster shop")
-    access = AccessLevel.MANAGE_TOKENS
+    performs = actions.new_api_token
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

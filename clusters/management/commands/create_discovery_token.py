@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.network.urls import url_problem
 from clusters.management.base import ExitCode, PanelCommand
@@ -20,7 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Create a discovery token in a store that the panel runs.")
     examples = ("--size 3",)
-    access = AccessLevel.CHANGE
+    performs = actions.new_token
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

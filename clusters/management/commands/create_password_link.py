@@ -5,7 +5,7 @@ from argparse import Namespace
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
-from clusters.actions.submission import AccessLevel
+from clusters.actions.accounts.named_users import create_password_path
 from clusters.management.accounts import (
     add_user_argument,
     create_password_link,
@@ -18,7 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Print a one-time link at which a user sets a password.")
     examples = ("ann",)
-    access = AccessLevel.MANAGE_USERS
+    performs = create_password_path
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

@@ -9,7 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.core.discovery_config import StoreAccess
 from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
@@ -39,7 +38,7 @@ class Command(OperationStartCommand):
         "etcd-discovery --wait",
         "ours --protocol v3 --member-url https://10.0.0.5:2379",
     )
-    access = AccessLevel.CHANGE
+    performs = actions.add_external_store
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=translate(STORE_FIELDS["name"].help))

@@ -7,8 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import add_accept
 from clusters.queries.lookup import find_snapshot
@@ -19,8 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Delete a snapshot.")
     examples = ("1f3a9c2e",)
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.delete_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation
@@ -21,7 +20,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Delete a discovery store, or remove an external one.")
     examples = ("etcd-discovery --confirm etcd-discovery --wait",)
-    access = AccessLevel.CHANGE
+    performs = actions.delete_store
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the store"))

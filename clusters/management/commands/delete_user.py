@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     add_user_argument,
 )
@@ -20,7 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Delete a user and their API tokens.")
     examples = ("bob --confirm bob",)
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.remove_user
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

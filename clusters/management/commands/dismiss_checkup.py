@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.checkup.report import checkup_report
 
@@ -19,8 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Dismiss an item of a cluster's check-up.")
     examples = ("shop even_size", "shop even_size --restore")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.dismiss_checkup_item
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

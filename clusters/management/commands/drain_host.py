@@ -11,7 +11,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.actions.drain import Drain, drain_host
-from clusters.actions.submission import AccessLevel
 from clusters.core.members.move_arguments import (
     DRAIN_HOSTS,
     WAIT_FOR_CLIENTS,
@@ -35,7 +34,7 @@ class Command(ProvisioningCommand):
 
     help = gettext_noop("Move all members off a host, and give it no new ones.")
     examples = ("m1 --dry-run", "m1 --to m4 --wait")
-    access = AccessLevel.MANAGE_HOSTS
+    performs = drain_host
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.alerts.silences import find_silence, silence_row
 
@@ -19,8 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("End a silence now.")
     examples = ("3f2a9c1e",)
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.FILTERED
+    performs = actions.expire_silence
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("silence", help=_("ID of the silence, or its beginning"))

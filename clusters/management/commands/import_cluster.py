@@ -10,7 +10,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.core.compose.decoding import decode
 from clusters.core.compose.tokens import TokenChoice
 from clusters.core.errors import SpecError
@@ -31,7 +30,7 @@ class Command(ProvisioningCommand):
         "compose.yml --name shop --dry-run",
         "compose.yml --name shop --wait",
     )
-    access = AccessLevel.CHANGE
+    performs = actions.import_cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("file", help=_("a Compose file; - for standard input"))

@@ -11,12 +11,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions import Actor
-from clusters.actions.submission import AccessLevel
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
 )
-from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import SpecError
 from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS
@@ -32,9 +30,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Issue a client certificate and write its files.")
     examples = ("shop app", "shop patroni --for-gateway --to certs")
-    is_managed_only = True
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = issue_certificate
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

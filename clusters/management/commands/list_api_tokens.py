@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import token_listing
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     token_table,
 )
@@ -20,7 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List your API tokens; as an admin, those of all users.")
     examples = ("", "--user ann")
-    access = AccessLevel.MANAGE_TOKENS
+    performs = token_listing.list_api_tokens
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("--user", default="", help=_("only those of this user"))

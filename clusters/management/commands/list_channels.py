@@ -19,7 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List notification channels.")
     examples = ("",)
-    access = AccessLevel.MANAGE_HOSTS
+    access = AccessLevel.MANAGE_NOTIFICATIONS
 
     def run(self, args: Namespace) -> ExitCode:
         rows = channel_list()

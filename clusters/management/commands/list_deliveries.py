@@ -22,7 +22,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the delivery log of a notification channel.")
     examples = ("on-call",)
-    access = AccessLevel.MANAGE_HOSTS
+    access = AccessLevel.MANAGE_NOTIFICATIONS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     user_table,
 )
@@ -19,7 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List the panel's users and their roles.")
     examples = ("",)
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.list_users
 
     def run(self, args: Namespace) -> ExitCode:
         users = named_users.list_users(self.actor)

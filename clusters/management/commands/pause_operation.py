@@ -14,7 +14,7 @@ class Command(OperationControlCommand):
     examples = ("shop --wait", "1f3a9c2e")
     expected_states = ()
     expects_pause = True
-    action = staticmethod(actions.pause_operation)
+    performs = actions.pause_operation
 
     def started_message(self) -> str:
         return _("Pausing: %(kind)s of %(cluster)s. It stops before the next member.")

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.queries.lookup import find_snapshot
@@ -20,8 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Pin a snapshot, so that the panel never deletes it.")
     examples = ("1f3a9c2e", "1f3a9c2e --off")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.pin_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)

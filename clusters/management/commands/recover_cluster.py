@@ -9,8 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.operation_start import OperationStartCommand
@@ -29,8 +27,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --dry-run", "shop --wait", "shop --hosts rack2 --wait")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.recover_cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

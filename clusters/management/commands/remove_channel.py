@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.notifications.channels import (
@@ -21,7 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a notification channel.")
     examples = ("on-call",)
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.remove_channel
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import read_confirmation
 
@@ -18,7 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a backup destination; its copies are kept.")
     examples = ("offsite --confirm offsite",)
-    access = AccessLevel.CHANGE
+    performs = actions.remove_destination
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))

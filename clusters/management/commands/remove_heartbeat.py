@@ -5,7 +5,6 @@ from argparse import Namespace
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -15,7 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Stop requesting the heartbeat URL.")
     examples = ("",)
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.remove_heartbeat
 
     def run(self, args: Namespace) -> ExitCode:
         actions.remove_heartbeat(self.actor)

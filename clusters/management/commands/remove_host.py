@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.hosts import host_json
 from clusters.management.prompts import add_accept
@@ -18,7 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a host that has no members.")
     examples = ("db1", "db1 --accept host_has_data")
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.remove_host
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))

@@ -6,7 +6,6 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -16,7 +15,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the signing secret of a webhook.")
     examples = ("on-call",)
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.replace_channel_secret
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

@@ -7,7 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import add_accept, with_accepted_warnings
 
@@ -17,7 +16,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the panel's SSH key and print the new public key.")
     examples = ("--accept key_in_use",)
-    access = AccessLevel.MANAGE_HOSTS
+    performs = actions.replace_panel_key
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_accept(parser)

@@ -10,7 +10,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions.backups.restore_dry_run import preview_restore_in_place
-from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.request import ClusterRequest
@@ -42,8 +41,7 @@ class Command(OperationStartCommand):
         "shop --in-place --dry-run",
         "1f3a9c2e --in-place --wait",
     )
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.restore_in_place
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)

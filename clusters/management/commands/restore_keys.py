@@ -39,8 +39,8 @@ class Command(OperationStartCommand):
         "shop --prefix /config/ --changed --wait",
         "1f3a9c2e --key /config/limits --wait",
     )
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = restore_keys
+    token_scope = TokenScope.SNAPSHOT  # the snapshot implies the cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_subject_arguments(parser)

@@ -13,7 +13,7 @@ class Command(OperationControlCommand, ProvisioningCommand):
 
     help = gettext_noop("Resume a paused operation.")
     examples = ("shop --wait", "1f3a9c2e")
-    action = staticmethod(actions.resume_operation)
+    performs = actions.resume_operation
 
     def started_message(self) -> str:
         return _("Resumed: %(kind)s of %(cluster)s.")

@@ -19,6 +19,7 @@ class Command(OperationControlCommand, ProvisioningCommand):
 
     help = gettext_noop("Retry an operation that did not succeed.")
     examples = ("shop --wait", "1f3a9c2e")
+    performs = actions.retry_operation
 
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)

@@ -9,7 +9,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.accounts import token_listing
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 
 
@@ -18,7 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Revoke an API token.")
     examples = ("pnl_0123456789a",)
-    access = AccessLevel.MANAGE_TOKENS
+    performs = actions.revoke_api_token
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

@@ -7,9 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.submission import AccessLevel
 from clusters.actions.tls.client_certificates import revoke_certificate
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import pending_lines, resolve_serial
 from clusters.queries.tls.client_certificates import certificate_row
@@ -20,9 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Revoke a client certificate, for new connections.")
     examples = ("shop app",)
-    is_managed_only = True
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = revoke_certificate
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -14,7 +14,7 @@ class Command(OperationControlCommand):
     examples = ("shop --wait",)
     expected_states = ()
     expects_pause = True
-    action = staticmethod(actions.roll_back_member)
+    performs = actions.roll_back_member
 
     def started_message(self) -> str:
         return _("Rolling back a member: %(kind)s of %(cluster)s.")

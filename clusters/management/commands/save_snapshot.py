@@ -9,8 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY
 from clusters.core.errors import ConflictError
 from clusters.management.base import ExitCode, PanelCommand
@@ -28,8 +26,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Save the file of a snapshot.")
     examples = ("shop shop.db", "1f3a9c2e /mnt/backup/")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.open_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)

@@ -9,7 +9,6 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.quantities import HOUR
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.durations import NEVER, interval
@@ -22,8 +21,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show or change the snapshot schedule and retention.")
     examples = ("shop", "shop --every 1h --daily 14", "shop --every never")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.change_schedule
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
 from clusters.management.alerts import rule_table
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.alerts.rule_rows import alert_rule_row
@@ -23,7 +22,7 @@ class Command(PanelCommand):
         "slow_peer_link --disable",
         "slow_disk --reset",
     )
-    access = AccessLevel.CHANGE
+    performs = actions.change_alert_rule
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("rule", help=_("name of the rule"))

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
 from clusters.management.prompts import add_accept, read_password
@@ -20,9 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Store the etcd credentials that the panel uses for a cluster.")
     examples = ("shop --user root", "shop --remove")
-    is_managed_only = True
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.set_login
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -6,7 +6,6 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     add_user_argument,
 )
@@ -18,7 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Change the role of a user.")
     examples = ("ann viewer",)
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.update_user
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

@@ -14,7 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the heartbeat URL and its last result.")
     examples = ("",)
-    access = AccessLevel.MANAGE_HOSTS
+    access = AccessLevel.MANAGE_NOTIFICATIONS
 
     def run(self, args: Namespace) -> ExitCode:
         channels.print_heartbeat(self, args)

@@ -7,7 +7,6 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters.actions.accounts import named_users, token_listing
-from clusters.actions.submission import AccessLevel
 from clusters.management.accounts import (
     add_user_argument,
     token_table,
@@ -21,7 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show a user and their API tokens.")
     examples = ("ann",)
-    access = AccessLevel.MANAGE_USERS
+    performs = named_users.show_user
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_user_argument(parser)

@@ -8,8 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.alerts import silence_table
@@ -26,8 +24,7 @@ class Command(PanelCommand):
         "--cluster shop --rule slow_disk --duration 1d",
         '--all --start "2030-01-31 22:00" --duration 90m',
     )
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.FILTERED
+    performs = actions.create_silence
 
     def add_arguments(self, parser: CommandParser) -> None:
         for flag, metavar, text in (

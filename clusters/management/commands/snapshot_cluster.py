@@ -7,8 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
@@ -20,8 +18,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Take a snapshot of a cluster.")
     examples = ("shop --wait",)
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.take_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -9,7 +9,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.members.takeover import survey_takeover, take_over_cluster
-from clusters.actions.submission import AccessLevel
 from clusters.core.takeover.survey import Survey
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
@@ -28,7 +27,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Take over a running cluster that another panel created.")
     examples = ("shop --dry-run", "shop --confirm shop")
-    access = AccessLevel.MANAGE_HOSTS
+    performs = take_over_cluster
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -4,7 +4,6 @@ from argparse import Namespace
 
 from django.utils.translation import gettext_noop
 
-from clusters.actions.submission import AccessLevel
 from clusters.actions.takeover import take_over
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.takeover import print_takeover
@@ -15,7 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Let this panel make changes, in place of any other copy.")
     examples = ("",)
-    access = AccessLevel.MANAGE_HOSTS
+    performs = take_over
 
     def run(self, args: Namespace) -> ExitCode:
         take_over(self.actor)

@@ -7,13 +7,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
-from clusters.models.external_rules import require_managed
 from clusters.queries import OperationProgress
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.undo import undo_problems
@@ -24,8 +21,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Undo a restore in place.")
     examples = ("shop", "shop --confirm shop --wait")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = actions.undo_restore
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -43,7 +39,6 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        require_managed(args.name)
         question = _("Type %s to return to the pre-restore data: ")
         if args.confirm is None:  # warn before the question
             report_advisory(undo_problems(args.name))

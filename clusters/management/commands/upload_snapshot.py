@@ -8,7 +8,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.data_directory import database_path
 from clusters.management.files import STANDARD_INPUT, read_chunks
@@ -21,7 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Upload a snapshot that was made elsewhere.")
     examples = ("etcd-snapshot-1766412000 --name shop", "- --name shop")
-    access = AccessLevel.CHANGE
+    performs = actions.upload_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

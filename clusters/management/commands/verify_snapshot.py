@@ -7,8 +7,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import add_snapshot_argument
@@ -21,8 +19,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Verify a snapshot by a test restore.")
     examples = ("shop --wait", "1f3a9c2e --wait")
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.SNAPSHOT
+    performs = actions.verify_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)

@@ -6,8 +6,6 @@ from django.utils.translation import gettext as _
 
 from clusters import queries
 from clusters.actions.external.disconnect import disconnect_cluster
-from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation
@@ -17,8 +15,7 @@ from clusters.queries import OperationProgress
 class DisconnectCommand(OperationStartCommand):
     """Says that the cluster keeps running, and disconnects it once confirmed."""
 
-    access = AccessLevel.CHANGE
-    token_scope = TokenScope.CLUSTER
+    performs = disconnect_cluster
 
     def disconnect(self, args: Namespace) -> ExitCode:
         removal = queries.preview_removal(args.name)

@@ -23,7 +23,7 @@ from clusters.actions.accounts.second_factor import (
     renew_recovery_codes,
     reset_second_factor,
 )
-from clusters.actions.submission import AccessLevel, authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.errors import PanelError, SpecError
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.queries.accounts import user_row
@@ -112,7 +112,7 @@ def reset(request: HttpRequest, user_id: int) -> HttpResponse:
     """Show a confirmation page, then remove another user's second factor."""
     actor = get_actor(request)
     if request.method != "POST":
-        authorize(actor, AccessLevel.MANAGE_USERS)
+        authorize_action(actor, reset_second_factor)
         return render(request, "second_factor/reset.html", {"found": user_row(user_id)})
     reset_second_factor(actor, user_id)
     message = _("Removed the second factor of %(name)s.")

@@ -28,6 +28,7 @@ from clusters.web.responses import (
     error_status,
     get_actor,
     handle_panel_errors,
+    requires,
 )
 
 
@@ -45,10 +46,9 @@ def users(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.create_user)
 def create(request: HttpRequest) -> HttpResponse:
     """Create a user and show the link for choosing a password."""
-    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     form = UserForm(request.POST or None)
     if request.method == "POST" and form.is_valid():
         try:
@@ -61,10 +61,9 @@ def create(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_user)
 def user(request: HttpRequest, user_id: int) -> HttpResponse:
     """Show or change a user's name, role and active flag; list their API tokens."""
-    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     initial = {"name": found.name, "role": found.role, "is_active": found.is_active}
     form = UserForm(request.POST if request.method == "POST" else None, initial=initial)
@@ -100,10 +99,9 @@ def new_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.delete_user)
 def delete(request: HttpRequest, user_id: int) -> HttpResponse:
     """Show the consequences, and delete the user once the name is typed."""
-    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     form = ConfirmForm(request.POST if request.method == "POST" else None)
     conflict, status = None, 200

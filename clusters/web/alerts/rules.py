@@ -11,12 +11,11 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions
-from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.queries.alerts.rule_rows import alert_rule_list, alert_rule_row
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
-from clusters.web.responses import INVALID, get_actor, handle_panel_errors
+from clusters.web.responses import INVALID, get_actor, handle_panel_errors, requires
 
 
 @require_safe
@@ -25,10 +24,9 @@ def rule_list(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_alert_rule)
 def edit(request: HttpRequest, rule: str) -> HttpResponse:
     """Show or save a rule's settings. An empty field returns to its default."""
-    authorize(get_actor(request))
     row = alert_rule_row(rule)
     values = {
         "threshold": row.threshold_text,

@@ -13,7 +13,6 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions
-from clusters.actions.submission import authorize
 from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.core.errors import SpecError
 from clusters.queries.alerts.listing import CURRENT, rule_titles
@@ -29,6 +28,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    requires,
 )
 from clusters.web.single_submission import single_submission
 
@@ -49,10 +49,9 @@ def show(request: HttpRequest) -> HttpResponse:
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @single_submission("silences", shows_secret=False)
-@handle_panel_errors
+@requires(actions.create_silence)
 def create(request: HttpRequest) -> HttpResponse:
     """Show the form, filled in from the query string, or create the silence."""
-    authorize(get_actor(request))
     given = request.POST if request.method == "POST" else request.GET
     # One character past the limit, so that the action refuses a longer comment.
     values = {f: text_param(given, f, MAX_COMMENT_LENGTH + 1) for f in _FIELDS}

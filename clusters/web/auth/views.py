@@ -10,17 +10,15 @@ from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import require_http_methods
 
 from clusters.actions.authentication import change_auth
-from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.texts import translate
 from clusters.web.auth import state
 from clusters.web.auth.forms import FORMS, AuthForm
-from clusters.web.managed_only import managed_only
 from clusters.web.responses import (
     error_context,
     error_status,
     get_actor,
-    handle_panel_errors,
+    requires,
 )
 
 _PASSWORD_FIELDS = ("password", "root_password", "repeated")
@@ -28,10 +26,9 @@ _PASSWORD_FIELDS = ("password", "root_password", "repeated")
 
 @sensitive_post_parameters(*_PASSWORD_FIELDS)
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
-@managed_only
+@requires(change_auth)
 def edit(request: HttpRequest, name: str, form: AuthForm) -> HttpResponse:
-    authorize(actor := get_actor(request))
+    actor = get_actor(request)
     if request.method != "POST":
         return _render_form(request, name, form)
     try:

@@ -17,10 +17,7 @@ from django.views.decorators.http import (
 from clusters import actions, queries
 from clusters.actions.backups.destinations import (
     approve_archives,
-    authorize_archive_approval,
-    authorize_key_approval,
 )
-from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.queries.backups.destinations import passphrase_entered_by
 from clusters.queries.backups.external import unencrypted_copies_warning
@@ -35,6 +32,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    requires,
 )
 
 
@@ -55,10 +53,9 @@ def destination_list(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.add_destination)
 def add(request: HttpRequest) -> HttpResponse:
     """Show or submit the form for a new destination."""
-    authorize(get_actor(request))
     if request.method != "POST":
         form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
@@ -86,10 +83,9 @@ def _render_form(
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_key)
 def change_key(request: HttpRequest, name: str) -> HttpResponse:
     """Replace a bucket's access key."""
-    authorize(get_actor(request))
     context = {"place": queries.destination_row(name)}
     if request.method != "POST":
         return render(
@@ -111,10 +107,9 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.remove_destination)
 def remove(request: HttpRequest, name: str) -> HttpResponse:
     """Show what is kept, and remove the destination once its name is typed."""
-    authorize(get_actor(request))
     context: dict[str, object] = {"place": queries.destination_row(name)}
     if request.method != "POST":
         return render(request, "destinations/remove.html", context)
@@ -133,19 +128,17 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.approve_destination)
 def approval(request: HttpRequest, name: str) -> HttpResponse:
     """Explain the approval for CA keys, and give or withdraw it."""
-    authorize_key_approval(get_actor(request))
     template = "destinations/approval.html"
     return _approval_page(request, name, template, actions.approve_destination)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(approve_archives)
 def archive_approval(request: HttpRequest, name: str) -> HttpResponse:
     """Explain the approval for panel archives, and give or withdraw it."""
-    authorize_archive_approval(get_actor(request))
     template = "destinations/archive_approval.html"
     return _approval_page(request, name, template, approve_archives)
 

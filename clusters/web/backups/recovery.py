@@ -7,7 +7,6 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.texts import translate
@@ -16,14 +15,17 @@ from clusters.web.backups.restore import (
     form_error_context,
     raises_revision,
 )
-from clusters.web.responses import error_status, get_actor, handle_panel_errors
+from clusters.web.responses import (
+    error_status,
+    get_actor,
+    requires,
+)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.recover_cluster)
 def recover(request: HttpRequest, name: str) -> HttpResponse:
     """Preview and start a recovery; afterwards, show its report."""
-    authorize(get_actor(request))
     refuse_external_recovery(name)
     if request.method == "POST":
         return _handle_submit(request, name)

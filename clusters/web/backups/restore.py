@@ -9,7 +9,7 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.models.external_rules import require_managed
 from clusters.queries.backups.restore_validation import (
@@ -26,6 +26,7 @@ from clusters.web.responses import (
     error_status,
     get_actor,
     handle_panel_errors,
+    requires,
 )
 
 
@@ -37,10 +38,9 @@ def verify(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.restore_in_place)
 def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Show or submit the two restore forms: as a new cluster, or in place."""
-    authorize(get_actor(request))
     if request.method != "POST":
         return _render_form(request, snapshot_id)
     data = request.POST
@@ -64,7 +64,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 @handle_panel_errors
 def undo(request: HttpRequest, name: str) -> HttpResponse:
     """Show the pre-restore data and return to it after confirmation."""
-    authorize(get_actor(request))
+    authorize_action(get_actor(request), actions.undo_restore)
     require_managed(name)
     context: dict[str, Any] = {}
     status = 200

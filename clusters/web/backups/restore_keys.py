@@ -15,7 +15,7 @@ from django.views.decorators.http import require_http_methods, require_safe
 from clusters import queries
 from clusters.actions.backups.key_comparison import compare_snapshot, diff_snapshot_key
 from clusters.actions.backups.key_restore import restore_keys
-from clusters.actions.submission import AccessLevel, authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.backups.key_comparison import (
     DIFFERENCES,
     RESTORABLE,
@@ -39,6 +39,7 @@ from clusters.web.responses import (
     error_status,
     get_actor,
     handle_panel_errors,
+    requires,
 )
 
 _MAX_CHOICES = 200
@@ -54,10 +55,9 @@ _LINE_CLASSES = {"+": "added", "-": "removed", "@": "hunk"}
 
 
 @require_safe
-@handle_panel_errors
+@requires(compare_snapshot)
 def choose_cluster(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Continue with the snapshot's cluster, or ask for one if it is gone."""
-    authorize(get_actor(request), AccessLevel.READ_VALUES)
     snapshot = queries.snapshot_row(snapshot_id)
     name = snapshot.cluster if snapshot.is_there else ""
     name = text_param(request.GET, "cluster") or name
@@ -80,7 +80,7 @@ def compare(request: HttpRequest, name: str) -> HttpResponse:
             return _restore(request, name)
         except (SpecError, ConflictError) as error:
             failure = error
-    authorize(get_actor(request), AccessLevel.READ_VALUES)
+    authorize_action(get_actor(request), compare_snapshot)
     context = _form_context(request, name)
     if context["snapshot"] and "prefix" in request.GET:
         try:
@@ -104,7 +104,7 @@ def diff(request: HttpRequest, name: str) -> HttpResponse:
     actor, params = get_actor(request), request.GET
     snapshot_id = params.get("snapshot", "")
     if not snapshot_id:
-        authorize(actor, AccessLevel.READ_VALUES)
+        authorize_action(actor, diff_snapshot_key)
         return redirect("restore_keys", name)
     found = diff_snapshot_key(actor, name, snapshot_id, params.get("key", ""))
     snapshot = queries.snapshot_row(get_snapshot(snapshot_id).pk)
@@ -121,7 +121,7 @@ def diff(request: HttpRequest, name: str) -> HttpResponse:
 
 def _restore(request: HttpRequest, name: str) -> HttpResponse:
     actor, data = get_actor(request), request.POST
-    authorize(actor)
+    authorize_action(actor, restore_keys)
     which, without_lease = data.get("which"), "without_lease" in data
     selection = KeySelection(
         keys=tuple(data.getlist("key")), without_lease=without_lease

@@ -10,11 +10,14 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.core.quantities import HOUR, parse_duration, parse_integer
 from clusters.queries.texts import translate
-from clusters.web.responses import error_status, get_actor, handle_panel_errors
+from clusters.web.responses import (
+    error_status,
+    get_actor,
+    requires,
+)
 
 _HOURS = (1, 2, 3, 6, 12, 24)
 _INVALID = -1
@@ -22,10 +25,9 @@ _RETENTION_FIELDS = ("hourly", "daily", "weekly")
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_schedule)
 def schedule(request: HttpRequest, name: str) -> HttpResponse:
     """Show or save the schedule, first listing any snapshots it would delete."""
-    authorize(get_actor(request))
     if request.method != "POST":
         found = queries.snapshot_schedule(name)
         first = found if found.hours else queries.preview_schedule(name, {})

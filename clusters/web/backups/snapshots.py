@@ -15,7 +15,7 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.errors import NotFoundError
 from clusters.queries.backups.destinations import (
     clusters_without_key_copy,
@@ -96,7 +96,7 @@ def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
         message = _("Deleted a snapshot of {name}.")
         messages.success(request, message.replace("{name}", row.cluster_name))
         return redirect("snapshots")
-    authorize(get_actor(request))
+    authorize_action(get_actor(request), actions.delete_snapshot)
     found = queries.snapshot_row(snapshot_id)
     rows, _more = queries.snapshot_list(cluster_uuid=found.cluster_uuid, limit=2)
     warnings = {w.code: translate(w.text) for w in deletion_warnings(snapshot_id)}

@@ -10,7 +10,7 @@ from django.views.decorators.http import require_http_methods
 
 from clusters import actions
 from clusters.actions.backups.upload import Upload
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.text import say
 from clusters.queries.texts import translate
@@ -54,7 +54,7 @@ class StreamingUploadHandler(FileUploadHandler):
 def upload(request: HttpRequest) -> HttpResponse:
     actor = get_actor(request)
     if request.method != "POST":
-        authorize(actor)
+        authorize_action(actor, actions.upload_snapshot)
         return _render_form(request)
     try:
         size = int(request.META.get("CONTENT_LENGTH") or 0)

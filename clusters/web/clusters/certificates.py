@@ -15,7 +15,6 @@ from django.utils.translation import gettext as _
 from django.views.decorators.debug import sensitive_variables
 from django.views.decorators.http import require_http_methods, require_safe
 
-from clusters.actions.submission import authorize
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
@@ -45,6 +44,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    requires,
 )
 from clusters.web.single_submission import single_submission
 
@@ -75,11 +75,9 @@ def card_context(name: str) -> dict[str, Any]:
 @sensitive_variables()
 @require_http_methods(["GET", "HEAD", "POST"])
 @single_submission("cluster_security")
-@handle_panel_errors
-@managed_only
+@requires(issue_certificate)
 def issue(request: HttpRequest, name: str) -> HttpResponse:
     """Show the form, or respond to it with a zip that holds the key's only copy."""
-    authorize(get_actor(request))
     if request.method != "POST":
         require_tls(name)
         if is_partial_request(request) and (issued_context := _issued(request, name)):
@@ -104,10 +102,8 @@ def issue(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
-@managed_only
+@requires(revoke_certificate)
 def revoke(request: HttpRequest, name: str, serial: str) -> HttpResponse:
-    authorize(get_actor(request))
     certificate = certificate_row(name, serial)
     if request.method != "POST":
         warning = find_revocation_warning(name)

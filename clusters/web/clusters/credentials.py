@@ -10,22 +10,24 @@ from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.queries.texts import translate
 from clusters.web.managed_only import managed_only
-from clusters.web.responses import error_status, get_actor, handle_panel_errors
+from clusters.web.responses import (
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    requires,
+)
 
 _DEFAULT_USER = "root"
 
 
 @sensitive_post_parameters("password")
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
-@managed_only
+@requires(actions.set_login)
 def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
     """Show or submit the credentials form. The password is never sent back."""
-    authorize(get_actor(request))
     if request.method != "POST":
         return _render_form(request, name)
     user, accept = request.POST.get("user", "").strip(), request.POST.getlist("accept")

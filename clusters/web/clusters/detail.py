@@ -14,7 +14,7 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.auth.state import PANEL_USER
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.text import say
@@ -108,7 +108,7 @@ def accept_id(request: HttpRequest, name: str) -> HttpResponse:
 def delete(request: HttpRequest, name: str) -> HttpResponse:
     """List what will be deleted, and delete it once the name is typed."""
     if request.method != "POST":
-        authorize(get_actor(request))
+        authorize_action(get_actor(request), actions.delete_cluster)
         removal = queries.preview_removal(name)
         running = removal.running
         is_creating = running is not None and running.kind == "create"

@@ -7,16 +7,15 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
 from clusters.actions import set_maintenance_allowed
-from clusters.actions.submission import authorize
 from clusters.queries.external.maintenance import maintenance_view
-from clusters.web.responses import get_actor, handle_panel_errors
+from clusters.web.responses import get_actor, requires
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(set_maintenance_allowed)
 def permission(request: HttpRequest, name: str) -> HttpResponse:
     """Explain what the permission covers, or change it."""
-    authorize(actor := get_actor(request))
+    actor = get_actor(request)
     if request.method != "POST":
         context = {"name": name, "maintenance": maintenance_view(name)}
         return render(request, "external/maintenance.html", context)

@@ -8,24 +8,20 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions
-from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.core.tls.extra_names import FIELD
 from clusters.forms import NameList
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
-from clusters.web.managed_only import managed_only
 from clusters.web.parameters import parse_number
-from clusters.web.responses import INVALID, get_actor, handle_panel_errors
+from clusters.web.responses import INVALID, get_actor, requires
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
-@managed_only
+@requires(actions.change_cluster)
 def change(request: HttpRequest, name: str) -> HttpResponse:
     """Show or submit the form."""
     actor = get_actor(request)
-    authorize(actor)
     if request.method != "POST":
         return _render_form(request, name)
     generation = parse_number(request.POST.get("generation", "")) or None

@@ -14,7 +14,7 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.submission import authorize
+from clusters.actions.policy import authorize_action
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.core.etcd.topology import SIZES
 from clusters.queries.discovery.stores import visible_store
@@ -26,6 +26,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    requires,
 )
 from clusters.web.single_submission import single_submission
 
@@ -76,11 +77,10 @@ def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
 
 @require_POST
 @single_submission("store", shows_secret=False)
-@handle_panel_errors
+@requires(actions.new_token)
 def new_token(request: HttpRequest, name: str) -> HttpResponse:
     """Create a token and show it."""
     actor, size = get_actor(request), parse_number(request.POST.get("size", ""))
-    authorize(actor)
     try:
         token = actions.new_token(actor, size=size, store=name)
     except PanelError as error:
@@ -99,7 +99,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     """List what will be deleted, and delete it once the name is typed."""
     form = RemoveStoreForm(request.POST if request.method == "POST" else None)
     if request.method != "POST":
-        authorize(get_actor(request))
+        authorize_action(get_actor(request), actions.delete_store)
         return _render_confirmation(request, name, form)
     form.is_valid()
     confirm = form.cleaned_data.get("confirm", "")

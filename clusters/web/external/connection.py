@@ -14,7 +14,6 @@ from django.views.decorators.debug import (
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions
-from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.external.pasted_command import parse_pasted_command
 from clusters.core.external.request import ConnectionChange, ConnectRequest
@@ -27,17 +26,16 @@ from clusters.queries.external.preview import ConnectionPreview
 from clusters.web.external.connection_pages import ConnectionPage
 from clusters.web.external.draft import Draft, read_draft
 from clusters.web.parameters import text_param
-from clusters.web.responses import get_actor, handle_panel_errors
+from clusters.web.responses import get_actor, requires
 
 
 @sensitive_post_parameters()
 @sensitive_variables()
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.connect_cluster)
 def connect(request: HttpRequest) -> HttpResponse:
     """Show the form, then what a worker finds, then start the operation."""
     actor = get_actor(request, key=text_param(request.POST, "idempotency_key"))
-    authorize(actor)
     if request.method != "POST":
         return ConnectionPage(request, Draft()).render_form()
     draft = read_draft(request)
@@ -58,11 +56,10 @@ def connect(request: HttpRequest) -> HttpResponse:
 @sensitive_post_parameters()
 @sensitive_variables()
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_connection)
 def change(request: HttpRequest, name: str) -> HttpResponse:
     """Show the stored settings, then what a worker finds with new ones, then save."""
     actor = get_actor(request)
-    authorize(actor)
     generation, stored = connection_generation(name), require_connection(name)
     if request.method != "POST":
         draft = Draft(

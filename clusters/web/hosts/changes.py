@@ -18,16 +18,15 @@ from clusters.web.responses import (
     INVALID,
     error_context,
     get_actor,
-    handle_panel_errors,
+    requires,
 )
 
 
 @sensitive_post_parameters()
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.add_host)
 def add(request: HttpRequest) -> HttpResponse:
     """Show or submit the form for a new host; `?like=NAME` copies another's kind."""
-    actions.authorize_host_changes(get_actor(request))
     if request.method != "POST":
         like = (h for h in queries.host_list() if h.name == request.GET.get("like"))
         form = NewHostForm(initial=NewHostForm.initial_like(next(like, None)))
@@ -44,10 +43,9 @@ def add(request: HttpRequest) -> HttpResponse:
 
 @sensitive_post_parameters()
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.change_host)
 def edit(request: HttpRequest, name: str) -> HttpResponse:
     """Show or submit a host's settings."""
-    actions.authorize_host_changes(get_actor(request))
     data = request.POST if request.method == "POST" else None
     form = EditHostForm(data, host=queries.host_page(name))
     if form.is_valid():
@@ -67,10 +65,9 @@ def edit(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.remove_host)
 def remove(request: HttpRequest, name: str) -> HttpResponse:
     """Show what depends on the host, and remove it if nothing does."""
-    actions.authorize_host_changes(get_actor(request))
     status = HTTPStatus.OK
     if request.method == "POST":
         try:

@@ -33,6 +33,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    requires,
 )
 from clusters.web.single_submission import single_submission
 
@@ -65,10 +66,9 @@ def detail(request: HttpRequest, channel_id: UUID) -> HttpResponse:
 
 @sensitive_post_parameters("url")
 @require_http_methods(_FORM_METHODS)
-@handle_panel_errors
+@requires(actions.add_channel)
 def add(request: HttpRequest) -> HttpResponse:
     actor = get_actor(request)
-    actions.authorize_notifications(actor)
     if request.method == "POST":
         return _submit(request, partial(actions.add_channel, actor))
     form = ChannelForm(initial={"language": get_language(), "enabled": True})
@@ -77,10 +77,9 @@ def add(request: HttpRequest) -> HttpResponse:
 
 @sensitive_post_parameters("url")
 @require_http_methods(_FORM_METHODS)
-@handle_panel_errors
+@requires(actions.change_channel)
 def edit(request: HttpRequest, channel_id: UUID) -> HttpResponse:
     actor = get_actor(request)
-    actions.authorize_notifications(actor)
     channel = channel_row(channel_id)
     if request.method == "POST":
         save = partial(actions.change_channel, actor, channel_id)
@@ -124,22 +123,20 @@ def send_test(request: HttpRequest, channel_id: UUID) -> HttpResponse:
 
 @require_http_methods(_FORM_METHODS)
 @single_submission("channel")
-@handle_panel_errors
+@requires(actions.replace_channel_secret)
 def replace_secret(request: HttpRequest, channel_id: UUID) -> HttpResponse:
     """Ask for confirmation, then show the new signing secret."""
     actor = get_actor(request)
-    actions.authorize_notifications(actor)
     if request.method == "POST":
         return _show_saved(request, actions.replace_channel_secret(actor, channel_id))
     return render(request, "channels/secret.html", {"channel": channel_row(channel_id)})
 
 
 @require_http_methods(_FORM_METHODS)
-@handle_panel_errors
+@requires(actions.remove_channel)
 def remove(request: HttpRequest, channel_id: UUID) -> HttpResponse:
     """Ask for confirmation, then remove the channel."""
     actor = get_actor(request)
-    actions.authorize_notifications(actor)
     channel = channel_row(channel_id)
     if request.method != "POST":
         return render(request, "channels/remove.html", {"channel": channel})

@@ -11,15 +11,14 @@ from clusters import actions
 from clusters.core.errors import SpecError
 from clusters.queries.notifications.heartbeat import heartbeat_row
 from clusters.web.notifications.forms import HeartbeatForm
-from clusters.web.responses import INVALID, get_actor, handle_panel_errors
+from clusters.web.responses import INVALID, get_actor, handle_panel_errors, requires
 
 
 @sensitive_post_parameters("url")
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@requires(actions.set_heartbeat)
 def edit(request: HttpRequest) -> HttpResponse:
     actor = get_actor(request)
-    actions.authorize_notifications(actor)
     form = HeartbeatForm(request.POST if request.method == "POST" else None)
     if form.is_valid():
         try:
