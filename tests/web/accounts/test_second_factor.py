@@ -191,6 +191,7 @@ def test_new_recovery_codes_need_a_code_and_replace_the_old(factor):
     page = factor.visitor.post(path, code=factor.code)
     assert not logs_in_with(factor.recovery_codes[0])
     assert logs_in_with(page.root.id("recovery-codes").text.split()[0])
+    AuditEntry.objects.get(action="second_factor.renew_recovery_codes", code="")
 
 
 def test_removing_the_factor_needs_a_code(factor, owner):
@@ -202,6 +203,7 @@ def test_removing_the_factor_needs_a_code(factor, owner):
 
     assert factor.visitor.post(path, code=factor.code).status == 302
     assert is_logged_in(give_password())
+    AuditEntry.objects.get(action="second_factor.disable", code="")
 
 
 def test_a_password_link_does_not_replace_the_code(factor, owner):

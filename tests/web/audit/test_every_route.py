@@ -1,12 +1,12 @@
-"""Every route that changes something leaves an audit entry, and none leaks a secret.
+"""Every route that changes something records its success, and none leaks a secret.
 
 The routes come from the URL configuration and the requests from the role matrix. If a
 new route fails here although its action is audited, its request did not pass the form
-or the schema: give it valid values in `FIELDS` or `BODIES`.
+or the schema, or was refused: give it valid values in `FIELDS` or `BODIES`, or a row in
+`successes.py`.
 """
 
 import re
-from dataclasses import replace
 from http import HTTPStatus
 
 import pytest
@@ -14,6 +14,7 @@ from django.contrib import admin
 from django.contrib.admin.utils import quote
 from django.contrib.auth.models import User
 from django.core import serializers
+from django.core.files.uploadedfile import SimpleUploadedFile
 from django.test import RequestFactory
 from django.urls import URLResolver, reverse
 
@@ -22,7 +23,9 @@ from clusters.actions.discovery import tokens
 from clusters.actions.external import examination
 from clusters.live_reads import reader
 from clusters.models import Restriction
+from tests.samples import sample
 from tests.web.audit.objects import CANARY, dump_state, rolled_back, store_objects
+from tests.web.audit.successes import SUCCESSES, Success, answer_for_the_worker
 from tests.web.markup import parse
 from tests.web.test_old_paths import RENAMED_PAGES
 from tests.web.test_role_matrix import (
@@ -48,13 +51,11 @@ EXEMPT = {
     r".*/preview/": "dry runs",
     r".*/(check|look)/": "they only have a worker check something earlier",
 }
-# Routes that reach their action only after an earlier step, with a file, or for an
-# external cluster. They too must not change rows without an entry.
+# Later steps of a login or of a second factor's setup. They too must not change rows
+# without an entry; test_logins.py and tests/web/accounts/ check those of their success.
 NEED_PREPARATION = (
     r"accounts/(set-password/.*|login/code/|oidc/.*)"
     r"|accounts/second-factor/(|remove/|recovery-codes/)"
-    r"|connect-cluster/|clusters/<slug:name>/(connection|maintenance|restore-keys)/"
-    r"|snapshots/upload/"
 )
 # Routes whose GET hands out data or a credential.
 READS = r".*/(file|discovery/new/?)/?|new/?"
@@ -165,31 +166,47 @@ def read_field(field):
     return [field.text if field.tag == "textarea" else field.get("value")]
 
 
-def send(user, method, route, probe, parameters):
+def send(user, method, route, probe, parameters, success=None):
     """Send a request as a user would, and return the entries and whether it wrote."""
+    success = success if success and success.method in {"", method} else Success()
     values = parameters | {"name": lookup(NAMES, route, "a")}
     if route.endswith("/fetch/"):
         values["snapshot_id"] = values["remote_snapshot_id"]
+    query = success.query.format(**values) or probe.query
+    is_page = not is_for_programs(f"/{route}")
     with rolled_back() as result:
+        values |= success.prepare(values) or {}
         client, form = RoleClient(user), {}
-        if not is_for_programs(f"/{route}") and "get" in MATRIX[route]:
+        if is_page and "get" in MATRIX[route] and success.shows_form:
             form = fill_form(client.send("get", route, Probe(VIEWER), values))
-        body = {**form, **probe.body, **lookup(BODIES, route, {})}
+        body = {**form, **probe.body, **lookup(BODIES, route, {}), **success.body}
         before = dump_state()
-        response = client.send(method, route, replace(probe, body=body), values)
+        if success.uploads:
+            response = upload(client, f"/{route}")
+        else:
+            response = client.send(method, route, Probe(VIEWER, body, query), values)
         result.has_written = dump_state() != before
     result.status = response.status_code
     return result
 
 
+def upload(client, path):
+    if is_for_programs(path):
+        return client.program.post(
+            f"{path}?name=b", sample(), "application/octet-stream"
+        )
+    return client.browser.post(path, {"file": SimpleUploadedFile("b.db", sample())})
+
+
 def find_problem(result, *, needs_entry=True):
     if CANARY in serializers.serialize("json", result.entries):
         return "an entry contains a secret"
-    if result.has_written and all(e.outcome != "succeeded" for e in result.entries):
+    if any(entry.outcome == "succeeded" for entry in result.entries):
+        return ""
+    if result.has_written:
         return "it changed rows without an entry of success"
-    if needs_entry and all(e.action == "request.refuse" for e in result.entries):
-        return f"it answered {result.status} and left no entry"
-    return ""
+    codes = [entry.code for entry in result.entries]
+    return f"it answered {result.status} {codes}, not success" if needs_entry else ""
 
 
 def changing_calls(routes):
@@ -207,11 +224,15 @@ def changing_calls(routes):
 
 
 @pytest.mark.parametrize("is_api", [False, True], ids=["pages", "rest"])
-def test_every_changing_route_leaves_an_entry(is_api, root, parameters):
+def test_every_changing_route_records_its_success(
+    is_api, root, parameters, monkeypatch
+):
+    answer_for_the_worker(monkeypatch)
     routes = [route for route in ROUTES if is_for_programs(f"/{route}") == is_api]
     problems = {}
     for method, route, probe in changing_calls(routes):
-        result = send(root, method, route, probe, parameters)
+        success = lookup(SUCCESSES, route, None)
+        result = send(root, method, route, probe, parameters, success)
         needs_entry = not re.fullmatch(NEED_PREPARATION, route)
         if problem := find_problem(result, needs_entry=needs_entry):
             problems[f"{method} /{route}"] = problem
@@ -230,9 +251,8 @@ def test_every_refusal_of_a_viewer_leaves_one_entry(ann, parameters):
 
 
 def test_every_exemption_matches_a_route():
-    assert [
-        key for key in EXEMPT if not any(re.fullmatch(key, r) for r in ROUTES)
-    ] == []
+    keys = (*EXEMPT, *SUCCESSES)
+    assert [key for key in keys if not any(re.fullmatch(key, r) for r in ROUTES)] == []
 
 
 def admin_pages(patterns):
