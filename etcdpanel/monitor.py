@@ -151,6 +151,7 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
     threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
     monitor = Monitor(max_channels=_raise_open_files_limit() // 2)
     jobs = JobRunner(create_jobs())
+    gc.freeze()  # no collection needs to visit the modules again
     jobs.start()
     monitor.run_forever(
         after_tick=partial(send_heartbeat_unless_hung, jobs, heartbeat_fd)

@@ -212,14 +212,21 @@ def check_without_repair(cluster_id: uuid.UUID) -> None:
     check_cluster(cluster_id, may_repair=False)
 
 
-def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
+def check_cluster(
+    cluster_id: uuid.UUID,
+    *,
+    may_repair: bool,
+    caches: full_check.Caches = full_check.NO_CACHES,
+) -> Checked | None:
     """Run a full health check and start the repair that it calls for.
 
     Returns None if the cluster is deleted, its checks are paused, or the check failed.
     """
     for cluster in _monitored_cluster(cluster_id):
         with isolate_errors(cluster):
-            observed = full_check.observe_cluster(cluster)
+            observed = full_check.observe_cluster(
+                cluster, full_check.NO_REPORTS, caches
+            )
             return Checked(
                 observed, may_repair and _repair_if_needed(cluster, observed)
             )
@@ -299,7 +306,7 @@ def _find_members_to_restart(
     keep down any that are started in between.
     """
     missing = {member.name for member in restartable_members(spec, observed)}
-    if not spec.capabilities.restarts_members:
+    if not (missing and spec.capabilities.restarts_members):
         return missing
     lasting = Observation.objects.filter(
         member__cluster=cluster, since__lte=Now() - ENGINE_GRACE_PERIOD

@@ -181,8 +181,11 @@ def get_snapshot_catalog() -> SnapshotCatalog:
     return SnapshotCatalog(folder, settings.PANEL_SNAPSHOTS_GB * 1024**3)
 
 
-def build_backends(spec: ClusterSpec) -> Backends:
-    """Build a cluster's backends, including hosts that only hold its old data."""
+def build_backends(spec: ClusterSpec, channels: ChannelPool | None = None) -> Backends:
+    """Build a cluster's backends, including hosts that only hold its old data.
+
+    `channels` keeps the connections that `probe_all` opens.
+    """
     names = {*spec.hosts, *(old.host for old in spec.old_data)}
     found = {host.name: host for host in _read_hosts(frozenset(names))}
     drivers = {name: driver_for(host) for name, host in found.items()}
@@ -191,16 +194,20 @@ def build_backends(spec: ClusterSpec) -> Backends:
     context = _build_discovery_context(spec, found)
     load_authorities = functools.cache(lambda: tuple(_read_authorities(spec.name)))
 
-    external = ExternalCluster.objects.filter(cluster__name=spec.name)
-    load_access = functools.cache(lambda: external_access(external.get().to_settings()))
+    external = functools.partial(
+        ExternalCluster.objects.filter, cluster__name=spec.name
+    )
+    load_access = functools.cache(
+        lambda: external_access(external().get().to_settings())
+    )
 
     def connect(current: ClusterSpec) -> Connection:
         if not current.is_managed:
-            etcd_id = external.values_list("cluster__etcd_id", flat=True).first()
+            etcd_id = external().values_list("cluster__etcd_id", flat=True).first()
             return ExternalConnection(current, load_access(), int(etcd_id or "0", 16))
         authorities = load_authorities() if current.has_certificates else ()
         credentials = Credentials(login=login)
-        return connection_for(current, found, credentials, authorities=authorities)
+        return connection_for(current, found, credentials, channels, authorities)
 
     return Backends(
         drivers=drivers,

@@ -15,6 +15,8 @@ from clusters.etcd.status import probe_client
 
 CONNECTION_LOST = "connection lost"
 IDLE_SECONDS = 120.0
+# Estimating the bandwidth costs a ping after each probe; only large responses gain.
+_NO_BDP = ("grpc.http2.bdp_probe", 0)
 
 _Key = tuple[str, Trust | None]
 
@@ -46,18 +48,28 @@ class ChannelPool:
         login: EtcdLogin | None,
         trust: Trust | None,
         previous: MemberReport | None = None,
+        *,
+        redials: bool = False,
     ) -> MemberReport:
         """Probe the member at HOST:PORT; never raise.
 
         If its connection was closed since the last probe, as by a restart, the member
-        is reported unreachable once, with the error `CONNECTION_LOST`.
+        is reported unreachable once, with the error `CONNECTION_LOST`. A probe that
+        `redials` replaces the connection, and tries even a password that was rejected.
         """
         from clusters.etcd.auth import AuthInterceptor
         from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
 
         with self._lock:
             entry = self._open.pop((address, trust), None)
-        client = entry.client if entry else ProbeClient(open_channel(address, trust))
+        if entry and redials:
+            entry.client.channel.close()
+            entry = None
+        client = (
+            entry.client
+            if entry
+            else ProbeClient(open_channel(address, trust, _NO_BDP))
+        )
         if entry and not is_connected(client.channel):
             report = MemberReport(
                 endpoint=address, reachable=False, error=CONNECTION_LOST
@@ -66,7 +78,7 @@ class ChannelPool:
             report = probe_client(client, address, timeout, trust, previous)
         else:  # the interceptor records whether this probe needed the credentials
             interceptor = AuthInterceptor(client.channel, address, login)
-            interceptor.backs_off = True
+            interceptor.backs_off = not redials
             channel = grpc.intercept_channel(client.channel, interceptor)
             report = probe_client(
                 ProbeClient(channel, interceptor), address, timeout, trust, previous

@@ -77,9 +77,12 @@ def open_client(
     )
 
 
-def open_channel(address: str, tls_config: Trust | None) -> Any:
-    """Return a channel to HOST:PORT with the options of `open_client`."""
+def open_channel(
+    address: str, tls_config: Trust | None, *extra: tuple[str, int]
+) -> Any:
+    """Return a channel to HOST:PORT with the options of `open_client`, and `extra`."""
     target, options = _grpc_target(address), _build_options(address, tls_config)
+    options += extra
     if tls_config is None:
         return grpc.insecure_channel(target, options)
     texts = (tls_config.roots, tls_config.key, tls_config.cert)

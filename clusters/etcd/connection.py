@@ -123,8 +123,9 @@ class Connection(ABC):
 class EtcdConnection(Connection):
     """A connection to real members, over gRPC and HTTP.
 
-    With `channels`, it serves one round of probes: they reuse open channels, and only
-    the first serving member is asked for the member list. Otherwise each call dials.
+    With `channels`, it serves one round of probes. `probe` reuses open channels, and
+    asks only the first serving member for the member list. `probe_all` asks each member
+    over a new channel, which replaces the open one. Otherwise each call dials.
     """
 
     def __init__(
@@ -133,12 +134,21 @@ class EtcdConnection(Connection):
         super().__init__(access)
         self._channels = channels
         self._previous: MemberReport | None = None
+        self._redials = False
+
+    def probe_all(
+        self, members: Sequence[str], timeout: float
+    ) -> dict[str, MemberReport]:
+        self._redials = True
+        return super().probe_all(members, timeout)
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
         address, login, trust = client_arguments(access)
         if self._channels is None:
             report = probe(address, timeout, login, trust)
+        elif self._redials:
+            report = self._channels.probe(address, timeout, login, trust, redials=True)
         else:
             report = self._channels.probe(
                 address, timeout, login, trust, self._previous

@@ -97,9 +97,11 @@ class _Statement(Generic[_Row]):
         except EmptyResultSet:
             self._sql = ""
             return
-        vars(self._compiler).update(connection=None)
-        if not converts:
-            vars(self._compiler).update(get_converters=lambda _: {})
+        # Converters refer to their connection, and must not keep this thread's alive.
+        self._compiler.connection = connections.create_connection(rows.db)
+        columns = [column for column, *_ in self._compiler.select]
+        converters = self._compiler.get_converters(columns) if converts else {}
+        vars(self._compiler).update(get_converters=lambda _: converters)
         numbers = {self._adapt(one): n for n, one in enumerate(placeholders)}
         self._slots = {
             position: numbers[value]

@@ -65,6 +65,13 @@ def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Clai
     return [Claim(pk, is_requested=due_at is None) for pk, due_at in rows]
 
 
+def check_again_soon(cluster_id: uuid.UUID) -> None:
+    """Make the cluster due after the shortest interval, if it is due later."""
+    soon = Now() + timedelta(seconds=MIN_INTERVAL_SECONDS)
+    later = Cluster.objects.filter(pk=cluster_id, next_check_at__gt=soon)
+    later.update(next_check_at=soon)
+
+
 def _due(overdue_by: float, latest: float) -> QuerySet[Cluster]:
     return monitored_clusters().filter(
         Q(next_check_at=None)

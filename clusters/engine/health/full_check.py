@@ -80,9 +80,11 @@ from clusters.engine.health.taken_over import observe_taken_over
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
 from clusters.engine.hosts import inspection
+from clusters.engine.hosts.listings import ListingCache
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.models.cluster import read_members
@@ -93,7 +95,7 @@ log = logging.getLogger(__name__)
 
 NO_HOSTS = ObservedCluster(installation="")
 _NEW_MACHINE_CODES = {"host_key_changed", "engine_changed"}
-_NO_REPORTS: Mapping[str, MemberReport] = {}
+NO_REPORTS: Mapping[str, MemberReport] = {}
 # Members answer their peers at once, even while they bootstrap or have no leader.
 PEER_SECONDS = 0.5
 # A probe that takes longer is waiting for a member, not using the CPU.
@@ -124,8 +126,23 @@ class EtcdProbes(NamedTuple):
     active_peers: ActivePeers = MappingProxyType({})
 
 
+class Caches(NamedTuple):
+    """What a monitor keeps between checks.
+
+    A full check uses no open channel, but leaves its new ones for the quick checks.
+    """
+
+    listings: ListingCache | None = None
+    channels: ChannelPool | None = None
+
+
+NO_CACHES = Caches()
+
+
 def observe_cluster(
-    cluster: Cluster, fresh_reports: Mapping[str, MemberReport] = _NO_REPORTS
+    cluster: Cluster,
+    fresh_reports: Mapping[str, MemberReport] = NO_REPORTS,
+    caches: Caches = NO_CACHES,
 ) -> ObservedCluster:
     """Check a cluster's health and store the result; return the state of its hosts.
 
@@ -143,11 +160,11 @@ def observe_cluster(
         return NO_HOSTS
     members = _members(cluster)
     spec = cluster.to_spec(members)
-    backends = wiring.build_backends(spec)
+    backends = wiring.build_backends(spec, caches.channels)
     with network_call():
         if not all(facts.usable for facts in backends.facts.values()):
             deactivate(after=ANSWER_SECONDS)  # a timeout must not delay other clusters
-        observed = inspect_hosts(cluster, spec, backends)
+        observed = inspect_hosts(cluster, spec, backends, caches.listings)
         deactivate(after=ANSWER_SECONDS)
         probes = probe_etcd(spec, backends, fresh_reports)
     if outdated_definition.store_adopted_ids(cluster, spec, observed, probes.reports):
@@ -170,12 +187,14 @@ def _members(cluster: Cluster) -> list[Member]:
 
 
 def inspect_hosts(
-    cluster: Cluster, spec: ClusterSpec, backends: Backends
+    cluster: Cluster,
+    spec: ClusterSpec,
+    backends: Backends,
+    listings: ListingCache | None = None,
 ) -> ObservedCluster:
     """Return the cluster's instances and volumes, and rejoin its network if needed."""
-    observed = inspect_volume_data(
-        cluster, spec, backends, inspection.inspect_responsive_hosts(spec, backends)
-    )
+    found = inspection.inspect_responsive_hosts(spec, backends, listings)
+    observed = inspect_volume_data(cluster, spec, backends, found)
     hosts = observed.hosts.values()
     network = ClusterNetwork.from_spec(spec, observed.installation)
     for host in (h for h in hosts if h.panel_inside and not h.panel_on_network):
@@ -186,7 +205,7 @@ def inspect_hosts(
 def probe_etcd(
     spec: ClusterSpec,
     backends: Backends,
-    fresh_reports: Mapping[str, MemberReport] = _NO_REPORTS,
+    fresh_reports: Mapping[str, MemberReport] = NO_REPORTS,
 ) -> EtcdProbes:
     """Probe the members and proxies, without using the database."""
     etcd = backends.etcd(spec)

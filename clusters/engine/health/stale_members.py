@@ -148,11 +148,10 @@ def _find_members_of_deleted_clusters(
     That a cluster is missing is not enough: the database may be an old backup.
     """
     members = [instance for instance in listing.instances.values() if instance.member]
-    creator_ids = frozenset(filter(None, map(provenance.get_creator_id, members)))
-    deleted = dict(_creators_of_deleted_clusters(creator_ids))
-    for instance in members:
+    creators = list(map(provenance.get_creator_id, members))
+    deleted = dict(_creators_of_deleted_clusters(frozenset(filter(None, creators))))
+    for instance, creator in zip(members, creators, strict=True):
         name = _get_cluster_name(instance)
-        creator = provenance.get_creator_id(instance)
         if not creator or deleted.get(creator) != name:
             continue
         reused = Member.objects.filter(

@@ -1,8 +1,8 @@
 """Read a cluster's instances, volumes, images and networks from its hosts."""
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
@@ -11,9 +11,12 @@ from clusters.core.observed import (
     ObservedCluster,
     ObservedHost,
     ObservedImage,
+    ObservedVolume,
+    RunState,
 )
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver, ListingDriver, networks_of
+from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.job import Backends
 
 _Observed = TypeVar("_Observed")
@@ -27,32 +30,43 @@ UNREACHABLE_CODES = frozenset(
 
 def inspect_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
     """Inspect all hosts of a cluster in parallel."""
-    return _inspect_all(spec, backends, skipped=())
+    return _inspect_all(spec, backends, lambda host: inspect_host(spec, host, backends))
 
 
-def inspect_responsive_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
+def inspect_responsive_hosts(
+    spec: ClusterSpec, backends: Backends, listings: ListingCache | None = None
+) -> ObservedCluster:
     """Inspect the hosts, except remote ones that their last check could not reach.
 
     Only the host check then waits for the timeout, instead of every cluster on it.
     """
-    skipped = [
-        name
-        for name, facts in backends.facts.items()
-        if spec.is_published and facts.code in UNREACHABLE_CODES
-    ]
-    return _inspect_all(spec, backends, skipped)
+
+    def inspect(host: str) -> ObservedHost:
+        facts = backends.facts.get(host)
+        if spec.is_published and facts and facts.code in UNREACHABLE_CODES:
+            return ObservedHost(name=host, facts=facts)
+        listing = listings and listings.get_latest(host)
+        found = listing and _inspect_listed(spec, host, backends.drivers[host], listing)
+        return found or inspect_host(spec, host, backends)
+
+    return _inspect_all(spec, backends, inspect)
 
 
 def _inspect_all(
-    spec: ClusterSpec, backends: Backends, skipped: Collection[str]
+    spec: ClusterSpec, backends: Backends, inspect: Callable[[str], ObservedHost]
 ) -> ObservedCluster:
-    def inspect(host: str) -> ObservedHost:
-        if host in skipped:
-            return ObservedHost(name=host, facts=backends.facts[host])
-        return _inspect_or_mark_unusable(spec, host, backends)
+    def inspect_or_mark_unusable(host: str) -> ObservedHost:
+        try:
+            return inspect(host)
+        except BackendError as error:
+            facts = HostFacts(
+                usable=False, code=error.code, reason=error.text, cure=error.advice
+            )
+            return ObservedHost(name=host, facts=facts)
 
     with ThreadPoolExecutor(max_workers=max(len(spec.hosts), 1)) as threads:
-        observed = threads.map(inspect, spec.hosts)
+        each = threads.map if len(spec.hosts) > 1 else map
+        observed = each(inspect_or_mark_unusable, spec.hosts)
         hosts = {host.name: host for host in observed}
     return ObservedCluster(installation=backends.installation, hosts=hosts)
 
@@ -79,16 +93,37 @@ def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHo
             raise
 
 
-def _inspect_or_mark_unusable(
-    spec: ClusterSpec, host: str, backends: Backends
-) -> ObservedHost:
-    try:
-        return inspect_host(spec, host, backends)
-    except BackendError as error:
-        facts = HostFacts(
-            usable=False, code=error.code, reason=error.text, cure=error.advice
-        )
-        return ObservedHost(name=host, facts=facts)
+def _inspect_listed(
+    spec: ClusterSpec, host: str, driver: Driver, listing: Listing
+) -> ObservedHost | None:
+    """Inspect only the containers; return None unless all are listed and running.
+
+    Such a container has kept its volume from being removed since the listing, whatever
+    its age. The image is left out: a health check does not use it.
+    """
+    networks = [n for n in listing.networks.values() if n.name == spec.network_name]
+    if len(networks) != 1 or spec.has_own_dns:
+        return None
+    instances, volumes = {}, {}
+    for member in spec.on(host):
+        volume = listing.volumes.get(spec.volume(member))
+        found = volume and driver.find_instance(spec.instance(member))
+        if not (found and found.id in listing.instances) or (
+            found.state != RunState.RUNNING or spec.network_name not in found.networks
+        ):
+            return None
+        instances[found.name] = found
+        volumes[spec.volume(member)] = cast("ObservedVolume", volume)
+    inside = networks_of(driver).is_inside(spec.network_name)
+    return ObservedHost(
+        name=host,
+        facts=HostFacts(usable=True),
+        network=networks[0],
+        volumes=volumes,
+        instances=instances,
+        panel_inside=inside is not None,
+        panel_on_network=bool(inside),
+    )
 
 
 def _query_host(

@@ -65,6 +65,11 @@ class ListingCache:
         self._locks: dict[str, threading.Lock] = {}
         self._latest: dict[str, _Entry] = {}
 
+    def get_latest(self, host: str) -> Listing | None:
+        """Return the last listing, however old, without calling the host."""
+        found = self._latest.get(host)
+        return found.listing if found else None
+
     def get(
         self, host: str, driver: Driver, installation: str, *, now: float, oldest: float
     ) -> Listing | None:

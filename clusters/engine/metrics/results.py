@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from django.db import transaction
+from django.db.models import F
 
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
@@ -12,6 +13,12 @@ from clusters.core.metrics.tracking import Attempt, MemberState, track
 from clusters.engine.metrics import history
 from clusters.engine.metrics.targets import DueScrape
 from clusters.models import MetricChunk, MetricScrape
+from clusters.models.compiled_writes import (
+    CompiledWrite,
+    Statement,
+    parameters,
+    update_statement,
+)
 
 # Samples wait in the cluster's row, so that most scrapes write nothing else.
 MAX_PENDING = 10
@@ -77,11 +84,18 @@ def store(results: Sequence[ScrapeResult]) -> None:
     chunks = [history.build_chunks(one.row.pk, one.samples) for one in ordered]
     with transaction.atomic():
         for (row, _, forgotten), own in zip(ordered, chunks, strict=True):
-            unchanged = MetricScrape.objects.filter(pk=row.pk, version=row.version)
-            values = {name: getattr(row, name) for name in _FIELDS}
-            if not unchanged.update(version=row.version + 1, **values):
+            if not _update_if_unchanged(**vars(row)):
                 continue
             history.save_chunks(own)
             if forgotten:
                 rows = MetricChunk.objects.filter(cluster=row.pk)
                 rows.filter(member_name__in=forgotten).delete()
+
+
+@CompiledWrite
+def _update_if_unchanged() -> Statement:
+    rows = MetricScrape.objects.filter(
+        **parameters(MetricScrape, "cluster_id", "version")
+    )
+    changes = parameters(MetricScrape, *_FIELDS)
+    return update_statement(rows, version=F("version") + 1, **changes)

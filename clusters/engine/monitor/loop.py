@@ -211,29 +211,34 @@ class Monitor:
             )
         finally:
             if result is None:
-                self._start_full(due, is_requested=False, is_urgent=True)
+                self._start_full(due, is_requested=False, has_failed=True)
             else:
                 self._results.append(result)
 
     def _start_full(
-        self, due: DueCluster, *, is_requested: bool, is_urgent: bool = False
+        self, due: DueCluster, *, is_requested: bool, has_failed: bool = False
     ) -> None:
         """Queue a full check: first if a quick check failed or a request waits."""
         cluster_id = due.cluster.pk
 
         def check() -> None:
             # A repair would race with the request that waits for this check.
-            checked = sweep.check_cluster(cluster_id, may_repair=not is_requested)
+            caches = full_check.Caches(self._listings, self.channels)
+            checked = sweep.check_cluster(
+                cluster_id, may_repair=not is_requested, caches=caches
+            )
             # A result that was dropped must not postpone the next full check.
             if checked is None or Observation.began_at(cluster_id) < due.start.time:
                 return
+            if has_failed and due.is_healthy:  # an alert waits for a second result
+                claims.check_again_soon(cluster_id)
             count = self._cluster_count
             if baseline := Baseline.from_full_check(due, checked.observed, count):
                 self._baselines[cluster_id] = baseline
 
         self._baselines.pop(cluster_id, None)
         # A new cluster counts as requested too, but nothing waits for it.
-        is_urgent |= is_requested and due.status is not None
+        is_urgent = has_failed or (is_requested and due.status is not None)
         job = partial(self._run, cluster_id, check)
         self._general_pool.submit(due.spec.hosts, job, is_urgent=is_urgent)
 

@@ -239,9 +239,8 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
         credentials = Credentials(login=due.cluster.login)
     except LoginLostError:
         return None
-    pool = channels if due.is_healthy else None
     etcd = wiring.connection_for(
-        due.spec, due.hosts, credentials, pool, due.authorities
+        due.spec, due.hosts, credentials, channels, due.authorities
     )
     names = [member.name for member in due.members]
     if due.is_healthy:
