@@ -146,8 +146,8 @@ class Monitor:
         share = self._cluster_count * TICK_SECONDS / self._interval
         # A monitor that falls behind leaves the rest to other workers.
         backlog = self._healthy_pool.backlog() + self._count_first_checks()
-        spare = int(_BATCH_HEADROOM * share) - backlog
-        limit = _MIN_BATCH + max(spare, 0)
+        spare = _MIN_BATCH + int(_BATCH_HEADROOM * share) - backlog
+        limit = max(spare, _MIN_BATCH // 5)  # a few, for requests
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
