@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
 from pathlib import Path
 from typing import NamedTuple
+from uuid import UUID
 
 from django.conf import settings
 from django.db import connection
@@ -181,18 +182,24 @@ def get_snapshot_catalog() -> SnapshotCatalog:
     return SnapshotCatalog(folder, settings.PANEL_SNAPSHOTS_GB * 1024**3)
 
 
-def build_backends(spec: ClusterSpec, channels: ChannelPool | None = None) -> Backends:
+def build_backends(
+    spec: ClusterSpec,
+    cluster_id: UUID | None = None,
+    channels: ChannelPool | None = None,
+) -> Backends:
     """Build a cluster's backends, including hosts that only hold its old data.
 
-    `channels` keeps the connections that `probe_all` opens.
+    With `cluster_id`, no query is compiled for each name. `channels` keeps
+    the connections that `probe_all` opens.
     """
     names = {*spec.hosts, *(old.host for old in spec.old_data)}
     found = {host.name: host for host in _read_hosts(frozenset(names))}
     drivers = {name: driver_for(host) for name, host in found.items()}
-    sealed_login, installation = next(iter(_read_access(spec.name)), ("", ""))
+    key = cluster_id or spec.name
+    sealed_login, installation = next(iter(_read_access(key)), ("", ""))
     login = _get_credentials(sealed_login)
     context = _build_discovery_context(spec, found)
-    load_authorities = functools.cache(lambda: tuple(_read_authorities(spec.name)))
+    load_authorities = functools.cache(lambda: tuple(_read_authorities(key)))
 
     external = functools.partial(
         ExternalCluster.objects.filter, cluster__name=spec.name
@@ -228,14 +235,17 @@ def _read_hosts(names: frozenset[str]) -> QuerySet[Host]:
 
 
 @compiled_once
-def _read_authorities(cluster_name: str) -> QuerySet[CertificateAuthority]:
-    return CertificateAuthority.objects.filter(cluster__name=cluster_name)
+def _read_authorities(cluster: UUID | str) -> QuerySet[CertificateAuthority]:
+    return CertificateAuthority.objects.filter(cluster__in=_select_cluster(cluster))
 
 
 @compiled_once
-def _read_access(cluster_name: str) -> QuerySet[Cluster, tuple[str, str]]:
-    rows = Cluster.objects.filter(name=cluster_name)
-    return rows.values_list("sealed_login", "installation")
+def _read_access(cluster: UUID | str) -> QuerySet[Cluster, tuple[str, str]]:
+    return _select_cluster(cluster).values_list("sealed_login", "installation")
+
+
+def _select_cluster(key: UUID | str) -> QuerySet[Cluster]:
+    return Cluster.objects.filter(**{"pk" if isinstance(key, UUID) else "name": key})
 
 
 def connection_for(

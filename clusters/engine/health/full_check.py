@@ -160,7 +160,7 @@ def observe_cluster(
         return NO_HOSTS
     members = _members(cluster)
     spec = cluster.to_spec(members)
-    backends = wiring.build_backends(spec, caches.channels)
+    backends = wiring.build_backends(spec, cluster.pk, caches.channels)
     with network_call():
         if not all(facts.usable for facts in backends.facts.values()):
             deactivate(after=ANSWER_SECONDS)  # a timeout must not delay other clusters

@@ -47,7 +47,8 @@ def observe_host(
         if listing is not None:
             volumes = listing.volumes.values()
             epochs.observe_host_epoch(host, driver, volumes, state, network_call)
-            listing = listing.select(lambda found: found.name != record_name(panel))
+            record = record_name(panel)
+            listing = listing.select(lambda found: found.name != record)
         remaining = orphans.remove_safe_orphans(
             orphans.find_orphans(host, listing), host, driver
         )

@@ -41,8 +41,12 @@ def review_listing(
     used = {
         (o.installation, o.cluster) for o in (*listing.instances.values(), *volumes)
     }
-    involved = Q(epoch__gt=0) | Q(name__in=[r.cluster for r in records.values()])
     is_shared = records or any(installation != panel for installation, _ in used)
+    if not is_shared and all(
+        n.installation == panel for n in listing.networks.values()
+    ):
+        return listing, ()
+    involved = Q(epoch__gt=0) | Q(name__in=[r.cluster for r in records.values()])
     clusters = {
         (cluster.installation or panel, cluster.name): cluster
         for cluster in (Cluster.objects.filter(involved) if is_shared else ())

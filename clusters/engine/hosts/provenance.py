@@ -10,6 +10,7 @@ are always recorded.
 
 import uuid
 from collections.abc import Collection
+from functools import lru_cache
 
 from django.db.models import QuerySet
 
@@ -40,8 +41,13 @@ def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> se
 
 
 def get_creator_id(observed: ObservedObject) -> uuid.UUID | None:
+    return _parse_id(observed.labels.get(f"{LABEL}.operation", ""))
+
+
+@lru_cache(maxsize=4096)  # each host check asks about every member
+def _parse_id(text: str) -> uuid.UUID | None:
     try:
-        return uuid.UUID(observed.labels.get(f"{LABEL}.operation", ""))
+        return uuid.UUID(text)
     except ValueError:
         return None
 
