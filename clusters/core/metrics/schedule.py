@@ -9,6 +9,7 @@ SCRAPES_PER_SECOND = 25
 SCRAPES_PER_SECOND_IF_BUSY = 10
 MAX_BACKOFF_SECONDS = 600
 
+_MAX_START_DELAY_SECONDS = 60
 _LATENCY_WINDOW_SECONDS = 300
 _ELECTION_WINDOW_SECONDS = 900
 # The time that a scrape may take, including a member's timeout.
@@ -35,6 +36,11 @@ class Schedule(NamedTuple):
     def window_scale(self) -> float:
         """The factor, up to 1, by which a short interval shrinks time windows."""
         return min(self.configured / DEFAULT_INTERVAL_SECONDS, 1)
+
+    @property
+    def start_delay(self) -> float:
+        """The time that a new worker leaves to the first checks of a large fleet."""
+        return min((self.interval - self.configured) / 2, _MAX_START_DELAY_SECONDS)
 
     @property
     def latency_window(self) -> float:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import TypeVar, cast
+from typing import TypeVar
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
@@ -102,18 +102,20 @@ def _inspect_listed(
     its age. The image is left out: a health check does not use it.
     """
     networks = [n for n in listing.networks.values() if n.name == spec.network_name]
-    if len(networks) != 1 or spec.has_own_dns:
+    if len(networks) != 1 or spec.has_own_dns or spec.capabilities.readable_volumes:
         return None
     instances, volumes = {}, {}
     for member in spec.on(host):
         volume = listing.volumes.get(spec.volume(member))
-        found = volume and driver.find_instance(spec.instance(member))
-        if not (found and found.id in listing.instances) or (
+        found = driver.find_instance(spec.instance(member))
+        if not (volume and found and found.id in listing.instances) or (
             found.state != RunState.RUNNING or spec.network_name not in found.networks
         ):
             return None
         instances[found.name] = found
-        volumes[spec.volume(member)] = cast("ObservedVolume", volume)
+        volumes[volume.name] = ObservedVolume(
+            id=volume.id, name=volume.name, labels=volume.labels
+        )
     inside = networks_of(driver).is_inside(spec.network_name)
     return ObservedHost(
         name=host,

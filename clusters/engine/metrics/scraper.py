@@ -53,6 +53,7 @@ class Scraper:
         self._running: set[uuid.UUID] = set()
         self._results: deque[ScrapeResult] = deque()
         self._enrolled_at = self._cleaned_at = self._busy_until = -math.inf
+        self._started_at = time.monotonic()
 
     def tick(self) -> None:
         """Start the scrapes that are due, and store those that end in time."""
@@ -60,7 +61,8 @@ class Scraper:
         if began - self._enrolled_at >= min(self.schedule.configured, _ENROLL_SECONDS):
             self._enrolled_at, self._fleet = began, claims.enroll()
             self._update_schedule(self._fleet.members)
-        if now := self._read_clock():
+        now = self._read_clock()
+        if now and began - self._started_at >= self.schedule.start_delay:
             self._start_due(now)
         self.finish(max(began + self.tick_seconds - time.monotonic(), 0))
         if now and began - self._cleaned_at >= _CLEAN_UP_SECONDS:

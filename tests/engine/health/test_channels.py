@@ -5,8 +5,10 @@ from dataclasses import replace
 import psutil
 import pytest
 
+from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
+from clusters.etcd.connection import EtcdConnection
 from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
 from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
@@ -46,6 +48,18 @@ def test_channels_are_reused_up_to_the_limit(build, pool):
     assert seen[0] == seen[1]
     pool.close_idle(0)
     until(lambda: not connections(endpoints))
+
+
+def test_a_full_check_replaces_the_channels_and_leaves_them_open(build, pool):
+    _, (endpoint,) = build(1)
+    access = MemberAccess(client=Endpoint.from_url(f"http://{endpoint}"))
+    assert EtcdConnection(lambda _: access, pool).probe("a", TIMEOUT).serves
+    old = connections([endpoint])
+    assert EtcdConnection(lambda _: access, pool).probe_all("a", TIMEOUT)["a"].serves
+    until(lambda: not connections([endpoint]) & old)
+    new = connections([endpoint])
+    assert EtcdConnection(lambda _: access, pool).probe("a", TIMEOUT).serves
+    assert (len(new), connections([endpoint])) == (1, new)
 
 
 def test_a_restart_between_two_probes_is_reported_once(build, pool):

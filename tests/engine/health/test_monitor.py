@@ -163,6 +163,39 @@ def test_a_host_is_listed_once_for_all_its_clusters(
     assert (len(listed), len(inspected)) == (1, 0)
 
 
+def test_a_full_check_of_running_members_takes_their_volumes_from_the_listing(
+    cluster, world, run_round, monkeypatch
+):
+    run_round()
+    run_round()
+    facts = stable_facts()
+    monkeypatch.setattr(quick.Baseline, "is_expired", True)
+    monkeypatch.setattr(loop, "HOST_SECONDS", 3600)
+    volumes = calls_of(monkeypatch, MemoryDriver, "find_volume")
+    instances = calls_of(monkeypatch, MemoryDriver, "find_instance")
+    run_round()
+    assert (len(instances), len(volumes), stable_facts()) == (3, 0, facts)
+    world.remove("a-etcd2")
+    run_round()
+    assert (len(volumes), stored().status) == (3, "degraded")
+
+
+def test_a_cluster_that_has_just_failed_is_due_after_the_shortest_interval(
+    cluster, world, run_round, monkeypatch
+):
+    def is_due():
+        return Cluster.objects.filter(next_check_at__lte=Now()).exists()
+
+    monkeypatch.setattr(claims, "interval_seconds", lambda _: 600.0)
+    monkeypatch.setattr(claims, "MIN_INTERVAL_SECONDS", -1)
+    run_round()
+    run_round()
+    assert not is_due()
+    report_changes(monkeypatch, reachable=-1)
+    run_round()
+    assert (stored().status, is_due()) == ("unreachable", True)
+
+
 def test_a_member_that_stopped_is_repaired_in_the_same_round(cluster, world, run_round):
     run_round()
     world.remove("a-etcd2")

@@ -223,6 +223,18 @@ def test_after_a_step_back_the_repeated_times_are_not_trusted():
     assert [watch.may_precede_jump(at) for at in (1060, 1085, 1095)] == [1, 1, 0]
 
 
+def test_a_new_worker_postpones_the_scrapes_of_a_large_fleet(cluster, monkeypatch):
+    monkeypatch.setattr(claims, "enroll", lambda: claims.Fleet(1000, 3000))
+    claimed = []
+    monkeypatch.setattr(claims, "claim_due", lambda *_: claimed.append(1) or [])
+    scraper = Scraper()
+    scraper.tick()
+    assert (scraper.schedule.start_delay, claimed) == (45, [])
+    monkeypatch.setattr(Schedule, "start_delay", 0)
+    scraper.tick()
+    assert claimed == [1]
+
+
 def test_scrapes_of_many_members_slow_down_while_health_checks_are_behind(cluster):
     scraper = Scraper()
     scraper._update_schedule(3000)
