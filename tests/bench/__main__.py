@@ -72,6 +72,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "pages": pages.measure,
     "pages-postgres": postgres_pages.measure,
     "idle": idle.measure,
+    "checks": idle.measure_checks,
     "limits": limits.measure,
     "readers": readers.measure,
     "refusals": readers.measure_refusals,

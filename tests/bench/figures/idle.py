@@ -1,24 +1,30 @@
 """Benchmark: memory and CPU of an idle panel after one create and delete.
 
 Memory is PSS, which divides shared pages among processes, so the sum is the panel's
-total.
+total. `measure_checks` is what real clusters add to the worker's CPU time.
 """
 
+import re
 import threading
 from collections.abc import Iterator
 
 import psutil
 
+from clusters.etcd.http import http_get
 from tests import dependencies
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.ports import free_ports
+from tests.scenarios.panels import ports as new_ports
+from tests.scenarios.panels import remove_members
 from tests.up.panels import Panel
 
-TARGET_MB = 350.0
-TARGET_PERCENT = 5.0  # of one core
+TARGET_MB = 300.0
+TARGET_CHECK_MS, CLUSTERS = 4.0, 8
+TARGET_PERCENT = 2.0  # of one core
 REST_SECONDS = 60.0
 _MB = 1000**2
+_STATUS_CALLS = re.compile(r'grpc_server_started_total{grpc_method="Status".*} (\d+)')
 
 
 def measure(_count: int) -> list[Outcome]:
@@ -52,6 +58,36 @@ def measure(_count: int) -> list[Outcome]:
         raw=found,
     )
     return [outcome, _outcome_of(used)]
+
+
+def measure_checks(_count: int) -> list[Outcome]:
+    etcd, client_ports = dependencies.etcd_dir("3"), []
+
+    def count_checks() -> int:
+        pages = (http_get(f"127.0.0.1:{p}", "/metrics", 30).text for p in client_ports)
+        return sum(int(_STATUS_CALLS.findall(page)[0]) for page in pages)
+
+    def time_worker() -> tuple[float, int]:
+        threading.Event().wait(REST_SECONDS / 3)  # for the first check-up and scrape
+        used, checks = dict(_processor(panel))["worker"], count_checks()
+        threading.Event().wait(REST_SECONDS)
+        return dict(_processor(panel))["worker"] - used, count_checks() - checks
+
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        try:
+            api.usable_host("local")
+            idle, _ = time_worker()
+            for number in range(CLUSTERS):
+                body = {"name": f"c{number}", "version": etcd.name, **new_ports(3)}
+                api.create(body | {"hosts": ["local"]})
+                client_ports += body["client_ports"]
+            used, checks = time_worker()
+        finally:
+            remove_members(panel)
+    each = 1000 * (used - idle) / checks
+    figure = f"CPU above idle per member check, {CLUSTERS} clusters"
+    values = {"median": each, "least": each, "most": each, "count": checks}
+    return [Outcome(figure=figure, target=TARGET_CHECK_MS, unit="ms", **values)]
 
 
 def _outcome_of(used: dict[str, float]) -> Outcome:

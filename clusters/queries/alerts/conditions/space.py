@@ -129,6 +129,8 @@ def _load_samples(
         and growth * horizon / _SHORTEST_TREND_SECONDS
         >= (space.quota or 0) - space.size
     ]
+    if not growing:
+        return {}
     columns = rows.filter(cluster__in=growing).values_list(
         "cluster", "at", "size", "in_use"
     )
