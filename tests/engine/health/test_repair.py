@@ -243,7 +243,7 @@ def test_pausing_repair_during_a_health_check_takes_effect(cluster, world, monke
     world.remove("a-etcd2")
     observe = full_check.observe_cluster
 
-    def observe_slowly(row):
+    def observe_slowly(row, *_):
         seen = observe(row)
         actions.set_repair_paused(ACTOR, "a", hands_off=True)
         return seen
@@ -261,7 +261,7 @@ def test_cluster_deleted_during_a_check_does_not_block_others(
     world.remove("b-etcd1")
     observe = full_check.observe_cluster
 
-    def observe_slowly(row):
+    def observe_slowly(row, *_):
         Cluster.objects.filter(name="a").delete()
         return observe(row)
 
