@@ -24,12 +24,18 @@ from clusters.actions.audit.decorators import (
     resolve_argument,
     with_changes_recorded,
 )
-from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.submission import (
+    AccessLevel,
+    Actor,
+    authorize,
+    limited_token_error,
+)
 from clusters.actions.token_scope import (
     TARGET_PARAMETERS,
     TokenScope,
     require_token_scope,
 )
+from clusters.core.errors import NotFoundError
 from clusters.models.external_rules import require_managed
 
 P = ParamSpec("P")
@@ -141,7 +147,10 @@ def _enforce(policy: Policy, arguments: Arguments, cluster: str) -> None:
     if not (current and current.nested):
         paths = TARGET_PARAMETERS | {TokenScope.CLUSTER: cluster}
         target = resolve_argument(arguments, paths.get(policy.token_scope, ""))
-        require_token_scope(actor, policy.token_scope, target)
+        try:
+            require_token_scope(actor, policy.token_scope, target)
+        except NotFoundError:  # an interface has answered that before it calls
+            raise limited_token_error() from None
     authorize(actor, policy.access)
     if policy.is_managed_only:
         require_managed(resolve_argument(arguments, cluster))
