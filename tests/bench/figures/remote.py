@@ -26,6 +26,8 @@ headers = {
 connection.request(*sys.argv[1:], headers=headers)
 print(connection.getresponse().read().decode())
 """
+TARGET_LOCAL = 4.0
+COMMAND = ("-m", "etcdpanel", "list-clusters")
 REFERENCES = {
     "the same request": ("POST", "/api/v1/commands/", '{"command": "list-clusters"}'),
     "GET /clusters/": ("GET", "/api/v1/clusters/"),
@@ -46,19 +48,29 @@ def measure(count: int) -> list[Outcome]:
                 api.create(creates.body(name, 1))
                 created.append(name)
             environment = panel.environment | login
-            return [_compare(count, environment, name) for name in REFERENCES]
+            remote = [_compare(count, environment, name) for name in REFERENCES]
+            return [*remote, _compare_local(count, panel.environment, environment)]
         finally:
             for name in created:
                 api.delete(name)
 
 
 def _compare(count: int, environment: dict[str, str], reference: str) -> Outcome:
-    ours = partial(_timed, environment, ("-m", "etcdpanel", "list-clusters"))
+    ours = partial(_timed, environment, COMMAND)
     theirs = partial(_timed, environment, ("-c", SCRIPT, *REFERENCES[reference]))
     ours(0), theirs(0)  # compiles the modules
     found = pairs.ratios_of(pairs.measure_pairs(count, ours, theirs))
     notes = [f"{CLUSTERS} clusters"]
     return of_ratios(f"remote list-clusters, {reference}", TARGET, found, notes)
+
+
+def _compare_local(
+    count: int, local: dict[str, str], remote: dict[str, str]
+) -> Outcome:
+    ours, theirs = (partial(_timed, one, COMMAND) for one in (local, remote))
+    ours(0)
+    found = pairs.ratios_of(pairs.measure_pairs(count, ours, theirs))
+    return of_ratios("local list-clusters, remote", TARGET_LOCAL, found, [])
 
 
 def _timed(
