@@ -189,7 +189,7 @@ def build_backends(
 ) -> Backends:
     """Build a cluster's backends, including hosts that only hold its old data.
 
-    With `cluster_id`, no query is compiled for each name. `channels` keeps
+    Pass `cluster_id` so that all clusters share the compiled queries. `channels` keeps
     the connections that `probe_all` opens.
     """
     names = {*spec.hosts, *(old.host for old in spec.old_data)}

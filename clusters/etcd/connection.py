@@ -123,9 +123,10 @@ class Connection(ABC):
 class EtcdConnection(Connection):
     """A connection to real members, over gRPC and HTTP.
 
-    With `channels`, it serves one round of probes. `probe` reuses open channels, and
-    asks only the first serving member for the member list. `probe_all` asks each member
-    over a new channel, which replaces the open one. Otherwise each call dials.
+    With `channels`, it serves one round of probes, by one of two methods. `probe`
+    reuses open channels, and asks only the first serving member for the member list.
+    `probe_all` asks each member over a new channel, which replaces the open one.
+    Without `channels`, each call dials.
     """
 
     def __init__(

@@ -13,6 +13,7 @@ from django.db import transaction
 from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
+from clusters.core.health.status import ClusterState
 from clusters.core.operations.kinds import select_kinds
 from clusters.engine import routing
 from clusters.models import Cluster, Operation
@@ -65,11 +66,11 @@ def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Clai
     return [Claim(pk, is_requested=due_at is None) for pk, due_at in rows]
 
 
-def check_again_soon(cluster_id: uuid.UUID) -> None:
-    """Make the cluster due after the shortest interval, if it is due later."""
+def repeat_soon_if_unhealthy(cluster_id: uuid.UUID) -> None:
+    """Make the cluster due after the shortest interval: an alert needs two results."""
     soon = Now() + timedelta(seconds=MIN_INTERVAL_SECONDS)
     later = Cluster.objects.filter(pk=cluster_id, next_check_at__gt=soon)
-    later.update(next_check_at=soon)
+    later.exclude(observation__status=ClusterState.HEALTHY).update(next_check_at=soon)
 
 
 def _due(overdue_by: float, latest: float) -> QuerySet[Cluster]:

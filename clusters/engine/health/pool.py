@@ -82,12 +82,17 @@ class KeyedThreadPool:
 
     def backlog(self) -> int:
         """Return the number of queued jobs, except those behind jobs that hang."""
+        hung = self.hung_keys()
         with self._lock:
             return sum(
-                len(queue)
-                for key, queue in self._queues.items()
-                if self._running[key] <= self._limits.active_per_key
+                len(jobs) for key, jobs in self._queues.items() if key not in hung
             )
+
+    def hung_keys(self) -> set[Hashable]:
+        """Return the keys with more running jobs than may be active."""
+        with self._lock:
+            limit = self._limits.active_per_key
+            return {key for key, count in self._running.items() if count > limit}
 
     def _is_idle(self) -> bool:
         return not self._queues and not self._running

@@ -98,8 +98,8 @@ def _inspect_listed(
 ) -> ObservedHost | None:
     """Inspect only the containers; return None unless all are listed and running.
 
-    Such a container has kept its volume from being removed since the listing, whatever
-    its age. The image is left out: a health check does not use it.
+    Such a container has kept its volume from being removed since the listing. `image`
+    is None although it exists: a health check does not use it.
     """
     networks = [n for n in listing.networks.values() if n.name == spec.network_name]
     if len(networks) != 1 or spec.has_own_dns or spec.capabilities.readable_volumes:

@@ -88,7 +88,7 @@ class Monitor:
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._periodic: set[uuid.UUID] = set()
-        self._first_started_at: dict[uuid.UUID, float] = {}
+        self._first_checks: dict[uuid.UUID, tuple[float, Hashable]] = {}
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = 0
@@ -147,7 +147,7 @@ class Monitor:
         # A monitor that falls behind leaves the rest to other workers.
         backlog = self._healthy_pool.backlog() + self._count_first_checks()
         spare = _MIN_BATCH + int(_BATCH_HEADROOM * share) - backlog
-        limit = max(spare, _MIN_BATCH // 5)  # a few, for requests
+        limit = max(spare, _MIN_BATCH // 5)  # requests are claimed first
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
@@ -159,15 +159,19 @@ class Monitor:
     def _count_first_checks(self) -> int:
         """Count the clusters that are in their first check by this monitor.
 
-        Those behind a slow host stop counting after one interval.
+        Those behind jobs that hang do not count, nor do any after one interval.
         """
-        recent, started_at = time.monotonic() - self._interval, self._first_started_at
-        return sum(at > recent and pk in self._running for pk, at in started_at.items())
+        recent, hung = time.monotonic() - self._interval, self._general_pool.hung_keys()
+        return sum(
+            at > recent and pk in self._running and key not in hung
+            for pk, (at, key) in self._first_checks.items()
+        )
 
     def _start(self, due: DueCluster, *, is_requested: bool) -> None:
         cluster_id = due.cluster.pk
         self._running.add(cluster_id)
-        self._first_started_at.setdefault(cluster_id, time.monotonic())
+        if cluster_id not in self._first_checks:
+            self._first_checks[cluster_id] = (time.monotonic(), due.spec.hosts)
         baseline = self._baselines.get(cluster_id)
         if not due.spec.is_managed:
             self._start_external(due, is_requested=is_requested)
@@ -211,34 +215,34 @@ class Monitor:
             )
         finally:
             if result is None:
-                self._start_full(due, is_requested=False, has_failed=True)
+                self._start_full(due, is_requested=False, is_urgent=True)
             else:
                 self._results.append(result)
 
     def _start_full(
-        self, due: DueCluster, *, is_requested: bool, has_failed: bool = False
+        self, due: DueCluster, *, is_requested: bool, is_urgent: bool = False
     ) -> None:
         """Queue a full check: first if a quick check failed or a request waits."""
         cluster_id = due.cluster.pk
+        # A new cluster counts as requested too, but nothing waits for it.
+        is_urgent |= is_requested and due.status is not None
+        caches = full_check.Caches(None if is_urgent else self._listings, self.channels)
 
         def check() -> None:
             # A repair would race with the request that waits for this check.
-            caches = full_check.Caches(self._listings, self.channels)
             checked = sweep.check_cluster(
                 cluster_id, may_repair=not is_requested, caches=caches
             )
             # A result that was dropped must not postpone the next full check.
             if checked is None or Observation.began_at(cluster_id) < due.start.time:
                 return
-            if has_failed and due.is_healthy:  # an alert waits for a second result
-                claims.check_again_soon(cluster_id)
+            if due.is_healthy and self._interval > claims.MIN_INTERVAL_SECONDS:
+                claims.repeat_soon_if_unhealthy(cluster_id)
             count = self._cluster_count
             if baseline := Baseline.from_full_check(due, checked.observed, count):
                 self._baselines[cluster_id] = baseline
 
         self._baselines.pop(cluster_id, None)
-        # A new cluster counts as requested too, but nothing waits for it.
-        is_urgent = has_failed or (is_requested and due.status is not None)
         job = partial(self._run, cluster_id, check)
         self._general_pool.submit(due.spec.hosts, job, is_urgent=is_urgent)
 
@@ -310,8 +314,8 @@ class Monitor:
                 self._baselines.pop(cluster_id, None)
         existing = set(Cluster.objects.values_list("pk", flat=True))
         self._definitions.keep_only(existing)
-        for cluster_id in self._first_started_at.keys() - existing:
-            del self._first_started_at[cluster_id]
+        for cluster_id in self._first_checks.keys() - existing:
+            del self._first_checks[cluster_id]
         self.channels.close_idle()
         wiring.close_idle_connections()
         StateTransition.delete_expired()

@@ -2,8 +2,8 @@
 
 It probes every member as a full check does, but compares the hosts' listings with the
 last full check instead of inspecting each instance, and uses open channels if the
-cluster is healthy. At any difference it gives up and a full check follows, so repairs
-never rest on cached data.
+cluster is healthy. At any difference it gives up and a full check follows, which
+inspects the hosts again before any repair.
 """
 
 import time

@@ -107,11 +107,11 @@ def _outcome_of(used: dict[str, float]) -> Outcome:
 
 
 def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
-    """Yield each process's CPU seconds so far, including its children."""
+    """Yield each process's CPU seconds so far, including its children but not etcd."""
     for name, pid in panel.pids().items():
         process = psutil.Process(pid)
         family = [process, *process.children(recursive=True)]
-        yield name, sum(sum(one.cpu_times()[:2]) for one in family)
+        yield name, sum(sum(p.cpu_times()[:2]) for p in family if p.name() != "etcd")
 
 
 def _memory(panel: Panel) -> Iterator[tuple[str, float]]:

@@ -15,6 +15,7 @@ from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.health import claims, full_check, results, threads
+from clusters.engine.health.pool import deactivate
 from clusters.engine.monitor import loop, quick
 from clusters.engine.monitor.definitions import DefinitionCache
 from clusters.etcd.fake_connection import FakeConnection
@@ -148,6 +149,26 @@ def test_first_checks_that_are_pending_reduce_the_claims(host, monitor, monkeypa
     finally:
         release.set()
     assert Cluster.objects.filter(next_check_at=None).count() == 2
+
+
+def test_first_checks_on_a_host_that_hangs_do_not_reduce_the_claims(
+    host, monitor, monkeypatch
+):
+    for number in range(5):
+        cluster_row(f"new{number}", host=host, first_port=30_000 + 20 * number)
+    release = threading.Event()
+
+    def hang(*_, **__):
+        deactivate(after=0)
+        release.wait(TIMEOUT_SECONDS)
+
+    monkeypatch.setattr(claims, "interval_seconds", lambda _: 600.0)
+    monkeypatch.setattr(sweep, "check_cluster", hang)
+    try:
+        monitor.tick()
+        until(lambda: monitor._count_first_checks() == 0)
+    finally:
+        release.set()
 
 
 def test_a_host_is_listed_once_for_all_its_clusters(
