@@ -142,8 +142,8 @@ def atomic_action(
 
 def _enforce(policy: Policy, arguments: Arguments, cluster: str) -> None:
     actor, current = arguments["actor"], get_current_action()
-    # The outermost action answers for the token: one that may retry an operation may
-    # repeat its cluster's create.
+    # Only the outermost action checks the token's scope, so that a limited token can
+    # retry a create.
     if not (current and current.nested):
         paths = TARGET_PARAMETERS | {TokenScope.CLUSTER: cluster}
         target = resolve_argument(arguments, paths.get(policy.token_scope, ""))

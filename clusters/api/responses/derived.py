@@ -40,6 +40,8 @@ def derived_from(
     is never derived: declare its serializer, or exclude it.
     """
     hints = get_type_hints(view)
+    if unknown := set(exclude) - hints.keys():
+        raise TypeError(f"{view.__name__} has no field {', '.join(unknown)}.")
     names = [each.name for each in dataclasses.fields(view) if each.name not in exclude]
 
     def decorate(serializer: _Serializer) -> _Serializer:

@@ -315,8 +315,6 @@ class Download(ApiView):
     """Download a snapshot file for `etcdutl snapshot restore`."""
 
     performs = actions.open_snapshot
-
-    token_scope = TokenScope.SNAPSHOT
     renderer_classes = (*ApiView.renderer_classes, FileRenderer)
     content_negotiation_class = JsonOrFile
 

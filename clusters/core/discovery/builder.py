@@ -290,6 +290,6 @@ def with_fixed_addresses(
 
 
 def default_port_pair(leased: Mapping[int, str]) -> tuple[int, int] | None:
-    """Return the ports that tutorials use for a discovery store, if they are free."""
+    """Return the usual ports of a discovery store, if they are free."""
     pair = (23790, 23800)
     return None if any(port in leased for port in pair) else pair

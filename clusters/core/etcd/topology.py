@@ -8,7 +8,7 @@ MAX_SIZE = 7
 BLOCK_MEMBERS = 9
 
 # Below the ephemeral range of Linux (32768-60999), where an outgoing connection
-# may hold any port. The first block gives the tutorial's 23791-3 and 23801-3.
+# may hold any port. The first block gives 23791-3 and 23801-3.
 FIRST_CLIENT_PORT = 23791
 PEER_OFFSET = 10
 BLOCK = 20

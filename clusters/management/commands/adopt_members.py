@@ -17,7 +17,7 @@ class Command(PanelCommand):
     help = gettext_noop("Update an outdated configuration from the running members.")
     examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")
     performs = actions.adopt_members
-    is_managed_only = False  # nothing precedes the action, which records its refusal
+    is_managed_only = False  # the action refuses an external cluster, and records it
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.backups.destinations import approve_archives
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, key_notes, wait_for_sync
 from clusters.queries.backups.destinations import passphrase_entered_by
@@ -21,7 +22,8 @@ class Command(PanelCommand):
         "Approve an encrypted destination for CA keys or panel archives."
     )
     examples = ("offsite", "offsite --withdraw", "offsite --archives")
-    performs = actions.approve_destination
+    # Its option chooses the action, whose own refusal would name the wrong subject.
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))

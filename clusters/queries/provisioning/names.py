@@ -40,7 +40,7 @@ def free_name(stem: str) -> str:
 
 
 def free_store_name() -> str:
-    """Return `etcd-discovery`, as in tutorials, or the next free numbered name."""
+    """Return `etcd-discovery` or the next free numbered name."""
     stem = "etcd-discovery"
     names = (f"{stem}-{number}" if number > 1 else stem for number in count(1))
     return next(name for name in names if not name_problems(name))
