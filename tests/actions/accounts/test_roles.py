@@ -66,7 +66,10 @@ HELPERS = {
     "ChannelRequest",
     "SavedChannel",
     "Drain",
+    "Identity",
     "LogBatch",
+    "LogNotice",
+    "MemberLine",
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",
