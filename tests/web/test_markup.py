@@ -136,6 +136,9 @@ def test_current_section_is_marked_in_the_header(visitor, addresses):
         ("/clusters/demo/", "Clusters"),
         ("/operations/", "Activity"),
         ("/hosts/", "Hosts"),
+        ("/stores/", "Hosts"),
+        ("/stores/new/", "Hosts"),
+        ("/tokens/", "Hosts"),
         ("/clusters/demo/backups/", "Clusters"),
         ("/snapshots/", "Backups"),
         ("/destinations/", "Backups"),
@@ -145,10 +148,9 @@ def test_current_section_is_marked_in_the_header(visitor, addresses):
     ):
         nav = visitor.get(address).root.one("nav", cls="sections")
         assert nav.one("a", **{"aria-current": "page"}).text == section
-    for address in ("/stores/", "/stores/new/", "/tokens/"):
-        header = visitor.get(address).root.one("header")
-        (current,) = [e for e in header.walk() if e.has("aria-current")]
-        assert current.text == "Settings"
+    header = visitor.get("/channels/").root.one("header")
+    (current,) = [e for e in header.walk() if e.has("aria-current")]
+    assert current.text == "Settings"
 
 
 def test_content_security_policy_forbids_inline_code(visitor):
