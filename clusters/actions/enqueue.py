@@ -2,7 +2,8 @@
 
 Requests do not wait for the broker: a dead one fails at once, but a hung one would
 block them for half a minute. Tasks are sent by name because importing them would load
-the engine into each web process, a third of its startup time.
+the engine into each web process, a third of its startup time. The Redis client is
+imported on use, since a command that only reads needs none.
 """
 
 import logging
@@ -15,8 +16,6 @@ from functools import partial
 from celery import current_app
 from kombu.exceptions import OperationalError
 
-from clusters import log_notifications
-from clusters.live_reads.protocol import BROKER_ERRORS, Connection, MessageType
 from clusters.models import Installation
 from clusters.models.credential_test import REQUEST_EXPIRES
 
@@ -34,9 +33,9 @@ _WITHOUT_EXPIRY = ("run_operation", "settle_token")
 
 
 def enqueue_operation(operation_id: uuid.UUID) -> None:
-    log_notifications.notify_new_lines(
-        str(operation_id)
-    )  # stream the request's log line
+    from clusters.log_notifications import notify_new_lines
+
+    notify_new_lines(str(operation_id))  # stream the request's log line
     _enqueue("run_operation", operation_id)
 
 
@@ -52,7 +51,9 @@ def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
 
 def announce_read(_request_id: uuid.UUID) -> None:
     """Tell the workers that a read is waiting in the database. Nothing is queued."""
-    if log_notifications.broker_url() is not None:
+    from clusters.log_notifications import broker_url
+
+    if broker_url() is not None:
         publish = partial(_publish_stored, Installation.mark())
         _send_briefly(publish, "a read", _announcer_slots)
 
@@ -89,33 +90,30 @@ def _enqueue(task: str, *args: uuid.UUID | int) -> bool:
 def _send_briefly(
     send: Callable[[], object], subject: str, slots: threading.Semaphore
 ) -> bool:
+    from clusters.live_reads.protocol import BROKER_ERRORS  # before the timeout begins
+
     if not slots.acquire(timeout=SEND_TIMEOUT_SECONDS):
         log.warning("The broker is unresponsive: %s was not enqueued", subject)
         return False
     failed = threading.Event()
-    sender = threading.Thread(
-        target=_send, args=(send, subject, failed, slots), name="bell", daemon=True
-    )
+
+    def try_send() -> None:
+        try:
+            send()
+        except (OperationalError, *BROKER_ERRORS) as error:
+            failed.set()
+            log.warning("The broker did not take %s: %s", subject, error)
+        finally:
+            slots.release()
+
+    sender = threading.Thread(target=try_send, name="bell", daemon=True)
     sender.start()
     sender.join(SEND_TIMEOUT_SECONDS)
     return not failed.is_set()
 
 
-def _send(
-    send: Callable[[], object],
-    subject: str,
-    failed: threading.Event,
-    slots: threading.Semaphore,
-) -> None:
-    try:
-        send()
-    except (OperationalError, *BROKER_ERRORS) as error:
-        failed.set()
-        log.warning("The broker did not take %s: %s", subject, error)
-    finally:
-        slots.release()
-
-
 def _publish_stored(installation: str) -> None:
+    from clusters.live_reads.protocol import Connection, MessageType
+
     with closing(Connection(installation)) as connection:
         connection.send_to_workers(MessageType.STORED)

@@ -10,6 +10,7 @@ import pytest
 from celery import current_app
 from kombu.exceptions import OperationalError
 
+from clusters import log_notifications
 from clusters.actions import enqueue
 from tests.up.panels import until
 
@@ -87,7 +88,7 @@ def test_announced_reads_leave_the_senders_to_operations(
     impatient, fake_celery, monkeypatch
 ):
     app, may_end = fake_celery(), threading.Event()
-    monkeypatch.setattr(enqueue.log_notifications, "broker_url", lambda: "redis://")
+    monkeypatch.setattr(log_notifications, "broker_url", lambda: "redis://")
     monkeypatch.setattr(enqueue.Installation, "mark", lambda: "panel")
     monkeypatch.setattr(enqueue, "_publish_stored", lambda _: may_end.wait(120))
     try:
@@ -101,9 +102,7 @@ def test_announced_reads_leave_the_senders_to_operations(
 
 def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
     app = fake_celery()
-    monkeypatch.setattr(
-        enqueue.log_notifications, "notify_new_lines", lambda subject: None
-    )
+    monkeypatch.setattr(log_notifications, "notify_new_lines", lambda subject: None)
     enqueuers = [
         value for name, value in vars(enqueue).items() if name.startswith("enqueue_")
     ]
