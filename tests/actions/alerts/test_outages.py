@@ -5,12 +5,12 @@ from unittest.mock import Mock
 import pytest
 from django.utils import timezone
 
-from clusters.core.alerts.clock import WARM_UP_SECONDS
+from clusters.core.alerts.clock import WARM_UP_SECONDS, Clock
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.summary import HealthSummary
 from clusters.core.text import say
 from clusters.models import Alert, Member, Observation, Operation, StepRecord
-from clusters.queries.alerts.conditions import next_steps
+from clusters.queries.alerts.conditions import next_steps, observed
 from tests.alert_evaluation import (
     ANSWERING,
     CUT_OFF,
@@ -359,6 +359,23 @@ def test_unchecked_clusters_share_one_alert_and_keep_their_own(alerts):
         ("firing", "cluster_unreachable", "a, b")
     ]
     assert ("member_down", "firing") in active_alerts()
+
+
+def test_after_a_start_unchecked_clusters_keep_their_alerts(alerts, monkeypatch):
+    check(checked_cluster("a"), STOPPED)
+    checked_cluster("b")
+    alerts.lasting(60)
+    Observation.objects.update(seen_at=ago(minutes=2))
+    loaded, observe = set(), observed._observed
+
+    def record(context, row, *rest):
+        loaded.add(row.name)
+        return observe(context, row, *rest)
+
+    monkeypatch.setattr(Clock, "is_warm", False)
+    monkeypatch.setattr(observed, "_observed", record)
+    assert alerts.lasting(120) == []
+    assert (loaded, active_alerts()) == ({"a"}, [("member_down", "firing")])
 
 
 def test_absent_worker_is_reported_as_its_host(alerts):

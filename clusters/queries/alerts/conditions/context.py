@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any
 
-from django.db.models import Prefetch, QuerySet, prefetch_related_objects
+from django.db.models import QuerySet, prefetch_related_objects
 
 from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import AlertKey, Condition, Findings
@@ -14,7 +14,7 @@ from clusters.core.alerts.rules import Rule, RuleName
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text
-from clusters.models import Cluster, Member, Operation
+from clusters.models import Cluster, Operation
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import observed_facts, with_observation
@@ -54,8 +54,7 @@ class Context:
             if operation.rules.state or operation.rules.removes
         }
         rows = [row for row in _clusters() if row.name not in changing]
-        members = Member.objects.select_related("host")
-        prefetch_related_objects(rows, Prefetch("members", members))
+        prefetch_related_objects(rows, "members__host")
         return rows
 
     def is_enabled(self, rule: RuleName) -> bool:

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from django.db.models import Q, QuerySet
+from django.db.models.functions import Now
 
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
@@ -16,7 +17,8 @@ from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.recommendations.action import RecommendedAction
 from clusters.core.spec import Role
-from clusters.models import Cluster, Host, Member, Observation
+from clusters.models import Alert, Cluster, Host, Member, Observation
+from clusters.models.alert import AlertState
 from clusters.models.compiled import compiled_once
 from clusters.queries.alerts.conditions.context import SERVING_STATES, Context
 from clusters.queries.alerts.conditions.planned import (
@@ -25,7 +27,7 @@ from clusters.queries.alerts.conditions.planned import (
     pauses_checks,
 )
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.health.summaries import store_or_unhealthy_ids
+from clusters.queries.health.summaries import STALE_AFTER, store_or_unhealthy_ids
 
 UNUSABLE = "unusable"
 
@@ -104,8 +106,13 @@ class ObservedCluster:
 
 
 def load_clusters(context: Context) -> list[ObservedCluster]:
-    """Return the clusters that are not healthy, and all others on a failing host."""
+    """Return the clusters that are not healthy, and all others on a failing host.
+
+    After a start, a cluster that is yet to be checked matters only if it has an alert.
+    """
     suspects = frozenset(row["pk"] for row in _suspects())
+    if suspects and not context.clock.is_warm:
+        suspects = suspects.difference(_unchecked_without_alert())
     ids = suspects.union(_on_failing_hosts(suspects))
     if not ids:
         return []
@@ -122,6 +129,14 @@ def load_hosts(ids: Collection[int]) -> dict[int, Host]:
 
 
 _suspects = compiled_once(store_or_unhealthy_ids)
+
+
+@compiled_once
+def _unchecked_without_alert() -> QuerySet[Cluster, uuid.UUID]:
+    stale = Q(observation=None) | Q(observation__seen_at__lte=Now() - STALE_AFTER)
+    active = Alert.objects.exclude(state=AlertState.RESOLVED)
+    rows = Cluster.objects.filter(stale).exclude(alerts__in=active)
+    return rows.order_by().values_list("pk", flat=True)
 
 
 @compiled_once
