@@ -33,12 +33,16 @@ RETRY_AFTER = timedelta(minutes=2)
 # One run starts no collection after this time, to free its worker process.
 RUN_SECONDS = 4.0
 MAX_PER_RUN = 50
+# While health checks are behind, as after a start, they need the CPU more.
+MAX_PER_RUN_IF_BUSY = 5
 
 
 def collect_due() -> int:
     """Collect evidence, first for new and changed clusters; return their count."""
     deadline, count = time.monotonic() + RUN_SECONDS, 0
-    for cluster in _due_clusters(MAX_PER_RUN):
+    due = _due_clusters(MAX_PER_RUN)
+    is_busy = len(due) == MAX_PER_RUN and claims.are_health_checks_behind()
+    for cluster in due[:MAX_PER_RUN_IF_BUSY] if is_busy else due:
         if time.monotonic() > deadline or shutdown.is_stop_requested():
             break
         with isolate_errors(cluster):

@@ -24,6 +24,7 @@ MAX_INTERVAL_SECONDS = 10.0
 # With many clusters, the interval grows up to its maximum to stay below this rate.
 CHECKS_PER_SECOND = 100
 
+_OVERDUE = timedelta(seconds=2)
 _PAUSING = select_kinds(lambda rules: rules.pauses_health_checks)
 
 
@@ -45,6 +46,10 @@ def monitored_clusters() -> QuerySet[Cluster]:
     pausing = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=_PAUSING)
     clusters = Cluster.objects.exclude(routing.on_foreign_host("pk"))
     return clusters.exclude(name__in=pausing.values("cluster_name"))
+
+
+def are_health_checks_behind() -> bool:
+    return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
 
 
 def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:

@@ -181,6 +181,8 @@ class _Batch:
             )
         StateTransition.objects.bulk_create(self._transitions)
         space_samples.store(self._samples)
+        if self._changed:  # after a first result, the next sample is soon enough
+            space_samples.delete_expired(self._samples)
 
     def _replace(self, old: Observation | None, new: Observation) -> None:
         new.seen_at = self._now

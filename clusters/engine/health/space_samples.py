@@ -1,7 +1,7 @@
 """Record the growth of a cluster's database as downsampled history."""
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 
 from django.db.models import Q
@@ -18,7 +18,7 @@ def is_due(last_check: datetime | None) -> bool:
 
 
 def store(spaces: Mapping[uuid.UUID, SpaceUsage]) -> None:
-    """Store a sample for each cluster ID, and delete these clusters' expired samples.
+    """Store a sample for each cluster ID.
 
     If two workers store the same sample, the first one counts.
     """
@@ -37,10 +37,15 @@ def store(spaces: Mapping[uuid.UUID, SpaceUsage]) -> None:
         for resolution in RESOLUTIONS
     )
     SpaceSample.objects.bulk_create(rows, ignore_conflicts=True)
-    expired = Q()
+
+
+def delete_expired(cluster_ids: Collection[uuid.UUID]) -> None:
+    if not cluster_ids:
+        return
+    now, expired = timezone.now().timestamp(), Q()
     for resolution in RESOLUTIONS:
         expired |= Q(every=resolution.every, at__lt=_to_datetime(now - resolution.kept))
-    SpaceSample.objects.filter(expired, cluster__in=spaces).delete()
+    SpaceSample.objects.filter(expired, cluster__in=cluster_ids).delete()
 
 
 def _to_datetime(seconds: float) -> datetime:

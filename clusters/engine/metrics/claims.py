@@ -16,7 +16,6 @@ from django.db.models.functions import Now
 from clusters.engine.health.claims import monitored_clusters
 from clusters.models import Cluster, MetricScrape
 
-_OVERDUE = timedelta(seconds=2)
 _CLOCK_TOLERANCE = timedelta(seconds=10)
 
 
@@ -41,10 +40,6 @@ def enroll() -> Fleet:
     MetricScrape.objects.bulk_create(new, ignore_conflicts=True)
     excluded = frozenset(row[0] for row in rows) - monitored
     return Fleet(len(rows), sum(row[1] for row in rows), excluded)
-
-
-def are_health_checks_behind() -> bool:
-    return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
 
 
 def claim_due(

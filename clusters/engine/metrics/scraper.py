@@ -14,6 +14,7 @@ from django.db.models.functions import Now
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.tracking import MemberState
 from clusters.engine import wiring
+from clusters.engine.health.claims import are_health_checks_behind
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.metrics import claims, dialing, history, results
 from clusters.engine.metrics.clock import ScrapeClock
@@ -92,7 +93,7 @@ class Scraper:
         configured, now = self.schedule.configured, time.monotonic()
         usual = Schedule.for_fleet(configured, members)
         slowed = Schedule.for_fleet(configured, members, is_busy=True)
-        if slowed != usual and claims.are_health_checks_behind():
+        if slowed != usual and are_health_checks_behind():
             self._busy_until = now + slowed.interval
         self.schedule = slowed if now < self._busy_until else usual
 

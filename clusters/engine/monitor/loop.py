@@ -62,8 +62,8 @@ _CLEAN_UP_SECONDS = 60.0
 _MIN_BATCH = 10
 # A tick claims this multiple of its even share, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
-# Periodic full checks that may run at once. Further clusters get a quick check instead
-# of waiting: on a saturated CPU their queue would grow without limit.
+# Periodic full checks that may run at once, unless quick checks are queued. Further
+# clusters get a quick check: on a saturated CPU their queue would grow without limit.
 MAX_PERIODIC_CHECKS = 4
 
 _Row = TypeVar("_Row", bound=Model)
@@ -91,7 +91,7 @@ class Monitor:
         self._first_checks: dict[uuid.UUID, tuple[float, Hashable]] = {}
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
-        self._cluster_count = 0
+        self._cluster_count = self._max_periodic = 0
 
     def run_forever(self, after_tick: Callable[[], None]) -> None:
         pause = threading.Event()
@@ -145,7 +145,8 @@ class Monitor:
     def _start_due_clusters(self) -> None:
         share = self._cluster_count * TICK_SECONDS / self._interval
         # A monitor that falls behind leaves the rest to other workers.
-        backlog = self._healthy_pool.backlog() + self._count_first_checks()
+        queued = self._healthy_pool.backlog()
+        backlog = queued + self._count_first_checks()
         spare = _MIN_BATCH + int(_BATCH_HEADROOM * share) - backlog
         limit = max(spare, _MIN_BATCH // 5)  # requests are claimed first
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
@@ -153,6 +154,7 @@ class Monitor:
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
         self._periodic &= self._running
+        self._max_periodic = 0 if queued else MAX_PERIODIC_CHECKS
         for due in self._definitions.load(waiting):
             self._start(due, is_requested=due.cluster.pk in requested)
 
@@ -177,7 +179,7 @@ class Monitor:
             self._start_external(due, is_requested=is_requested)
         elif is_requested or not baseline or not baseline.allows_quick_check(due):
             self._start_full(due, is_requested=is_requested)
-        elif baseline.is_expired and len(self._periodic) < MAX_PERIODIC_CHECKS:
+        elif baseline.is_expired and len(self._periodic) < self._max_periodic:
             self._periodic.add(cluster_id)
             self._start_full(due, is_requested=False)
         else:

@@ -14,6 +14,7 @@ from clusters.actions.health import refresh
 from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
+from clusters.engine.checkup import collector
 from clusters.engine.health import claims, full_check, results, threads
 from clusters.engine.health.pool import deactivate
 from clusters.engine.monitor import loop, quick
@@ -272,6 +273,28 @@ def test_postponed_full_checks_are_replaced_by_quick_ones(
     run_round()
     assert len(full) == 1
     assert min(stored(name).seen_at for name in "abc") > before
+
+
+def test_no_periodic_full_check_starts_while_quick_checks_are_queued(
+    cluster, monitor, run_round, monkeypatch
+):
+    run_round()
+    monkeypatch.setattr(quick.Baseline, "is_expired", True)
+    monkeypatch.setattr(monitor._healthy_pool, "backlog", lambda: 1)
+    full, before = calls_of(monkeypatch, full_check, "observe_cluster"), stored()
+    run_round()
+    assert full == []
+    assert stored().seen_at > before.seen_at
+
+
+def test_few_check_ups_are_collected_while_health_checks_are_behind(
+    cluster, monkeypatch
+):
+    monkeypatch.setattr(collector, "_due_clusters", lambda limit: [cluster] * limit)
+    monkeypatch.setattr(collector, "_collect", lambda _: True)
+    assert collector.collect_due() == 50
+    Cluster.objects.update(next_check_at=Now() - timedelta(seconds=10))
+    assert collector.collect_due() == 5
 
 
 @pytest.mark.parametrize("reason", ["expired", "restarted", "changed", "clock"])
