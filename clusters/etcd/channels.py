@@ -11,7 +11,8 @@ from typing import Any, NamedTuple
 from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import MemberReport
-from clusters.etcd.status import probe_client
+from clusters.etcd.deadline import seconds_left
+from clusters.etcd.status import confirm_by_read, probe_client
 
 CONNECTION_LOST = "connection lost"
 IDLE_SECONDS = 120.0
@@ -41,7 +42,7 @@ class ChannelPool:
     def __len__(self) -> int:
         return len(self._open)
 
-    def probe(
+    def probe(  # noqa: PLR0913 (keywords with defaults)
         self,
         address: str,
         timeout: float,
@@ -50,12 +51,14 @@ class ChannelPool:
         previous: MemberReport | None = None,
         *,
         redials: bool = False,
+        expected: MemberReport | None = None,
     ) -> MemberReport:
         """Probe the member at HOST:PORT; never raise.
 
         If its connection was closed since the last probe, as by a restart, the member
         is reported unreachable once, with the error `CONNECTION_LOST`. A probe that
         `redials` replaces the connection, and tries even a password that was rejected.
+        On an open channel, one read is enough to confirm an `expected` report.
         """
         from clusters.etcd.auth import AuthInterceptor
         from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
@@ -70,19 +73,20 @@ class ChannelPool:
             if entry
             else ProbeClient(open_channel(address, trust, _NO_BDP))
         )
+        caller, report, deadline = client, None, time.monotonic() + timeout
+        if login:  # the interceptor records whether this probe needed the credentials
+            interceptor = AuthInterceptor(client.channel, address, login)
+            interceptor.backs_off = not redials
+            channel = grpc.intercept_channel(client.channel, interceptor)
+            caller = ProbeClient(channel, interceptor)
         if entry and not is_connected(client.channel):
             report = MemberReport(
                 endpoint=address, reachable=False, error=CONNECTION_LOST
             )
-        elif login is None:
-            report = probe_client(client, address, timeout, trust, previous)
-        else:  # the interceptor records whether this probe needed the credentials
-            interceptor = AuthInterceptor(client.channel, address, login)
-            interceptor.backs_off = not redials
-            channel = grpc.intercept_channel(client.channel, interceptor)
-            report = probe_client(
-                ProbeClient(channel, interceptor), address, timeout, trust, previous
-            )
+        elif entry and expected:
+            report = confirm_by_read(caller, expected, timeout)
+            timeout = seconds_left(deadline)
+        report = report or probe_client(caller, address, timeout, trust, previous)
         if not (report.serves and self._admit((address, trust), client)):
             client.channel.close()
         return report

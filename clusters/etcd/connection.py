@@ -57,6 +57,15 @@ class Connection(ABC):
             reports = threads.map(lambda member: self.probe(member, timeout), members)
             return dict(zip(members, reports, strict=True))
 
+    def confirm(
+        self,
+        member: str,
+        timeout: float,
+        expected: MemberReport,  # noqa: ARG002
+    ) -> MemberReport:
+        """Probe a member that is expected to differ only in its revision."""
+        return self.probe(member, timeout)
+
     def check_route(self, member: str) -> None:
         """Raise BackendError if the member needs a tunnel that its host refuses.
 
@@ -144,6 +153,11 @@ class EtcdConnection(Connection):
         return super().probe_all(members, timeout)
 
     def probe(self, member: str, timeout: float) -> MemberReport:
+        return self.confirm(member, timeout, None)
+
+    def confirm(
+        self, member: str, timeout: float, expected: MemberReport | None
+    ) -> MemberReport:
         access = self.access(member)
         address, login, trust = client_arguments(access)
         if self._channels is None:
@@ -152,7 +166,7 @@ class EtcdConnection(Connection):
             report = self._channels.probe(address, timeout, login, trust, redials=True)
         else:
             report = self._channels.probe(
-                address, timeout, login, trust, self._previous
+                address, timeout, login, trust, self._previous, expected=expected
             )
             self._previous = report if report.serves else None
         if access.client.tunnel is not None:

@@ -167,6 +167,27 @@ def query_member(
     )
 
 
+def confirm_by_read(
+    client: Any, expected: MemberReport, timeout: float
+) -> MemberReport | None:
+    """Return `expected` with a new revision, or None if a whole probe is needed.
+
+    The header of a linearizable read shows that the same member serves in the same
+    term, and thus under the same leader.
+    """
+    from clusters.etcd.compat import etcdrpc, grpc
+
+    request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True)
+    try:
+        header = client.kvstub.Range(request, timeout=timeout * _READ_SHARE).header
+    except grpc.RpcError:
+        return None
+    found = (header.cluster_id, header.member_id, header.raft_term)
+    if found != (expected.cluster_id, expected.member_id, expected.raft_term):
+        return None
+    return replace(expected, revision=header.revision)
+
+
 def _is_unauthenticated(client: Any, message: str) -> bool:
     """Return whether credentials are missing, rejected or timed out (no quorum)."""
     return is_auth_required(message) or (

@@ -109,6 +109,7 @@ class _Members:
             "cluster_id": spec.predicted_cluster_id(),
             "member_id": ids[member.name],
             "revision": 7,
+            "raft_term": 2,
         }
         status = etcdrpc.StatusResponse(
             header=header,
@@ -161,8 +162,8 @@ class _Members:
             response = responses[method]
             if number < self.hung:
                 await asyncio.Event().wait()
+            self.checks += method == "Range"  # each check of a member has one read
             if isinstance(response, etcdrpc.StatusResponse):
-                self.checks += 1
                 response.raftIndex += 1
                 if number == self.leaderless:
                     response = copy.deepcopy(response)

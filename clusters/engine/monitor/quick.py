@@ -7,7 +7,7 @@ inspects the hosts again before any repair.
 """
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from itertools import takewhile
 from operator import attrgetter
@@ -38,6 +38,7 @@ from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor.definitions import DueCluster
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.channels import ChannelPool
+from clusters.etcd.connection import Connection
 from clusters.models.credentials import LoginLostError
 
 # Listings omit some details, such as a container's restart policy, so a full check is
@@ -59,7 +60,7 @@ class _Evaluation(NamedTuple):
 class Baseline:
     """The hosts' state at the last full check of a cluster whose members all ran.
 
-    `last` is the latest quick check since then.
+    `last` is the latest quick check since then, and `rounds` their number.
     """
 
     spec: ClusterSpec
@@ -68,6 +69,7 @@ class Baseline:
     signature: int
     expires_at: float
     last: _Evaluation | None = None
+    rounds: int = 0
 
     @classmethod
     def from_full_check(
@@ -133,14 +135,17 @@ def run(
     A cluster that stays healthy needs no database query.
     """
     drivers = {name: wiring.driver_for(host) for name, host in due.hosts.items()}
+    last, baseline.rounds = baseline.last, baseline.rounds + 1
+    if last and last.result.start.time != due.start.previous.get("probed_at"):
+        last = None  # it is not the stored result
     with network_call():
         if not _are_hosts_unchanged(due, baseline.observed, drivers, listings, max_age):
             return None
-        probes = _probe(due, channels)
+        probes = _probe(due, channels, last.reports if last else {}, baseline.rounds)
     if probes is None:
         return None
     start = replace(due.start, is_quick=True)
-    result = baseline.last and _repeat(baseline.last, due, start, probes.reports)
+    result = last and _repeat(last, due, start, probes.reports)
     if not result:
         check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
         result = full_check.evaluate(check, baseline.observed, probes)
@@ -163,15 +168,13 @@ def _repeat(
 ) -> CheckResult | None:
     """Return the last result with new counters, or None if anything else may differ.
 
-    That result must be the stored one, and without an issue, whose text can depend on
-    the counters or the time.
+    It must be without an issue, whose text can depend on the counters or the time.
     """
     result, stored = last.result, start.previous
     facts = result.observation.cluster_facts
     if not (
         due.is_healthy
         and due.cluster is result.cluster
-        and stored.get("probed_at") == result.start.time
         and stored.get("reached") == facts.get("reached")
         and not (facts.get("code") or facts.get("proposed_quota"))
         and all(_state(one) == _state(last.reports[n]) for n, one in reports.items())
@@ -234,7 +237,9 @@ def _is_listed(instance: ObservedInstance, listing: Listing) -> bool:
     )
 
 
-def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | None:
+def _probe(
+    due: DueCluster, channels: ChannelPool, last: Mapping[str, MemberReport], turn: int
+) -> full_check.EtcdProbes | None:
     try:
         credentials = Credentials(login=due.cluster.login)
     except LoginLostError:
@@ -245,9 +250,9 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
     names = [member.name for member in due.members]
     if due.is_healthy:
         # Stops at the first failure: a cluster that begins to hang costs one timeout.
-        answers = (etcd.probe(name, PROBE_TIMEOUT) for name in names)
-        serving = takewhile(lambda report: report.serves, answers)
-        reports = dict(zip(names, serving, strict=False))
+        answers = _probe_in_turn(etcd, names, last, turn)
+        serving = dict(takewhile(lambda answer: answer[1].serves, answers))
+        reports = {name: serving[name] for name in names if name in serving}
     else:
         deactivate(after=full_check.ANSWER_SECONDS)
         reports = etcd.probe_all(names, PROBE_TIMEOUT)
@@ -260,3 +265,21 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
         return None
     hung = full_check.find_hung_members(etcd, reports)
     return full_check.EtcdProbes(reports, hung, {})
+
+
+def _probe_in_turn(
+    etcd: Connection, names: list[str], last: Mapping[str, MemberReport], turn: int
+) -> Iterator[tuple[str, MemberReport]]:
+    """Probe one member in turn. If it is unchanged, a read confirms each other one.
+
+    That linearizable read waits for the Raft index that the first member has reported.
+    """
+    first = names[turn % len(names)]
+    yield first, (report := etcd.probe(first, PROBE_TIMEOUT))
+    is_unchanged = first in last and _state(report) == _state(last[first])
+    for name in names:
+        if name != first and is_unchanged:
+            expected = replace(last[name], raft_index=report.raft_index)
+            yield name, etcd.confirm(name, PROBE_TIMEOUT, expected)
+        elif name != first:
+            yield name, etcd.probe(name, PROBE_TIMEOUT)

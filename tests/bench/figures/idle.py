@@ -24,7 +24,7 @@ TARGET_CHECK_MS, CLUSTERS = 4.0, 8
 TARGET_PERCENT = 2.0  # of one core
 REST_SECONDS = 60.0
 _MB = 1000**2
-_STATUS_CALLS = re.compile(r'grpc_server_started_total{grpc_method="Status".*} (\d+)')
+_READS = re.compile(r'grpc_server_started_total{grpc_method="Range".*} (\d+)')
 
 
 def measure(_count: int) -> list[Outcome]:
@@ -65,7 +65,7 @@ def measure_checks(_count: int) -> list[Outcome]:
 
     def count_checks() -> int:
         pages = (http_get(f"127.0.0.1:{p}", "/metrics", 30).text for p in client_ports)
-        return sum(int(_STATUS_CALLS.findall(page)[0]) for page in pages)
+        return sum(int(_READS.findall(page)[0]) for page in pages)
 
     def time_worker() -> tuple[float, int]:
         threading.Event().wait(REST_SECONDS / 3)  # for the first check-up and scrape

@@ -89,3 +89,23 @@ def test_only_members_of_one_cluster_share_a_member_list(build, pool):
     assert pool.probe(second, TIMEOUT, None, None, peer).members is peer.members
     foreign = replace(peer, cluster_id=1, members=peer.members[:1])
     assert len(pool.probe(second, TIMEOUT, None, None, foreign).members) == 3
+
+
+def test_a_read_confirms_only_the_same_member_in_the_same_term(build, pool):
+    _, (endpoint,) = build(1)
+    real = pool.probe(endpoint, TIMEOUT, None, None)
+    expected = replace(real, db_size=1, revision=0)
+
+    def confirm(**changes):
+        other = replace(expected, **changes)
+        return pool.probe(endpoint, TIMEOUT, None, None, expected=other)
+
+    assert confirm() == replace(expected, revision=real.revision)
+    for name in ("cluster_id", "member_id", "raft_term"):
+        report = confirm(**{name: 0})
+        assert (report.db_size > 1, getattr(report, name)) == (
+            True,
+            getattr(real, name),
+        )
+    pool.close_idle(0)  # the member may have been restarted meanwhile
+    assert confirm().db_size > 1

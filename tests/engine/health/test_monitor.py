@@ -104,6 +104,21 @@ def test_a_new_size_is_evaluated(cluster, run_round, monkeypatch):
     assert stored().facts["db_size"] == size + 4096
 
 
+def test_each_member_in_turn_is_asked_for_its_status(cluster, run_round, monkeypatch):
+    run_round()
+    run_round()
+    confirmed = calls_of(monkeypatch, FakeConnection, "confirm")
+    for _ in range(3):
+        run_round()
+    assert sorted(call[1] for call in confirmed) == sorted(
+        2 * ["etcd1", "etcd2", "etcd3"]
+    )
+    confirmed.clear()
+    report_changes(monkeypatch, db_size=4096)
+    run_round()
+    assert confirmed == []
+
+
 @pytest.mark.guarantee
 def test_a_lower_revision_is_never_a_repeat(cluster, run_round, monkeypatch):
     with monkeypatch.context() as ahead:
