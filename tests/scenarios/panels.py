@@ -33,6 +33,8 @@ from tests.up.panels import Panel, until
 RESPONSE_SECONDS = 120
 NEW_TOKEN = ("create_token", "--user", "admin", "--name", "tests")
 OPERATION_SECONDS = 300.0
+# A request for progress costs the panel as much as a step; a query costs nothing.
+PROGRESS_SECONDS = 3.0
 SPARE_PORTS = 4
 CLUSTER_FACTS = (
     "SELECT facts FROM clusters_observation JOIN clusters_cluster"
@@ -122,8 +124,14 @@ class PanelClient:
     def operation(self, pk: str) -> Any:
         return self.get(f"/operations/{pk}/")
 
+    def await_end(self, pk: str, seconds: float) -> None:
+        """Wait up to `seconds` for an operation, if the database can be read."""
+        if isinstance(getattr(self, "panel", None), Panel):
+            self.rows.await_end(pk, seconds)
+
     def ended(self, pk: str, seconds: float = OPERATION_SECONDS) -> Any:
         def over():
+            self.await_end(pk, min(seconds, PROGRESS_SECONDS))
             progress = self.operation(pk)
             return progress if progress["finished_at"] else None
 

@@ -11,9 +11,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.scenarios.panels import PanelClient
+from tests.scenarios.panels import PROGRESS_SECONDS, PanelClient
 from tests.sequences.failures import SequenceError
 from tests.up.panels import until
+
+OnProgress = Callable[[Any], None] | None
 
 OPERATION_SECONDS = 900.0
 # Errors that change nothing and clear by themselves: a background job is running, or
@@ -63,7 +65,7 @@ class Rest(PanelClient):
         method: str,
         path: str,
         body: Any = None,
-        on_progress: Callable[[Any], None] = lambda operation: None,
+        on_progress: OnProgress = None,
     ) -> Outcome:
         tries = []
 
@@ -82,7 +84,7 @@ class Rest(PanelClient):
         return tries[-1]
 
     def _once(
-        self, method: str, path: str, body: Any, on_progress: Callable[[Any], None]
+        self, method: str, path: str, body: Any, on_progress: OnProgress
     ) -> Outcome:
         status, answer = self.ask(method, path, body)
         if status >= 500:
@@ -99,8 +101,10 @@ class Rest(PanelClient):
         seen: dict[str, Any] = {}
 
         def is_over() -> bool:
+            if not on_progress:
+                self.await_end(operation, PROGRESS_SECONDS)
             seen.update(self.operation(operation))
-            if not seen["finished_at"]:
+            if on_progress and not seen["finished_at"]:
                 on_progress(seen)
             return bool(seen["finished_at"])
 

@@ -144,7 +144,8 @@ class World:
 
     def request(self, method: str, path: str, body: Any = None, **how: Any) -> Outcome:
         """Run the step's operation, with the step's interruption."""
-        how.setdefault("on_progress", Interrupter(self))
+        if self.step.interruption:
+            how.setdefault("on_progress", Interrupter(self))
         self.outcome = self.rest.run(method, path, body, **how)
         return self.outcome
 

@@ -1,13 +1,19 @@
 """Direct read access to the panel's database."""
 
 import sqlite3
+import threading
+import time
 import uuid
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Any
 
 import psycopg
 
 Row = dict[str, Any]
+_POLL_SECONDS = 0.1
+_HAS_ENDED = """
+    SELECT 1 FROM clusters_operation WHERE id = %s AND finished_at IS NOT NULL
+"""
 
 
 class Rows:
@@ -48,6 +54,19 @@ class Rows:
         except sqlite3.OperationalError:
             return False
         return True
+
+    def await_end(self, pk: str, seconds: float) -> None:
+        """Return when the operation has ended, after `seconds`, or at any error."""
+        query = _HAS_ENDED.replace("%s", "?") if self.is_sqlite else _HAS_ENDED
+        end, pause = time.monotonic() + seconds, threading.Event()
+        with (
+            suppress(sqlite3.Error, psycopg.Error),
+            closing(self._connect()) as connection,
+        ):
+            while time.monotonic() < end:
+                if connection.execute(query, [uuid.UUID(pk).hex]).fetchall():
+                    return
+                pause.wait(_POLL_SECONDS)
 
     def operation(self, pk: str) -> Row:
         (row,) = self._of("clusters_operation", "id", pk, "id")
