@@ -45,9 +45,9 @@ services:
     healthcheck:
       # Over TCP: during initialization, the server listens on its socket only.
       test: [CMD, pg_isready, --quiet, --host, 127.0.0.1, --username, etcdpanel]
-      interval: 1s
+      interval: 5s
       timeout: 5s
-      retries: 60
+      retries: 12
 
   redis:
     image: ${REDIS_IMAGE:-redis:7}
@@ -60,9 +60,9 @@ services:
       - redis:/data
     healthcheck:
       test: [CMD, redis-cli, ping]
-      interval: 1s
+      interval: 5s
       timeout: 5s
-      retries: 60
+      retries: 12
 
   migrate:
     <<: *panel

@@ -98,9 +98,9 @@ services:
     healthcheck:
       # Over TCP: during initialization, the server listens on its socket only.
       test: [CMD, pg_isready, --quiet, --host, 127.0.0.1, --username, etcdpanel]
-      interval: 2s
+      interval: 5s
       timeout: 5s
-      retries: 60
+      retries: 24
     restart: unless-stopped
     logging: *logging
 
@@ -116,9 +116,9 @@ services:
     volumes: [redis:/data]
     healthcheck:
       test: [CMD-SHELL, redis-cli ping | grep -q PONG]
-      interval: 2s
+      interval: 5s
       timeout: 5s
-      retries: 60
+      retries: 24
     restart: unless-stopped
     logging: *logging
 
