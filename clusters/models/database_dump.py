@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, TypeAlias
 
+from django.apps import apps
 from django.core.management.sql import emit_post_migrate_signal
 from django.db import DataError, IntegrityError, connection, models, transaction
 from django.db.migrations.executor import MigrationExecutor
@@ -121,9 +122,10 @@ def _tables_after(
     loader: MigrationLoader, migrations: Iterable[MigrationKey]
 ) -> dict[str, Table]:
     """Describe the tables that these migrations create, by name."""
-    state = loader.project_state([k for k in migrations if k in loader.graph.nodes])
-    found = state.apps.get_models(include_auto_created=True)
-    tables = (model._meta for model in found)  # noqa: SLF001 (Django's public API)
+    known = [key for key in migrations if key in loader.graph.nodes]
+    is_current = set(known) == loader.graph.nodes.keys()  # then no replay is needed
+    registry = apps if is_current else loader.project_state(known).apps
+    tables = (m._meta for m in registry.get_models(include_auto_created=True))  # noqa: SLF001 (Django's public API)
     return {t.db_table: t for t in tables if t.managed and not t.proxy}
 
 

@@ -6,9 +6,25 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from django.contrib.auth.models import User
 from django.db import connection
+from django.db.migrations.loader import MigrationLoader
 
 from clusters.models.database_dump import dump_database
 from tests import builders
+
+
+def test_a_current_database_is_dumped_with_the_columns_of_its_migrations(db):
+    """The dump reads these from the models, but a later release from the migrations."""
+    migrated = MigrationLoader(connection).project_state().apps
+    expected = {
+        model._meta.db_table: {f.column for f in model._meta.local_concrete_fields}
+        for model in migrated.get_models(include_auto_created=True)
+        if not model._meta.proxy and model._meta.db_table != "django_session"
+    }
+
+    _header, *records = dump_database({})
+
+    tables = (record for record in records if isinstance(record, dict))
+    assert {table["table"]: set(table["columns"]) for table in tables} == expected
 
 
 @pytest.mark.django_db(transaction=True)
