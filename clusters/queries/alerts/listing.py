@@ -2,7 +2,7 @@
 
 import json
 import uuid
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
@@ -16,6 +16,7 @@ from clusters.core.text import say
 from clusters.models import Alert, Cluster, Outage
 from clusters.models.alert import AlertState
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.compiled import compiled_once
 from clusters.models.panel_state import inactive_installation
 from clusters.queries.alerts.paging import newest_first
 from clusters.queries.texts import translate, translate_stored
@@ -147,10 +148,23 @@ class AlertCounts:
 
 def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
     """Count the current alerts in one query."""
+    if selection is None:
+        return AlertCounts(**_count_all()[0])
+    return AlertCounts(**_count(_select(selection).aggregate))
+
+
+@compiled_once
+def _count_all() -> QuerySet[Alert, Any]:
+    rows: QuerySet[Alert, Any] = _count(_select(AlertFilter()).values)
+    rows.query.group_by = None  # one row for all alerts, as from `aggregate`
+    return rows
+
+
+def _count(aggregate: Callable[..., Any]) -> Any:
     firing = Q(state=AlertState.FIRING, is_silenced=False)
     inactive = Cast(Exists(inactive_installation()), IntegerField())
     outage = Cast(Exists(Outage.objects.all()), IntegerField())
-    counts = _select(selection or AlertFilter()).aggregate(
+    return aggregate(
         is_panel_inactive=Max(inactive, default=inactive),
         has_panel_outage=Max(outage, default=outage),
         critical=Count("pk", filter=firing & Q(severity=Severity.CRITICAL)),
@@ -158,7 +172,6 @@ def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
         silenced=Count("pk", filter=Q(state=AlertState.FIRING, is_silenced=True)),
         pending=Count("pk", filter=Q(state=AlertState.PENDING)),
     )
-    return AlertCounts(**counts)
 
 
 def rule_title(name: str) -> str:

@@ -3,11 +3,13 @@
 from dataclasses import replace
 
 from django.conf import settings  # noqa: TID251 (an address that is shown, not dialled)
+from django.db.models import QuerySet, prefetch_related_objects
 
 from clusters.core.operations.kinds import select_kinds
 from clusters.core.request import DiscoveryResources, StoreCandidate
 from clusters.core.spec import ANY_ADDRESS
 from clusters.models import Cluster, Operation, Store
+from clusters.models.compiled import compiled_once
 from clusters.models.machines import machine_key
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.hosts.candidates import build_host_candidates
@@ -18,14 +20,18 @@ def public_service() -> str:
     return str(settings.PANEL_PUBLIC_DISCOVERY_URL).rstrip("/")
 
 
-def discovery_resources() -> DiscoveryResources:
-    """Return the stores not being deleted, the public service and used subnets."""
+@compiled_once
+def _read_stores() -> QuerySet[Store]:
     deletions = Operation.objects.filter(
         state__in=ACTIVE_STATES, kind__in=select_kinds(lambda rules: rules.removes)
     )
     remaining = Store.objects.exclude(name__in=deletions.values("cluster_name"))
-    stores = remaining.select_related("cluster", "observation")
-    rows = stores.prefetch_related("cluster__members__host")
+    return remaining.select_related("cluster", "observation")
+
+
+def discovery_resources() -> DiscoveryResources:
+    """Return the stores not being deleted, the public service and used subnets."""
+    prefetch_related_objects(rows := _read_stores(), "cluster__members__host")
     configs = Cluster.objects.exclude(ticket={}).values_list("ticket", flat=True)
     return DiscoveryResources(
         stores={store.name: _candidate(store) for store in rows},
