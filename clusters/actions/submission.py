@@ -22,9 +22,10 @@ from clusters.core.text import say
 from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.event import LogLine
-from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
+from clusters.models.operation import OperationKind, Via
 from clusters.models.roles import has_viewer_rights, is_viewer
 from clusters.models.step import StepState
+from clusters.queries.cluster_rows import active_operations
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -352,6 +353,4 @@ def require_idle(cluster_name: str) -> None:
 
 
 def get_active_operation(cluster_name: str) -> Operation | None:
-    return Operation.objects.filter(
-        cluster_name=cluster_name, state__in=ACTIVE_STATES
-    ).first()
+    return active_operations({cluster_name}).get(cluster_name)

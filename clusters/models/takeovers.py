@@ -3,12 +3,16 @@
 from clusters.core.errors import ConflictError
 from clusters.core.takeover.records import CAUSE, CODE, advice_for
 from clusters.models.cluster import Cluster
+from clusters.models.compiled import compiled_once
+
+_read_manager = compiled_once(
+    lambda name: Cluster.objects.filter(name=name).values_list("taken_over_by")
+)
 
 
 def find_new_manager(name: str) -> str:
     """Return the ID of the panel that has taken the cluster over, or ""."""
-    rows = Cluster.objects.filter(name=name)
-    return rows.values_list("taken_over_by", flat=True).first() or ""
+    return next((manager for (manager,) in _read_manager(name)), "")
 
 
 def require_not_taken_over(name: str) -> None:

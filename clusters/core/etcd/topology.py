@@ -1,6 +1,6 @@
 """Quorum arithmetic and the layout of ports."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 SIZES = (1, 3, 5, 7)
 MAX_SIZE = 7
@@ -26,10 +26,10 @@ def failures_survived(voters: int) -> int:
     return voters - quorum(voters)
 
 
-def port_blocks(size: int) -> tuple[tuple[tuple[int, int], ...], ...]:
+def port_blocks(size: int) -> Iterator[tuple[tuple[int, int], ...]]:
     """Return all blocks of (client, peer) port pairs for a cluster of this size."""
     last = LAST_PORT - BLOCK
-    return tuple(
+    return (
         tuple((base + n, base + PEER_OFFSET + n) for n in range(size))
         for base in range(FIRST_CLIENT_PORT, last, BLOCK)
     )

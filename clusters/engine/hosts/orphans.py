@@ -130,8 +130,8 @@ def _load_known_clusters() -> _KnownClusters:
 
 
 def _load_previous_orphans(host: Host) -> Mapping[str, Orphan]:
-    observed = Observation.objects.filter(host=host).first()
-    stored = observed.facts.get("orphans", ()) if observed else ()
+    observed = Observation.objects.filter(host=host).values_list("facts", flat=True)
+    stored = (row for facts in observed for row in facts.get("orphans", ()))
     return {row["id"]: Orphan(**row) for row in stored}
 
 
