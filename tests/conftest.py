@@ -6,6 +6,7 @@ import signal
 import pytest
 from django.contrib import admin
 from django.contrib.auth import get_user_model
+from django.test import override_settings
 from django.utils import translation
 from hypothesis import settings as hypothesis_settings
 
@@ -66,6 +67,16 @@ def pytest_collection_finish():
 def _read_in_english():
     """Run each test in English, so that a language change does not leak."""
     with translation.override("en"):
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _no_collected_files():
+    """Hide the static files that web servers of other tests collect into the home.
+
+    WhiteNoise would index all of them again for each test client.
+    """
+    with override_settings(STATIC_ROOT=None):
         yield
 
 

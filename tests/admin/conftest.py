@@ -1,6 +1,7 @@
 """Admin site fixtures: staff users, two hosts and clusters on them."""
 
 import re
+from functools import cached_property
 
 import pytest
 from django.contrib.auth import get_user_model
@@ -47,7 +48,10 @@ class Page:
         self.status = response.status_code
         self.redirect_url = response.headers.get("Location", "")
         self.html = response.content.decode()
-        self.text = " ".join(strip_tags(self.html).split())
+
+    @cached_property
+    def text(self):
+        return " ".join(strip_tags(self.html).split())
 
     def error_at(self, field):
         pattern = rf'<ul class="errorlist" id="id_{re.escape(field)}_error">(.*?)</ul>'

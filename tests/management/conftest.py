@@ -15,6 +15,7 @@ from clusters.engine.discovery import token_requests
 from clusters.engine.operations import dispatch
 from clusters.management import progress
 from clusters.models import DiscoveryToken, Operation
+from clusters.models.compiled import compiled_once
 from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
 
 
@@ -64,6 +65,16 @@ def create(manage, host):  # noqa: F811 (the fixture)
     return ask
 
 
+@compiled_once
+def _claimable_operations():
+    return Operation.claimable().values_list("pk")
+
+
+@compiled_once
+def _requested_tokens():
+    return DiscoveryToken.objects.filter(state="asked").values_list("pk")
+
+
 @contextmanager
 def worker_thread(begin):
     """Run a worker thread from when `begin` is set until the context exits."""
@@ -72,9 +83,9 @@ def worker_thread(begin):
     def work():
         begin.wait()
         while not stop.wait(0.02):
-            for pk in list(Operation.claimable().values_list("pk", flat=True)):
-                dispatch.advance_operation(pk)
-            for pk in DiscoveryToken.objects.filter(state="asked").values_list("pk"):
+            for pk in _claimable_operations():
+                dispatch.advance_operation(*pk)
+            for pk in _requested_tokens():
                 token_requests.process_token(*pk)
         connection.close()
 
