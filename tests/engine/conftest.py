@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from clusters import actions, queries
+from clusters import actions, log_notifications, queries
 from clusters.actions import Actor
 from clusters.core.plan.step_rules import STEPS
 from clusters.core.request import ClusterRequest, StoreRequest
@@ -21,6 +21,7 @@ from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
 from tests import samples
 from tests.drivers.world import World
+from tests.engine.machines import add_machines, create_on_machines, link_machine
 from tests.engine.state_cache import StateCache
 
 ACTOR = Actor(user=None, via=Via.COMMAND)
@@ -39,6 +40,12 @@ def shared_world():
 def _own_home(settings, tmp_path):
     """Give each test its own home folder, so that snapshots are not shared."""
     settings.PANEL_HOME = tmp_path
+
+
+@pytest.fixture(autouse=True)
+def _no_log_notifications(monkeypatch):
+    """Do not wake the publishing thread for each line; there is no broker to tell."""
+    monkeypatch.setattr(log_notifications, "notify_new_lines", lambda _: None)
 
 
 @pytest.fixture
@@ -182,6 +189,27 @@ def form(arrange, create, finish):
 def cluster(form):
     """Return a running cluster `a` with three members."""
     return form()
+
+
+@pytest.fixture
+def form_on_machines(state_cache, world, transactional_db, finish, settings):
+    """Return a function that replaces all state with machines and a cluster `a`.
+
+    The cluster runs on the first `used` of `count` machines. The state is cached, so
+    observe it before relying on its observations.
+    """
+
+    def ask(count, used, **wanted):
+        def make():
+            hosts = add_machines(world, ("",) * count)[:used]
+            assert finish(create_on_machines("a", hosts, **wanted)).state == "succeeded"
+
+        name = f"formed on {used} of {count} machines {wanted}"
+        state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
+        for number in range(1, count + 1):
+            link_machine(world, f"m{number}")
+
+    return ask
 
 
 @pytest.fixture

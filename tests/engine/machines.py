@@ -6,7 +6,9 @@ from clusters import actions
 from clusters.core.request import ClusterRequest
 from clusters.engine.health import full_check
 from clusters.models import Host
-from tests.engine.conftest import ACTOR
+from clusters.models.operation import Via
+
+ACTOR = actions.Actor(user=None, via=Via.COMMAND)
 
 
 def add_machines(world, zones=("", "", "")):
@@ -15,18 +17,23 @@ def add_machines(world, zones=("", "", "")):
     Each has its own link to the one fake engine; nothing dials the addresses.
     """
     for number, zone in enumerate(zones, 1):
-        link = Path(socket_of(world, f"m{number}"))
-        if not link.is_symlink():
-            link.symlink_to(world.socket)
         host, _ = Host.objects.get_or_create(
             name=f"m{number}",
             kind="memory",
-            address=str(link),
+            address=link_machine(world, f"m{number}"),
             advertise_address=f"10.0.0.{number}",
             zone=zone,
         )
         full_check.observe_host(host)
     return tuple(f"m{number}" for number in range(1, len(zones) + 1))
+
+
+def link_machine(world, host):
+    """Make the host reachable, also if an earlier test cut it off; return its link."""
+    link = Path(socket_of(world, host))
+    if not link.is_symlink():
+        link.symlink_to(world.socket)
+    return str(link)
 
 
 def socket_of(world, host):

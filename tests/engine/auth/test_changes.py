@@ -52,8 +52,8 @@ def notes():
 
 
 @pytest.fixture
-def with_tls(create, finish):
-    assert finish(create(tls=True)).state == "succeeded"
+def with_tls(form):
+    form(tls=True)
     for name in ("app", "job"):
         issue_certificate(ACTOR, "a", name=name)
 

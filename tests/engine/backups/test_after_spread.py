@@ -3,13 +3,11 @@
 import pytest
 
 from clusters import actions, queries
-from clusters.core.request import ClusterRequest
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Snapshot
 from tests.engine.backups.test_restore import write_keys
 from tests.engine.conftest import ACTOR
-from tests.engine.machines import add_machines
 from tests.engine.members.test_across_machines import (
     assert_settled,
     locations,
@@ -23,11 +21,9 @@ THREE = ("m1", "m2", "m3")
 
 
 @pytest.fixture
-def snapshot(world, transactional_db, finish):
+def snapshot(world, form_on_machines, finish):
     """Return a snapshot of a cluster on m1, after which three writes were made."""
-    add_machines(world, zones=("",) * 6)
-    request = ClusterRequest(name="a", hosts=("m1",))
-    assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
+    form_on_machines(6, 1)
     observe()
     write_keys(world, "a", 5)
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"

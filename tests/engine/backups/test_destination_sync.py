@@ -20,6 +20,7 @@ from clusters.engine.backups import destination_sync
 from clusters.management.commands import add_destination
 from clusters.models import Place, Snapshot
 from tests.engine.conftest import ACTOR
+from tests.panel_archives import PASSPHRASE, passphrase_file  # noqa: F401 (a fixture)
 
 
 @pytest.fixture
@@ -29,7 +30,7 @@ def home(settings, tmp_path):
 
 
 @pytest.fixture
-def add(home, tmp_path):
+def add(home, tmp_path, passphrase_file):  # noqa: F811 (the fixture)
     """Return a function that adds a folder as a destination."""
 
     def ask(name="nas", passphrase=""):
@@ -93,7 +94,7 @@ def test_snapshot_is_copied_and_its_copy_deleted_with_it(take, add):
 
 
 def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
-    add(passphrase="correct horse")
+    add(passphrase=PASSPHRASE)
     take()
     sync_destinations()
     shutil.rmtree(home)
@@ -117,7 +118,7 @@ def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
 def test_restore_uses_a_download_that_ends_while_its_step_checks(
     take, add, home, finish, monkeypatch
 ):
-    add(passphrase="correct horse")
+    add(passphrase=PASSPHRASE)
     take()
     sync_destinations()
     shutil.rmtree(home)
@@ -253,7 +254,7 @@ def test_the_command_adds_nothing_with_a_wrong_passphrase(add, tmp_path, monkeyp
         file.write_text(passphrase)
         call_command("add_destination", "nas", folder, f"--passphrase-file={file}")
 
-    folder = add(passphrase="correct horse")
+    folder = add(passphrase=PASSPHRASE)
     sync_destinations()
     actions.remove_destination(ACTOR, "nas", confirm="nas")
     monkeypatch.setattr(add_destination, "wait_for_sync", sync_now)
@@ -261,5 +262,5 @@ def test_the_command_adds_nothing_with_a_wrong_passphrase(add, tmp_path, monkeyp
     with pytest.raises(SystemExit, match="1"):
         run("incorrect horse")
     assert not Place.objects.exists()
-    run("correct horse")
+    run(PASSPHRASE)
     assert queries.destination_row("nas").usable

@@ -66,9 +66,8 @@ def add(monkeypatch, settings, tmp_path):
 
 
 @pytest.fixture
-def taken(add, create, finish):
-    started = create("a", tls=True, server_names=("lb.test",))
-    assert finish(started).state == "succeeded"
+def taken(add, form, finish):
+    form(tls=True, server_names=("lb.test",))
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     return Snapshot.objects.get()
 

@@ -14,11 +14,10 @@ PORTS = {"client_ports": (14101, 14103, 14105), "peer_ports": (14201, 14203, 142
 
 
 @pytest.fixture
-def taken(create, finish, settings, tmp_path):
+def taken(form, finish, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     options = {QUOTA: 16 * MIB, "max_wals": 7}
-    done = finish(create("a", version="3.6.17", options=options, **PORTS))
-    assert done.state == "succeeded"
+    form(version="3.6.17", options=options, **PORTS)
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     return Snapshot.objects.get()
 

@@ -30,9 +30,9 @@ def machines(world, transactional_db):
 
 
 @pytest.fixture
-def spanning(machines, world, finish):
+def spanning(form_on_machines, world):
     """Create a cluster with five writes on m1, m2 and m3."""
-    assert finish(create_on_machines("a", machines[:3])).state == "succeeded"
+    form_on_machines(5, 3)
     observe()
     write_keys(world, "a", 5)
     observe()

@@ -9,7 +9,7 @@ from clusters.core.text import Text
 from clusters.models import Cluster, Host, Observation, Operation, Snapshot
 from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
-from tests.engine.machines import add_machines, create_on_machines, renumber
+from tests.engine.machines import add_machines, renumber
 from tests.engine.members.test_across_machines import (
     assert_settled,
     locations,
@@ -21,10 +21,9 @@ RENUMBERED = [(f"m{number}", f"10.0.1.{number}") for number in (1, 2, 3)]
 
 
 @pytest.fixture
-def revision(world, transactional_db, finish):
+def revision(world, form_on_machines):
     """Create a TLS cluster on three machines, and return its revision after writes."""
-    operation = create_on_machines("a", add_machines(world), tls=True)
-    assert finish(operation).state == "succeeded"
+    form_on_machines(3, 3, tls=True)
     write_keys(world, "a", 5)
     observe()
     return get_revision("a")

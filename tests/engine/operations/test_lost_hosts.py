@@ -14,7 +14,7 @@ from clusters.models import Cluster, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
-from tests.engine.machines import add_machines, create_on_machines, power_off, power_on
+from tests.engine.machines import power_off, power_on
 from tests.engine.members.test_across_machines import (
     NOT_LOST,
     assert_settled,
@@ -29,16 +29,14 @@ CONFIGURE = ChangeRequest(kind="configure", options={"snapshot_count": 5000})
 
 
 @pytest.fixture
-def form_on(world, transactional_db, finish, monkeypatch, short_slices):
+def form_on(world, form_on_machines, monkeypatch, short_slices):
     """Return a function that creates a cluster with one member on each machine."""
     monkeypatch.setattr(sweep, "REPAIR_COOLDOWN", timedelta(0))
     monkeypatch.setattr(lost_hosts, "HOST_WAIT_SECONDS", 0.0)
     monkeypatch.setattr(timeouts, "LOST_HOST_TIMEOUT", timedelta(0))
 
     def form(size=3, version=OLD, **wanted):
-        hosts = add_machines(world, ("",) * (size + 2))[:size]
-        operation = create_on_machines("a", hosts, size=size, version=version, **wanted)
-        assert finish(operation).state == "succeeded"
+        form_on_machines(size + 2, size, size=size, version=version, **wanted)
         write_keys(world, "a", 5)
         observe()
 

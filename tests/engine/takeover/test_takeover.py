@@ -13,7 +13,7 @@ from clusters.engine import sweep, wiring
 from clusters.models import AuditEntry, Cluster, Host, Member, Operation, Snapshot
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
-from tests.engine.machines import add_machines, create_on_machines, power_off, power_on
+from tests.engine.machines import power_off, power_on
 from tests.engine.takeover.conftest import changes, observe, start_new_panel, take_over
 
 pytestmark = pytest.mark.guarantee
@@ -41,9 +41,8 @@ def refusal(**options):
 
 
 @pytest.fixture
-def spanning(world, transactional_db, finish):
-    machines = add_machines(world, zones=("",) * 5)
-    assert finish(create_on_machines("a", machines[:3])).state == "succeeded"
+def spanning(form_on_machines):
+    form_on_machines(5, 3)
     observe()
 
 
