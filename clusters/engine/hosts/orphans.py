@@ -45,11 +45,13 @@ class _KnownClusters:
 def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
     """Return the listed objects that belong to no known cluster, each with the time
     when it was first found. Without a listing, return the stored ones."""
-    before = _load_previous_orphans(host)
     if listing is None:
-        return tuple(before.values())
+        return tuple(_load_previous_orphans(host).values())
     known = _load_known_clusters()  # after listing, to include concurrent creates
-    now = _now(host).isoformat()
+    unknown = listing.select(lambda found: not known.has(_get_cluster_label(found)))
+    if not (objects := list(_list_objects(unknown))):
+        return ()
+    before, now = _load_previous_orphans(host), _now(host).isoformat()
     return tuple(
         Orphan(
             kind=kind.value,
@@ -61,8 +63,7 @@ def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
             since=before[observed.id].since if observed.id in before else now,
             id=observed.id,
         )
-        for kind, observed in _list_objects(listing)
-        if not known.has(_get_cluster_label(observed))
+        for kind, observed in objects
     )
 
 
