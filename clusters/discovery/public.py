@@ -6,8 +6,8 @@ therefore checked strictly, and every error suggests a private store.
 
 import re
 from datetime import timedelta
-from typing import Self
 
+from clusters.core.closing import Closing
 from clusters.core.discovery_config import ObservedStore, ObservedToken
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.network.urls import parse_url, same_origin, url_problem
@@ -39,7 +39,7 @@ _CHECK_ADDRESS_ADVICE = say(
 )
 
 
-class PublicService:
+class PublicService(Closing):
     """Creates and reads tokens on one discovery service."""
 
     def __init__(self, address: str, timeout: float = 5.0) -> None:
@@ -57,12 +57,6 @@ class PublicService:
 
     def close(self) -> None:
         self._http.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
     def probe(self) -> ObservedStore:
         """Call the service's health check, which also tests its backing store."""

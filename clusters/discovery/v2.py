@@ -1,8 +1,9 @@
 """Client for a private discovery store: an etcd that serves the v2 keys API."""
 
 import re
-from typing import Any, Self
+from typing import Any
 
+from clusters.core.closing import Closing
 from clusters.core.discovery_config import (
     REGISTRY,
     V2_KEYS,
@@ -36,7 +37,7 @@ _NEEDS_V2_ADVICE = say(
 _CHECK_STORE_ADVICE = say("Check that the store is running, and its address.")
 
 
-class V2Store:
+class V2Store(Closing):
     """Reads and writes the tokens of one v2 store.
 
     A token's path is the path of its URL, such as /v2/keys/_etcd/registry/TOKEN.
@@ -55,12 +56,6 @@ class V2Store:
 
     def close(self) -> None:
         self._http.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
     def probe(self) -> ObservedStore:
         """Check that the server supports v2 discovery, and return its version."""

@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Iterable
-from typing import Any, Self
+from typing import Any
 
+from clusters.core.closing import Closing
 from clusters.core.discovery_config import (
     ANONYMOUS_ACCESS,
     REGISTRY,
@@ -29,7 +30,7 @@ _MEMBER_ID = re.compile(r"[0-9a-f]{1,16}")
 _MAX_MEMBERS = 500
 
 
-class V3Store:
+class V3Store(Closing):
     """Reads and writes the tokens of one v3 store through any working endpoint."""
 
     def __init__(
@@ -47,12 +48,6 @@ class V3Store:
 
     def close(self) -> None:
         self._client.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
     def probe(self) -> ObservedStore:
         """Check read and write permission, and return the store's version.

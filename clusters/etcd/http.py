@@ -18,7 +18,7 @@ from contextlib import closing
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from http.cookiejar import DefaultCookiePolicy
-from typing import Any, Self
+from typing import Any
 
 import requests
 import requests.adapters
@@ -26,6 +26,7 @@ import urllib3
 import urllib3.connection
 import urllib3.exceptions
 
+from clusters.core.closing import Closing
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.access import Trust
 from clusters.core.exception_chain import iter_causes
@@ -166,7 +167,7 @@ def _member_connection(
     return connection
 
 
-class HttpClient:
+class HttpClient(Closing):
     """HTTP client for one service.
 
     `unreachable` takes a reason and returns the error to raise if there is no response.
@@ -198,12 +199,6 @@ class HttpClient:
 
     def close(self) -> None:
         self._session.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
     def _request(
         self, method: str, url: str, form: Mapping[str, str] | None = None

@@ -263,6 +263,24 @@ class Member(models.Model):
     def __str__(self) -> str:
         return self.name
 
+    @classmethod
+    def create_with_leases(cls, planned: MemberSpec, **columns: object) -> None:
+        """Save a planned member, and lease its ports."""
+        member = cls.objects.create(
+            name=planned.name,
+            client_port=planned.client_port,
+            peer_port=planned.peer_port,
+            role=planned.role,
+            address=planned.address or None,
+            published_address=planned.published_address or None,
+            aliases=list(planned.aliases),
+            **columns,
+        )
+        PortLease.objects.bulk_create(
+            PortLease(host=member.host, port=port, member=member)
+            for port in (member.client_port, member.peer_port)
+        )
+
     def to_spec(self) -> MemberSpec:
         return MemberSpec(
             name=self.name,

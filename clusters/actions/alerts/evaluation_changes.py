@@ -7,7 +7,7 @@ from typing import Any
 
 from django.db.models import Exists, OuterRef, QuerySet
 
-from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.actions.notifications.outbox import create_event, enqueue_notifications
 from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
 from clusters.core.alerts.lifecycle import (
     MAX_FLAPPING_SECONDS,
@@ -16,7 +16,7 @@ from clusters.core.alerts.lifecycle import (
     advance,
     begin,
 )
-from clusters.core.alerts.notification import AlertEvent, EventKind
+from clusters.core.alerts.notification import AlertEvent
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.alerts.silences import Matcher, is_silenced
 from clusters.core.text import Text, say
@@ -188,24 +188,8 @@ class AlertChanges:
             alert.cause = join_sentences(ending, Text.from_json(alert.cause)).as_json()
         if step.event is not None:
             alert.notified_at = now
-            self._events.append(_event(alert, step.event))
+            self._events.append(create_event(alert, step.event))
 
 
 def _values(alert: Alert) -> list[Any]:
     return [getattr(alert, name) for name in _FIELDS]
-
-
-def _event(alert: Alert, kind: EventKind) -> AlertEvent:
-    return AlertEvent(
-        kind=kind,
-        alert_id=str(alert.pk),
-        rule=RuleName(alert.rule),
-        severity=Severity(alert.severity),
-        subject=alert.subject,
-        clusters=tuple(alert.cluster_names),
-        cause=Text.from_json(alert.cause),
-        next_step=Text.from_json(alert.next_step),
-        path=alert.path,
-        fired_at=(alert.fired_at or alert.started_at).timestamp(),
-        resolved_at=alert.resolved_at.timestamp() if alert.resolved_at else None,
-    )

@@ -1,10 +1,11 @@
 """Send requests for a cluster's keys to a worker, as live reads."""
 
-from typing import Self, TypeVar
+from typing import TypeVar
 
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.waiting import count_waiting_read
+from clusters.core.closing import Closing
 from clusters.core.keyspace.errors import unconfirmed_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.live_reads import errors
@@ -25,7 +26,7 @@ def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
     return cluster
 
 
-class KeyspaceClient:
+class KeyspaceClient(Closing):
     """The requests for one cluster, over one broker connection. Close it after use."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -51,12 +52,6 @@ class KeyspaceClient:
 
     def close(self) -> None:
         self._reader.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def request_once(

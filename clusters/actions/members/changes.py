@@ -28,7 +28,7 @@ from clusters.actions.tls.stages import create_new_authority, require_supplied_c
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
-from clusters.models import Cluster, Host, Member, Operation, PortLease
+from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.event import LogLine
 from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
@@ -278,21 +278,11 @@ def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> 
     hosts = {host.name: host for host in rows}
     last = cluster.members.order_by("-ordinal").values_list("ordinal", flat=True)[:1]
     for ordinal, planned in enumerate(new_members, max(last, default=0) + 1):
-        member = Member.objects.create(
+        Member.create_with_leases(
+            planned,
             cluster=cluster,
-            name=planned.name,
             ordinal=ordinal,
             host=hosts[planned.host],
-            client_port=planned.client_port,
-            peer_port=planned.peer_port,
-            role=planned.role,
-            address=planned.address or None,
-            published_address=planned.published_address or None,
-            aliases=list(planned.aliases),
             volume=planned.volume,
             counts=False,
-        )
-        PortLease.objects.bulk_create(
-            PortLease(host=member.host, port=port, member=member)
-            for port in (member.client_port, member.peer_port)
         )

@@ -48,7 +48,11 @@ def enqueue_current_alerts(channel: Channel) -> None:
         is_suppressed=False,
         is_recovering=False,
     )
-    events = [_firing_event(alert) for alert in firing if str(alert.pk) not in known]
+    events = [
+        create_event(alert, EventKind.FIRING)
+        for alert in firing
+        if str(alert.pk) not in known
+    ]
     _store(channel, [e for e in events if _receives(channel, e, is_known=False)])
 
 
@@ -81,9 +85,9 @@ def _store(channel: Channel, events: Iterable[AlertEvent]) -> None:
     )
 
 
-def _firing_event(alert: Alert) -> AlertEvent:
+def create_event(alert: Alert, kind: EventKind) -> AlertEvent:
     return AlertEvent(
-        kind=EventKind.FIRING,
+        kind=kind,
         alert_id=str(alert.pk),
         rule=RuleName(alert.rule),
         severity=Severity(alert.severity),
@@ -93,4 +97,5 @@ def _firing_event(alert: Alert) -> AlertEvent:
         next_step=Text.from_json(alert.next_step),
         path=alert.path,
         fired_at=(alert.fired_at or alert.started_at).timestamp(),
+        resolved_at=alert.resolved_at.timestamp() if alert.resolved_at else None,
     )

@@ -40,7 +40,6 @@ from clusters.models import (
     Host,
     Member,
     Operation,
-    PortLease,
     SnapshotSchedule,
     Store,
 )
@@ -242,20 +241,7 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         )
     hosts = {host.name: host for host in Host.objects.filter(name__in=spec.hosts)}
     for ordinal, planned in enumerate(spec.members):
-        member = Member.objects.create(
-            cluster=cluster,
-            name=planned.name,
-            ordinal=ordinal,
-            host=hosts[planned.host],
-            client_port=planned.client_port,
-            peer_port=planned.peer_port,
-            role=planned.role,
-            address=planned.address or None,
-            published_address=planned.published_address or None,
-            aliases=list(planned.aliases),
-        )
-        PortLease.objects.bulk_create(
-            PortLease(host=member.host, port=port, member=member)
-            for port in (member.client_port, member.peer_port)
+        Member.create_with_leases(
+            planned, cluster=cluster, ordinal=ordinal, host=hosts[planned.host]
         )
     return cluster

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.hosts.name_conflicts import name_conflict_advice
-from clusters.core.observed import ObservedObject
+from clusters.core.observed import ObservedInstance, ObservedObject
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
@@ -96,3 +96,13 @@ def _is_blocking(finding: Finding, accepted: Collection[str]) -> bool:
     if finding.level == FindingLevel.WARN:
         return finding.code not in accepted
     return finding.level == FindingLevel.BLOCK
+
+
+def evaluate_removal(job: Job, observed: ObservedInstance | None) -> Outcome | None:
+    """Return the outcome, or None if the cluster's own instance still exists."""
+    if observed is None:
+        return Done(message=say("removed"))
+    text = say(
+        "{name} does not belong to this cluster: not removed", name=observed.name
+    )
+    return None if job.owns(observed) else Done(message=text)

@@ -18,7 +18,12 @@ from clusters.core.plan.discovery import DNS_PIN
 from clusters.core.text import say
 from clusters.drivers.base import ServiceSpec, services_of
 from clusters.engine.job import Job
-from clusters.engine.steps.base import CONTAINER, StepHandler, name_conflict_failure
+from clusters.engine.steps.base import (
+    CONTAINER,
+    StepHandler,
+    evaluate_removal,
+    name_conflict_failure,
+)
 
 POLL_SECONDS = 0.05
 DNS_PORT = 53
@@ -114,16 +119,7 @@ class RemoveDns(DnsHandler):
     """Remove the name server, which holds no data."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
-        if observed is None:
-            return Done(message=say("removed"))
-        if not job.owns(observed):
-            return Done(
-                message=say(
-                    "{name} does not belong to this cluster: not removed",
-                    name=observed.name,
-                )
-            )
-        return None
+        return evaluate_removal(job, observed)
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):

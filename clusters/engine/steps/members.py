@@ -21,7 +21,11 @@ from clusters.core.text import NOTHING, Text, quote, say
 from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.logs.keeping import begin_log, keep_log
-from clusters.engine.steps.base import StepHandler, name_conflict_failure
+from clusters.engine.steps.base import (
+    StepHandler,
+    evaluate_removal,
+    name_conflict_failure,
+)
 from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
 from clusters.engine.tls.files import write_member_files
 
@@ -153,16 +157,7 @@ class RemoveMember(MemberHandler):
         return member_has_left(job)
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
-        if observed is None:
-            return Done(message=say("removed"))
-        if not job.owns(observed):
-            return Done(
-                message=say(
-                    "{name} does not belong to this cluster: not removed",
-                    name=observed.name,
-                )
-            )
-        return None
+        return evaluate_removal(job, observed)
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):

@@ -5,8 +5,9 @@ This module loads gRPC, so import it where a call is made.
 
 import time
 from collections.abc import Callable, Iterable
-from typing import Any, Self
+from typing import Any
 
+from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import MemberAccess
 from clusters.core.keyspace import errors
@@ -42,7 +43,7 @@ _ERRORS: dict[str, Callable[[], BackendError]] = {
 }
 
 
-class KeySession:
+class KeySession(Closing):
     """Calls to one member, which raise BackendError. Close it after use.
 
     `revision` is the cluster's revision when the session was opened.
@@ -103,12 +104,6 @@ class KeySession:
 
     def close(self) -> None:
         self._client.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
     def _call(self, method: Any, request: Any) -> Any:
         try:
