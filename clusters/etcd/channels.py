@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import MemberReport
-from clusters.etcd.deadline import seconds_left
 from clusters.etcd.status import confirm_by_read, probe_client
 
 CONNECTION_LOST = "connection lost"
@@ -58,7 +57,7 @@ class ChannelPool:
         If its connection was closed since the last probe, as by a restart, the member
         is reported unreachable once, with the error `CONNECTION_LOST`. A probe that
         `redials` replaces the connection, and tries even a password that was rejected.
-        On an open channel, one read is enough to confirm an `expected` report.
+        On an open channel, one read confirms an `expected` report, or the probe fails.
         """
         from clusters.etcd.auth import AuthInterceptor
         from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
@@ -73,7 +72,7 @@ class ChannelPool:
             if entry
             else ProbeClient(open_channel(address, trust, _NO_BDP))
         )
-        caller, report, deadline = client, None, time.monotonic() + timeout
+        caller = client
         if login:  # the interceptor records whether this probe needed the credentials
             interceptor = AuthInterceptor(client.channel, address, login)
             interceptor.backs_off = not redials
@@ -85,8 +84,8 @@ class ChannelPool:
             )
         elif entry and expected:
             report = confirm_by_read(caller, expected, timeout)
-            timeout = seconds_left(deadline)
-        report = report or probe_client(caller, address, timeout, trust, previous)
+        else:
+            report = probe_client(caller, address, timeout, trust, previous)
         if not (report.serves and self._admit((address, trust), client)):
             client.channel.close()
         return report

@@ -63,7 +63,7 @@ class Connection(ABC):
         timeout: float,
         expected: MemberReport,  # noqa: ARG002
     ) -> MemberReport:
-        """Probe a member that is expected to differ only in its revision."""
+        """Return `expected` if the member still matches it, or else another report."""
         return self.probe(member, timeout)
 
     def check_route(self, member: str) -> None:
@@ -169,6 +169,8 @@ class EtcdConnection(Connection):
                 address, timeout, login, trust, self._previous, expected=expected
             )
             self._previous = report if report.serves else None
+        if report is expected:
+            return report
         if access.client.tunnel is not None:
             report = replace(report, endpoint=access.client.address)
             if not report.reachable:

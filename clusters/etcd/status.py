@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from operator import attrgetter
 from typing import Any
 
 from clusters.core.etcd.access import Trust
@@ -47,6 +48,7 @@ _UNAUTHENTICATED_SECONDS = 0.3
 _ALARM = re.compile(r"(?:memberID:(\d+)\s+)?\balarm:(\w+)")
 # The quota's field number in the Status response, which the stubs lack.
 _QUOTA_FIELD = 12
+_identity = attrgetter("cluster_id", "member_id", "raft_term")
 
 
 def probe(
@@ -169,23 +171,21 @@ def query_member(
 
 def confirm_by_read(
     client: Any, expected: MemberReport, timeout: float
-) -> MemberReport | None:
-    """Return `expected` with a new revision, or None if a whole probe is needed.
+) -> MemberReport:
+    """Return `expected` if a linearizable read confirms it, else a failed report.
 
-    The header of a linearizable read shows that the same member serves in the same
-    term, and thus under the same leader.
+    The read's header shows that the same member serves in the same term, and thus under
+    the same leader.
     """
     from clusters.etcd.compat import etcdrpc, grpc
 
     request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True)
-    try:
-        header = client.kvstub.Range(request, timeout=timeout * _READ_SHARE).header
-    except grpc.RpcError:
-        return None
-    found = (header.cluster_id, header.member_id, header.raft_term)
-    if found != (expected.cluster_id, expected.member_id, expected.raft_term):
-        return None
-    return replace(expected, revision=header.revision)
+    with suppress(grpc.RpcError):
+        header = client.kvstub.Range(request, timeout=timeout).header
+        is_same = _identity(header) == _identity(expected)
+        if is_same and header.revision >= expected.revision:
+            return expected
+    return _unreachable_report(expected.endpoint, "not confirmed")
 
 
 def _is_unauthenticated(client: Any, message: str) -> bool:

@@ -161,7 +161,7 @@ class Monitor:
     def _count_first_checks(self) -> int:
         """Count the clusters that are in their first check by this monitor.
 
-        Those behind jobs that hang do not count, nor do any after one interval.
+        Ignore checks that are queued behind hung jobs, or older than one interval.
         """
         recent, hung = time.monotonic() - self._interval, self._general_pool.hung_keys()
         return sum(

@@ -1,7 +1,7 @@
 """The quick check, which confirms that a cluster whose members all run is unchanged.
 
-It probes every member as a full check does, but compares the hosts' listings with the
-last full check instead of inspecting each instance, and uses open channels if the
+It reads from every member as a full check does, but compares the hosts' listings with
+the last full check instead of inspecting each instance, and uses open channels if the
 cluster is healthy. At any difference it gives up and a full check follows, which
 inspects the hosts again before any repair.
 """
@@ -49,6 +49,9 @@ MAX_BASELINE_SECONDS = 600
 _NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
 _COUNTERS = ("raft_index", "revision")
 _state = attrgetter(*(f.name for f in fields(MemberReport) if f.name not in _COUNTERS))
+_shared_state = attrgetter(
+    "members", "alarms", "raft_term", "is_authenticated", "wants_login"
+)
 
 
 class _Evaluation(NamedTuple):
@@ -168,7 +171,7 @@ def _repeat(
 ) -> CheckResult | None:
     """Return the last result with new counters, or None if anything else may differ.
 
-    It must be without an issue, whose text can depend on the counters or the time.
+    That result must have no issue, whose text can depend on the counters or the time.
     """
     result, stored = last.result, start.previous
     facts = result.observation.cluster_facts
@@ -270,16 +273,16 @@ def _probe(
 def _probe_in_turn(
     etcd: Connection, names: list[str], last: Mapping[str, MemberReport], turn: int
 ) -> Iterator[tuple[str, MemberReport]]:
-    """Probe one member in turn. If it is unchanged, a read confirms each other one.
-
-    That linearizable read waits for the Raft index that the first member has reported.
-    """
+    """Probe one member in turn. If it is unchanged, confirm the others with a read."""
     first = names[turn % len(names)]
     yield first, (report := etcd.probe(first, PROBE_TIMEOUT))
     is_unchanged = first in last and _state(report) == _state(last[first])
-    for name in names:
-        if name != first and is_unchanged:
-            expected = replace(last[name], raft_index=report.raft_index)
+    may_confirm = is_unchanged and (report.is_authenticated or not report.wants_login)
+    for name in (name for name in names if name != first):
+        if may_confirm and _shared_state(last[name]) == _shared_state(report):
+            # A linearizable read waits until the member has reached these.
+            counters = {counter: getattr(report, counter) for counter in _COUNTERS}
+            expected = replace(last[name], **counters)
             yield name, etcd.confirm(name, PROBE_TIMEOUT, expected)
-        elif name != first:
+        else:
             yield name, etcd.probe(name, PROBE_TIMEOUT)

@@ -91,21 +91,20 @@ def test_only_members_of_one_cluster_share_a_member_list(build, pool):
     assert len(pool.probe(second, TIMEOUT, None, None, foreign).members) == 3
 
 
-def test_a_read_confirms_only_the_same_member_in_the_same_term(build, pool):
-    _, (endpoint,) = build(1)
-    real = pool.probe(endpoint, TIMEOUT, None, None)
-    expected = replace(real, db_size=1, revision=0)
+@pytest.mark.parametrize("login", [None, EtcdLogin(user="root", password="x")])
+def test_a_read_confirms_only_the_same_member_in_the_same_term(build, pool, login):
+    site, (endpoint,) = build(1)
+    if login:
+        enable_auth(site.spec.members[0])
+    expected = replace(pool.probe(endpoint, TIMEOUT, login, None), db_size=1)
 
-    def confirm(**changes):
-        other = replace(expected, **changes)
-        return pool.probe(endpoint, TIMEOUT, None, None, expected=other)
+    def confirm(report, login=login):
+        return pool.probe(endpoint, TIMEOUT, login, None, expected=report)
 
-    assert confirm() == replace(expected, revision=real.revision)
-    for name in ("cluster_id", "member_id", "raft_term"):
-        report = confirm(**{name: 0})
-        assert (report.db_size > 1, getattr(report, name)) == (
-            True,
-            getattr(real, name),
-        )
-    pool.close_idle(0)  # the member may have been restarted meanwhile
-    assert confirm().db_size > 1
+    assert confirm(expected) is expected
+    for name in ("cluster_id", "member_id", "raft_term", "revision"):
+        other = replace(expected, **{name: getattr(expected, name) + 1})
+        assert not confirm(other).serves
+        # On a new channel, the member may have been restarted.
+        assert confirm(expected).db_size > 1
+    assert confirm(expected, None).serves is (login is None)
