@@ -1,5 +1,6 @@
 """Parse the audit log's filters, which are the same in every interface."""
 
+import re
 import uuid
 from collections.abc import Collection, Mapping
 from contextlib import suppress
@@ -103,13 +104,18 @@ def _parse_text(field: str, value: str) -> str:
 
 
 def _parse_time(field: str, value: str, time_of_day: time) -> datetime | None:
-    """Parse an ISO 8601 date or time, in UTC unless it names an offset."""
+    """Parse ISO 8601, by default in UTC; `time_of_day` supplies omitted parts."""
     if not value:
         return None
     with suppress(ValueError):
         return datetime.combine(date.fromisoformat(value), time_of_day, UTC)
     with suppress(ValueError, OverflowError):
         moment = datetime.fromisoformat(value)
+        if not re.search(r"[T ]\d\d:?\d\d:?\d\d", value, re.IGNORECASE):
+            moment = moment.replace(second=time_of_day.second)
+        moment = moment.replace(
+            microsecond=moment.microsecond or time_of_day.microsecond
+        )
         return moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC)
     text = say("Use a date such as 2030-01-31, or a time such as 2030-01-31T12:00Z.")
     raise SpecError([Problem(field=field, code="invalid", text=text)])

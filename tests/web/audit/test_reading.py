@@ -105,6 +105,21 @@ def test_filters_select_entries(root, cluster):
         assert targets(read(root, **query)) == expected, query
 
 
+def test_the_end_includes_its_whole_minute_or_second(root):
+    at = datetime(2020, 1, 1, 12, 45, 15, 392_000, tzinfo=UTC)
+    AuditEntry.objects.create(target="it", at=at, action="a.b", outcome="succeeded")
+    for time, expected in (
+        ("T12:45", ["it"]),
+        (" 13:45+01:00", ["it"]),
+        ("T12:45:15Z", ["it"]),
+        ("T12:44", []),
+        ("T12:45:14", []),
+        ("T12:45:15.1", []),
+    ):
+        end = f"2020-01-01{time}"
+        assert targets(read(root, since=end, until=end)) == expected, time
+
+
 def test_the_target_filter_finds_a_key_or_a_prefix(root, manage):  # noqa: F811
     for key in ("/app/a", "/app/ab", "/App/a", "/other"):
         store(key, action="key.put")
