@@ -18,7 +18,7 @@ from clusters.models.cluster import Cluster, Member
 from clusters.models.compiled import compiled_once
 from clusters.models.host import Host
 from clusters.models.store import Store
-from clusters.models.transition import StateTransition
+from clusters.models.transition import StateTransition, transition_code
 
 _SUBJECTS = ("cluster", "member", "host", "store")
 
@@ -133,7 +133,8 @@ class Observation(models.Model):
 
     def transition_from(self, previous: "Observation | None") -> StateTransition | None:
         """Return an unsaved transition if the status or the code has changed."""
-        if previous and (previous.status, previous.code) == (self.status, self.code):
+        state = self.status, transition_code(self.facts)
+        if previous and (previous.status, transition_code(previous.facts)) == state:
             return None
         member = self.member
         return StateTransition(
@@ -143,7 +144,7 @@ class Observation(models.Model):
             store_id=self.store_id,
             previous_status=previous.status if previous else "",
             status=self.status,
-            code=self.code,
+            code=state[1],
         )
 
     @property

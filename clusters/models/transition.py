@@ -1,7 +1,8 @@
 """History of state changes of clusters, members, hosts and discovery stores."""
 
+from collections.abc import Mapping
 from datetime import timedelta
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from django.db import models
 from django.db.models.functions import Now
@@ -11,6 +12,13 @@ from clusters.models.host import Host
 from clusters.models.store import Store
 
 RETENTION = timedelta(days=30)
+
+
+def transition_code(facts: Mapping[str, Any]) -> str:
+    """Return the problem code. A member that runs without serving may have no cause."""
+    is_voting = facts.get("role") == "voter" and "raft_index" in facts
+    fallback = "not_serving" if is_voting and not facts.get("serves") else ""
+    return str(facts.get("code") or facts.get("cause") or fallback)[:60]
 
 
 class StateTransition(models.Model):

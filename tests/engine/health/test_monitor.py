@@ -11,7 +11,7 @@ from django.db.models.functions import Now
 
 from clusters import queries, tasks
 from clusters.actions.health import refresh
-from clusters.core.observed import NO_ANSWER, MemberReport
+from clusters.core.observed import NO_ANSWER, NO_LEADER, MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.checkup import collector
@@ -21,6 +21,7 @@ from clusters.engine.monitor import loop, quick
 from clusters.engine.monitor.definitions import DefinitionCache
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
+from clusters.queries.health.transitions import recent_transitions
 from tests.builders import cluster_row, host_row
 from tests.engine.health.conftest import make_due
 from tests.up.panels import TIMEOUT_SECONDS, until
@@ -119,6 +120,24 @@ def test_each_member_in_turn_is_asked_for_its_status(cluster, run_round, monkeyp
     assert confirmed == []
 
 
+def test_the_size_of_one_member_is_seen_in_its_turn(cluster, run_round, monkeypatch):
+    run_round()
+    run_round()
+    size, probe = stored().facts["db_size"], FakeConnection.probe
+
+    def grown(connection, name, timeout):
+        report = probe(connection, name, timeout)
+        return replace(report, db_size=size + 4096) if name == "etcd1" else report
+
+    monkeypatch.setattr(FakeConnection, "probe", grown)
+    monkeypatch.setattr(FakeConnection, "confirm", lambda *arguments: arguments[-1])
+    sizes = []
+    for _ in range(3):
+        run_round()
+        sizes.append(stored().facts["db_size"])
+    assert sizes == [size, size + 4096, size + 4096]
+
+
 @pytest.mark.guarantee
 def test_a_lower_revision_is_never_a_repeat(cluster, run_round, monkeypatch):
     with monkeypatch.context() as ahead:
@@ -176,13 +195,14 @@ def test_first_checks_on_a_host_that_hangs_do_not_reduce_the_claims(
 
     def hang(*_, **__):
         deactivate(after=0)
-        release.wait(TIMEOUT_SECONDS)
+        release.wait()
 
     monkeypatch.setattr(claims, "interval_seconds", lambda _: 600.0)
     monkeypatch.setattr(sweep, "check_cluster", hang)
     try:
         monitor.tick()
         until(lambda: monitor._count_first_checks() == 0)
+        assert monitor._running >= set(Cluster.objects.values_list("pk", flat=True))
     finally:
         release.set()
 
@@ -240,6 +260,26 @@ def test_a_member_that_stopped_is_repaired_in_the_same_round(cluster, world, run
     assert stored().status == "degraded"
     assert Operation.objects.filter(kind="repair").count() == 1
     assert cluster.transitions.filter(member_name="").last().status == "degraded"
+
+
+def test_the_timeline_shows_a_member_that_runs_without_serving(
+    cluster, run_round, monkeypatch
+):
+    run_round()
+    probe = FakeConnection.probe
+
+    def without_leader(*arguments):
+        return replace(probe(*arguments), linearizable=False, error=NO_LEADER)
+
+    with monkeypatch.context() as outage:
+        outage.setattr(FakeConnection, "probe", without_leader)
+        run_round()
+    run_round()
+    rows = [row for row in recent_transitions("a", 50) if row.name == "etcd1"]
+    assert [(row.status, row.code) for row in rows[:2]] == [
+        ("started", ""),
+        ("not_serving", ""),
+    ]
 
 
 def test_only_changes_of_a_hung_cluster_take_a_full_check(
