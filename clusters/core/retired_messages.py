@@ -4,6 +4,10 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "The other members are connected to it, so it runs. Check the panel's "
+        "connection to its client port."
+    ),
+    say(
         "The members use TLS with CAs that the panel has no record of, so they cannot "
         "be adopted."
     ),

@@ -133,8 +133,8 @@ def diagnose_endpoint(answer: EndpointAnswer, *, has_peers: bool = False) -> Dia
             advice = problem.advice or advice
     if has_peers:
         advice = say(
-            "The other members are connected to it, so it runs. Check the panel's "
-            "connection to its client port."
+            "The other members are still connected to it. Check that its process is "
+            "not frozen, then the panel's connection to its client port."
         )
         return Diagnosis(MemberStatus.UNREACHABLE, PANEL_CUT_OFF, why, advice)
     status = MemberStatus.UNKNOWN if report.reachable else MemberStatus.UNREACHABLE
