@@ -105,6 +105,8 @@ def render_help(program: str, args: list[str]) -> str:
             lines = _overview(program, get_translator())
         case ["help", topic] if topic.lower() in TOPICS:
             lines = _topic(TOPICS[topic.lower()], get_translator())
+        case ["help", topic] if f"{topic.lower()}s" in TOPICS:
+            return render_help(program, ["help", f"{topic}s"])
         case _:
             return ""
     return "\n".join([*lines, ""])
