@@ -9,14 +9,17 @@ import hashlib
 import os
 import secrets
 import shutil
+import uuid
 from collections.abc import Collection, Iterator
 from contextlib import closing, contextmanager, suppress
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import BinaryIO, cast
 
 from clusters.backups.bbolt import map_file, newest_meta
 from clusters.backups.checksum import Checksum
+from clusters.backups.contents import SnapshotContents
 from clusters.backups.file_types import (
     MEMBER_DATABASE,
     SNIFF_BYTES,
@@ -26,6 +29,7 @@ from clusters.backups.file_types import (
     upload_error,
 )
 from clusters.backups.unpacking import Unpacker
+from clusters.core.backups.manifest import DataComparison, Manifest
 from clusters.core.errors import SpecError
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.text import say
@@ -218,3 +222,31 @@ def _disk_full_error(free: int) -> SpecError:
         unit=get_unit_name(free),
     )
     return upload_error("disk_full", text)
+
+
+def build_manifest(
+    name: str, found: SnapshotContents, incoming: IncomingSnapshot
+) -> Manifest:
+    """Describe a snapshot that belongs to no cluster of this panel."""
+    return Manifest(
+        cluster=name,
+        cluster_uuid=str(uuid.uuid4()),
+        cluster_id="",
+        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        revision=found.revision,
+        compact_revision=found.compact_revision,
+        hash_kv=0,
+        keys=found.keys,
+        members=dict.fromkeys(found.members, DataComparison.UNKNOWN.value),
+        has_quorum=not incoming.is_member_database,
+        member="",
+        member_id="",
+        raft_term=found.raft_term,
+        etcd_version=found.version,
+        authentication=found.authentication,
+        create={"name": name, "size": 3} | ({"tls": True} if found.has_tls else {}),
+        operation="",
+        size=incoming.size,
+        sha256=incoming.sha256,
+        uploaded=True,
+    )

@@ -1,10 +1,8 @@
 """Upload a snapshot that was taken elsewhere."""
 
 import re
-import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from datetime import UTC, datetime
 from pathlib import Path, PurePath
 
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
@@ -17,9 +15,9 @@ from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.contents import SnapshotContents, read_contents
 from clusters.backups.file_types import upload_error
 from clusters.backups.folder import SnapshotFolder
-from clusters.backups.uploads import IncomingSnapshot
+from clusters.backups.uploads import IncomingSnapshot, build_manifest
 from clusters.connection_limit import current_client, release_connection
-from clusters.core.backups.manifest import FOLDER, DataComparison, Manifest
+from clusters.core.backups.manifest import FOLDER
 from clusters.core.errors import BackendError, ConflictError, Problem, SpecError
 from clusters.core.etcd.releases import NEWEST, Version
 from clusters.core.names import is_dns_label
@@ -85,7 +83,7 @@ class Upload:
             raise upload_error("snapshot_damaged", text) from error
         _require_known_version(found)
         cluster_name = name or self._name or _name_from_filename(file)
-        manifest = _build_manifest(cluster_name, found, self._incoming)
+        manifest = build_manifest(cluster_name, found, self._incoming)
         self._folder.store_upload(manifest, self._incoming.path)
         # A worker may already have indexed the file.
         row = Snapshot.of(manifest.key, manifest)
@@ -166,30 +164,3 @@ def _name_from_filename(file: str) -> str:
     if not is_dns_label(name):
         return _DEFAULT_NAME
     return free_name(name) if is_taken(name) else name
-
-
-def _build_manifest(
-    name: str, found: SnapshotContents, incoming: IncomingSnapshot
-) -> Manifest:
-    return Manifest(
-        cluster=name,
-        cluster_uuid=str(uuid.uuid4()),
-        cluster_id="",
-        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-        revision=found.revision,
-        compact_revision=found.compact_revision,
-        hash_kv=0,
-        keys=found.keys,
-        members=dict.fromkeys(found.members, DataComparison.UNKNOWN.value),
-        has_quorum=not incoming.is_member_database,
-        member="",
-        member_id="",
-        raft_term=found.raft_term,
-        etcd_version=found.version,
-        authentication=found.authentication,
-        create={"name": name, "size": 3} | ({"tls": True} if found.has_tls else {}),
-        operation="",
-        size=incoming.size,
-        sha256=incoming.sha256,
-        uploaded=True,
-    )

@@ -39,11 +39,7 @@ def with_stopped(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
 def plan_membership_change(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan adding the waiting members, then removing the targeted ones."""
     joining = [m for m in spec.peers if not m.counts and m.name not in spec.named]
-    check = Step(
-        kind=StepKind.CHECK_CHANGE,
-        target=spec.name,
-        cause=say("the cluster must keep its quorum"),
-    )
+    check = quorum_check(spec)
     setup = host_setup_steps(spec, joining, observed)
     entering = (step for member in joining for step in join_steps(spec, member))
     copies = safety_snapshot_steps(spec)
@@ -199,3 +195,8 @@ def _start_steps(
         if spec.capabilities.restarts_members:
             cause = say("restarts automatically once it serves")
             yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
+
+
+def quorum_check(spec: ClusterSpec) -> Step:
+    cause = say("the cluster must keep its quorum")
+    return Step(kind=StepKind.CHECK_CHANGE, target=spec.name, cause=cause)

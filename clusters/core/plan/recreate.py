@@ -11,7 +11,7 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
-from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.membership import quorum_check, with_target_members
 from clusters.core.plan.order import in_sequence
 from clusters.core.plan.turns import Turn
 from clusters.core.plan.writes import verify_writes
@@ -40,11 +40,7 @@ def with_new_settings(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterS
 
 
 def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    check = Step(
-        kind=StepKind.CHECK_CHANGE,
-        target=spec.name,
-        cause=say("the cluster must keep its quorum"),
-    )
+    check = quorum_check(spec)
     images = (s for host in spec.hosts for s in image_steps(spec, host, observed))
     verify = [verify_writes(spec)] if spec.has_new_quota else []
     return in_sequence((check, *images, *_round_steps(spec, observed), *verify))

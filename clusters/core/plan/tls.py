@@ -13,7 +13,7 @@ from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.discovery import dns_refresh_steps
 from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
-from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.membership import quorum_check, with_target_members
 from clusters.core.plan.order import in_sequence
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
@@ -28,11 +28,7 @@ def with_tls_rounds(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpe
 
 
 def plan_tls_change(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    check = Step(
-        kind=StepKind.CHECK_CHANGE,
-        target=spec.name,
-        cause=say("the cluster must keep its quorum"),
-    )
+    check = quorum_check(spec)
     changes_urls = spec.tls.mode != spec.tls_rounds[-1].mode
     images = [s for host in spec.hosts for s in image_steps(spec, host, observed)]
     dns = dns_refresh_steps(spec, observed) if changes_urls else ()

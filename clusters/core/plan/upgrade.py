@@ -11,7 +11,7 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.join import image_steps
-from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.membership import quorum_check, with_target_members
 from clusters.core.plan.order import in_sequence
 from clusters.core.plan.recreate import recreate_rollback_steps, recreate_steps
 from clusters.core.plan.snapshots import safety_snapshot_steps, with_safety_snapshot
@@ -73,11 +73,7 @@ def plan_keep_version(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 def _preparation_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     """Yield the steps that can fail without changing the cluster."""
-    yield Step(
-        kind=StepKind.CHECK_CHANGE,
-        target=spec.name,
-        cause=say("the cluster must keep its quorum"),
-    )
+    yield quorum_check(spec)
     for host in spec.hosts:
         yield from image_steps(spec, host, observed)
     yield from safety_snapshot_steps(spec)

@@ -5,8 +5,8 @@ upload, under a name of its own, so it never expires and no recovery selects it.
 """
 
 import logging
-import uuid
-from datetime import UTC, datetime, timedelta
+from dataclasses import replace
+from datetime import timedelta
 from functools import partial
 from pathlib import Path
 
@@ -16,8 +16,7 @@ from django.db.models.functions import Now
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.contents import read_contents
 from clusters.backups.file_types import MEMBER_DATABASE
-from clusters.backups.uploads import IncomingSnapshot
-from clusters.core.backups.manifest import DataComparison, Manifest
+from clusters.backups.uploads import IncomingSnapshot, build_manifest
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.etcd.images import full_reference
 from clusters.core.labels import object_labels
@@ -157,29 +156,13 @@ def _store(
     incoming: IncomingSnapshot,
 ) -> str:
     """Add the finished file to the catalog, and return the snapshot's ID."""
-    contents = read_contents(incoming.path)
     name = f"{spec.name[:29].rstrip('-')}-superseded"
-    manifest = Manifest(
-        cluster=name,
-        cluster_uuid=str(uuid.uuid4()),
-        cluster_id="",
-        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-        revision=contents.revision,
-        compact_revision=contents.compact_revision,
-        hash_kv=0,
-        keys=contents.keys,
-        members=dict.fromkeys(contents.members, DataComparison.UNKNOWN.value),
+    manifest = replace(
+        build_manifest(name, read_contents(incoming.path), incoming),
         has_quorum=False,
         member=row.member,
-        member_id="",
-        raft_term=contents.raft_term,
         etcd_version=spec.version,
-        authentication=contents.authentication,
         create={"name": name, "size": 1, "version": spec.version},
-        operation="",
-        size=incoming.size,
-        sha256=incoming.sha256,
-        uploaded=True,
     )
     catalog.folder.store_upload(manifest, incoming.path)
     snapshot = Snapshot.of(manifest.key, manifest)
