@@ -10,13 +10,13 @@ from datetime import timedelta
 from typing import Any, NamedTuple
 
 from django.db import transaction
-from django.db.models import F, Q, QuerySet
+from django.db.models import Exists, F, Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.health.status import ClusterState
 from clusters.core.operations.kinds import select_kinds
 from clusters.engine import routing
-from clusters.models import Cluster, Operation
+from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import ACTIVE_STATES
 
 MIN_INTERVAL_SECONDS = 5.0
@@ -75,7 +75,11 @@ def repeat_soon_if_unhealthy(cluster_id: uuid.UUID) -> None:
     """Make the cluster due after the shortest interval: an alert needs two results."""
     soon = Now() + timedelta(seconds=MIN_INTERVAL_SECONDS)
     later = Cluster.objects.filter(pk=cluster_id, next_check_at__gt=soon)
-    later.exclude(observation__status=ClusterState.HEALTHY).update(next_check_at=soon)
+    # With a join, PostgreSQL would not test the time again after waiting for a lock.
+    healthy = Observation.objects.filter(
+        cluster=cluster_id, status=ClusterState.HEALTHY
+    )
+    later.exclude(Exists(healthy)).update(next_check_at=soon)
 
 
 def _due(overdue_by: float, latest: float) -> QuerySet[Cluster]:
