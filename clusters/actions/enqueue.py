@@ -106,7 +106,7 @@ def _send_briefly(
         finally:
             slots.release()
 
-    sender = threading.Thread(target=try_send, name="bell", daemon=True)
+    sender = threading.Thread(target=try_send, name="enqueue", daemon=True)
     sender.start()
     sender.join(SEND_TIMEOUT_SECONDS)
     return not failed.is_set()

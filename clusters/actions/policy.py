@@ -149,7 +149,7 @@ def _enforce(policy: Policy, arguments: Arguments, cluster: str) -> None:
         target = resolve_argument(arguments, paths.get(policy.token_scope, ""))
         try:
             require_token_scope(actor, policy.token_scope, target)
-        except NotFoundError:  # an interface has answered that before it calls
+        except NotFoundError:  # interfaces report a missing target earlier
             raise limited_token_error() from None
     authorize(actor, policy.access)
     if policy.is_managed_only:

@@ -15,7 +15,7 @@ from django.core.exceptions import EmptyResultSet
 from django.db import connection, connections
 from django.db.models import QuerySet
 
-_MAX_STATEMENTS = 16  # for each function
+_MAX_STATEMENTS = 128  # for each function; some have one for each cluster's name
 # A larger set is not padded, which could exceed SQLite's limit of parameters.
 _MAX_SET_SIZE = 1024
 

@@ -181,7 +181,7 @@ class _Batch:
             )
         StateTransition.objects.bulk_create(self._transitions)
         space_samples.store(self._samples)
-        if self._changed:  # after a first result, the next sample is soon enough
+        if self._changed:  # not in a batch of first results
             space_samples.delete_expired(self._samples)
 
     def _replace(self, old: Observation | None, new: Observation) -> None:

@@ -22,7 +22,7 @@ class Command(PanelCommand):
         "Approve an encrypted destination for CA keys or panel archives."
     )
     examples = ("offsite", "offsite --withdraw", "offsite --archives")
-    # Its option chooses the action, whose own refusal would name the wrong subject.
+    # Checked here, because --archives selects one of two actions.
     access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
