@@ -14,7 +14,10 @@ from clusters.queries import SnapshotRow
 def add_snapshot_argument(parser: CommandParser) -> None:
     parser.add_argument(
         "snapshot",
-        help=_("snapshot ID, ID prefix, or cluster name (for its newest snapshot)"),
+        help=_(
+            "snapshot ID, ID prefix, or cluster name (for its newest snapshot, apart "
+            "from those taken around a restore)"
+        ),
     )
 
 

@@ -92,6 +92,8 @@ def test_snapshot_is_verified_restored_and_undone(manage, create, home, worker):
     assert "a serves the data of the snapshot." in done.out
     back = manage("undo_restore", "a", "--confirm", "a", "--wait")
     assert "a serves the pre-restore data again." in back.out
+    again = manage("undo_restore", "a", "--confirm", "a", "--wait")
+    assert "a serves the restored data again." in again.out
 
 
 def test_failed_snapshot_before_delete_prints_the_retry_command(

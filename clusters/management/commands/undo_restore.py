@@ -13,13 +13,13 @@ from clusters.management.prompts import read_confirmation, with_accepted_warning
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.queries import OperationProgress
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.undo import undo_problems
+from clusters.queries.backups.undo import pre_restore_view, undo_problems
 
 
 class Command(OperationStartCommand):
     """Returns to the pre-restore data and sets the current data aside."""
 
-    help = gettext_noop("Undo a restore in place.")
+    help = gettext_noop("Undo a restore in place, or redo one that was undone.")
     examples = ("shop", "shop --confirm shop --wait")
     performs = actions.undo_restore
 
@@ -40,6 +40,10 @@ class Command(OperationStartCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         question = _("Type %s to return to the pre-restore data: ")
+        earlier = pre_restore_view(args.name)
+        self.is_redo = earlier is not None and earlier.is_undone
+        if self.is_redo:
+            question = _("The restore is already undone. Type %s to redo it: ")
         if args.confirm is None:  # warn before the question
             report_advisory(undo_problems(args.name))
         confirm = read_confirmation(self, args, args.name, question)
@@ -58,4 +62,6 @@ class Command(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
-        self.print_line(_("%s serves the pre-restore data again.") % progress.cluster)
+        undone = _("%s serves the pre-restore data again.")
+        redone = _("%s serves the restored data again.")
+        self.print_line((redone if self.is_redo else undone) % progress.cluster)
