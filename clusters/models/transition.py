@@ -12,12 +12,13 @@ from clusters.models.host import Host
 from clusters.models.store import Store
 
 RETENTION = timedelta(days=30)
+NOT_SERVING = "not_serving"
 
 
 def transition_code(facts: Mapping[str, Any]) -> str:
     """Return the problem code. A member that runs without serving may have no cause."""
     is_voting = facts.get("role") == "voter" and "raft_index" in facts
-    fallback = "not_serving" if is_voting and not facts.get("serves") else ""
+    fallback = NOT_SERVING if is_voting and not facts.get("serves") else ""
     return str(facts.get("code") or facts.get("cause") or fallback)[:60]
 
 

@@ -37,7 +37,9 @@ _STATUS: tuple[tuple[type[PanelError], int], ...] = (
 _FORBIDDEN = 403
 
 
-def handle_panel_errors(view: View[Params]) -> View[Params]:
+def handle_panel_errors(
+    view: View[Params], get_status: Callable[[PanelError], int] | None = None
+) -> View[Params]:
     """Decorate a view to render any PanelError as an error page."""
 
     @wraps(view)
@@ -47,7 +49,7 @@ def handle_panel_errors(view: View[Params]) -> View[Params]:
         try:
             return view(request, *args, **kwargs)
         except PanelError as error:
-            return render_error(request, error)
+            return render_error(request, error, (get_status or error_status)(error))
 
     return wrapper
 
@@ -70,10 +72,12 @@ def requires(action: Callable[..., object]) -> Callable[[View[Params]], View[Par
     return decorate
 
 
-def render_error(request: HttpRequest, error: PanelError) -> HttpResponse:
-    return render(
-        request, "error.html", error_context(error), status=error_status(error)
-    )
+def render_error(
+    request: HttpRequest, error: PanelError, status: int = 0
+) -> HttpResponse:
+    status = status or error_status(error)
+    context = error_context(error) | {"status": status}
+    return render(request, "error.html", context, status=status)
 
 
 def error_context(error: PanelError) -> dict[str, object]:

@@ -7,7 +7,7 @@ from typing import Literal
 from django.db.models import Q
 
 from clusters.models import Cluster, Member, StateTransition
-from clusters.queries.members.rows import Condition
+from clusters.models.transition import NOT_SERVING
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,8 +38,8 @@ def recent_transitions(name: str, limit: int) -> list[TransitionRow]:
             at=at,
             subject="member" if member else "host" if host else "cluster",
             name=member or host or name,
-            status=code if code == Condition.NOT_SERVING else status,
-            code="" if code == Condition.NOT_SERVING else code,
+            status=code if code == NOT_SERVING else status,
+            code="" if code == NOT_SERVING else code,
         )
         for pk, at, member, host, status, code in newest
     ]
