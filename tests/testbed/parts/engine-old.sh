@@ -3,6 +3,8 @@
 old_url=unix://$run/old/docker.sock
 # A request to any registry outside loopback ends at a closed port (tests/offline.py).
 engine_offline=(env HTTP_PROXY=http://127.0.0.1:1 HTTPS_PROXY=http://127.0.0.1:1 NO_PROXY=127.0.0.0/8)
+# dockerd starts itself again for each container and copy; less collection speeds that up.
+engine_offline+=(GOGC=400)
 # On cgroup v1, all containers below /docker together get the CPU share of one process,
 # so the suites beside them would starve them.
 engine_options=()
