@@ -22,7 +22,7 @@ from clusters.drivers.docker.transport import UnixAdapter
 CONNECT_SECONDS = 3
 PING_SECONDS = 3
 # Larger than the worker's thread count, so that no connection is discarded.
-_POOL_SIZE = 16
+_POOL_SIZE = 64
 _DISCONNECTS = (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 # The folder of a volume was deleted, but the engine still lists the volume.
 _NO_SOURCE = re.compile(r"mount source .*no such file or directory", re.DOTALL)

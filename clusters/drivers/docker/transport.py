@@ -6,6 +6,7 @@ is down is retried often, so the socket is closed immediately here.
 
 import socket
 from typing import Any
+from urllib.parse import urlsplit
 
 from docker.transport.unixconn import (
     UnixHTTPAdapter,
@@ -47,7 +48,8 @@ class UnixAdapter(UnixHTTPAdapter):
         url: str | bytes,
         proxies: Any = None,  # noqa: ARG002 (part of the interface; a file needs none)
     ) -> _Pool:
-        key = str(url)
+        # The SDK has a pool for each URL, and so connects anew for each container.
+        key = "://".join(urlsplit(str(url))[:2])
         with self.pools.lock:
             pool: _Pool | None = self.pools.get(key)
             if pool is None:
