@@ -165,5 +165,5 @@ def test_version_matches_the_changelog_or_is_dev():
     assert released[:1] == [__version__] or ".dev" in __version__
 
 
-def test_a_topic_of_help_may_be_singular():
+def test_a_topic_of_help_may_be_singular(etcdpanel):
     assert etcdpanel("help", "Backup").stdout == etcdpanel("help", "backups").stdout

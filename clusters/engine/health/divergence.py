@@ -21,16 +21,15 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
     Every snapshot compares the members: hourly with the default schedule.
     """
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    newest = snapshots.order_by("-taken_at").first()
-    divergent = (
-        get_divergent_members(Manifest.from_json(newest.manifest)) if newest else ()
-    )
-    if newest is None or not divergent:
+    rows = snapshots.order_by("-taken_at").values_list("manifest", "taken_at")
+    manifest, taken_at = rows.first() or (None, None)
+    divergent = get_divergent_members(Manifest.from_json(manifest)) if manifest else ()
+    if not divergent:
         return ()
     since = Operation.objects.filter(
         cluster=cluster,
         kind__in=_REPLACES_DATA,
         state=OperationState.SUCCEEDED,
-        finished_at__gt=newest.taken_at,
+        finished_at__gt=taken_at,
     )
     return () if since.exists() else divergent
