@@ -32,8 +32,10 @@ def enroll() -> Fleet:
     columns = ("pk", "size", "observation", "metric_scrape")
     rows = list(Cluster.objects.order_by("pk").values_list(*columns))
     monitored = set(monitored_clusters().order_by().values_list("pk", flat=True))
+    # Not `Now()`: SQLite compares text, and Python omits a fraction of zero.
+    due_at = Now() - timedelta(seconds=1)
     new = [
-        MetricScrape(cluster_id=pk, next_scrape_at=Now())
+        MetricScrape(cluster_id=pk, next_scrape_at=due_at)
         for pk, _, observation, scrape in rows
         if observation and not scrape and pk in monitored
     ]

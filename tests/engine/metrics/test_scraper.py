@@ -271,3 +271,9 @@ def test_metrics_are_deleted_with_their_cluster(cluster, pages, delete, finish):
     history.delete_expired(time.time())
     assert not MetricScrape.objects.exists()
     assert not MetricChunk.objects.exists()
+
+
+def test_a_new_cluster_is_due_within_the_same_second(cluster):
+    claims.enroll()
+    now = timezone.now().replace(microsecond=0)
+    assert [row.pk for row in claims.claim_due(1, 30, now)] == [cluster.pk]
