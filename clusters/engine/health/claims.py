@@ -49,7 +49,7 @@ def monitored_clusters() -> QuerySet[Cluster]:
 
 
 def are_health_checks_behind() -> bool:
-    return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
+    return bool(_any_overdue())
 
 
 def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:
@@ -88,6 +88,12 @@ def _due(overdue_by: float, latest: float) -> QuerySet[Cluster]:
         | Q(next_check_at__lte=Now() - timedelta(seconds=overdue_by))
         | Q(next_check_at__gt=Now() + timedelta(seconds=latest))
     )
+
+
+@routing.compiled_for_worker
+def _any_overdue() -> QuerySet[Cluster, Any]:
+    overdue = monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE)
+    return overdue.order_by().values_list("pk")[:1]
 
 
 @routing.compiled_for_worker

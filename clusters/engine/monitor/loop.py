@@ -62,7 +62,7 @@ _CLEAN_UP_SECONDS = 60.0
 _MIN_BATCH = 10
 # A tick claims this multiple of its even share, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
-# Periodic full checks that may run at once, unless quick checks are queued. Further
+# Periodic full checks that may run at once, unless quick checks are behind. Further
 # clusters get a quick check: on a saturated CPU their queue would grow without limit.
 MAX_PERIODIC_CHECKS = 4
 
@@ -154,7 +154,8 @@ class Monitor:
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
         self._periodic &= self._running
-        self._max_periodic = 0 if queued else MAX_PERIODIC_CHECKS
+        is_behind = len(claimed) == limit and claims.are_health_checks_behind()
+        self._max_periodic = 0 if queued or is_behind else MAX_PERIODIC_CHECKS
         for due in self._definitions.load(waiting):
             self._start(due, is_requested=due.cluster.pk in requested)
 

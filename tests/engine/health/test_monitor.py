@@ -8,6 +8,7 @@ import pytest
 from django.db import connection
 from django.db.models import F
 from django.db.models.functions import Now
+from django.utils import timezone
 
 from clusters import queries, tasks
 from clusters.actions.health import refresh
@@ -340,6 +341,23 @@ def test_no_periodic_full_check_starts_while_quick_checks_are_queued(
     run_round()
     assert full == []
     assert stored().seen_at > before.seen_at
+
+
+def test_no_periodic_full_check_starts_while_overdue_clusters_are_unclaimed(
+    create, finish, monitor, run_round, monkeypatch
+):
+    for name in "abc":
+        finish(create(name, size=1))
+    run_round()
+    monkeypatch.setattr(quick.Baseline, "is_expired", True)
+    monkeypatch.setattr(loop, "_MIN_BATCH", 2)
+    monkeypatch.setattr(loop, "_BATCH_HEADROOM", 0)
+    full, before = calls_of(monkeypatch, full_check, "observe_cluster"), timezone.now()
+    Cluster.objects.update(next_check_at=timezone.now() - timedelta(seconds=5))
+    monitor.tick()
+    assert monitor.finish(30)
+    assert full == []
+    assert sum(stored(name).seen_at > before for name in "abc") == 2
 
 
 def test_few_check_ups_are_collected_while_health_checks_are_behind(
