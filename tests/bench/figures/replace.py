@@ -30,6 +30,8 @@ TARGET_MS = 1000.0
 LOST = "etcd2"
 # Stays within the rate limit for dry runs.
 PAUSE = 0.6
+# etcd refuses to change the members until they have been connected for 5 s.
+SETTLE_SECONDS = 6
 
 
 def measure(count: int) -> list[Outcome]:
@@ -68,6 +70,7 @@ class Sides(LiveClusterBenchmark):
 
     def lose(self, name: str) -> list[str]:
         """Kill the member, remove its data and return its command line."""
+        threading.Event().wait(SETTLE_SECONDS)
         home = self.panel.home.path / "hosts/local"
         argv = members.command_line(home / f"instances/{name}-{LOST}")
         shutil.rmtree(home / f"volumes/{name}-{LOST}-data")
