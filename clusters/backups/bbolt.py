@@ -15,13 +15,13 @@ from contextlib import AbstractContextManager, closing
 from dataclasses import dataclass
 from typing import BinaryIO
 
-_MAGIC, _VERSION = 0xED0CDAED, 2
-_PAGE_HEADER = struct.Struct("<QHHI")  # number, kind, count, overflow pages
-_META = struct.Struct("<IIIIQQQQQQ")
-_BRANCH_ENTRY = struct.Struct("<IIQ")  # key offset, key size, page
-_LEAF_ENTRY = struct.Struct("<IIII")  # kind, key offset, key size, value size
-_BUCKET = struct.Struct("<QQ")  # page, sequence
-_IS_BRANCH, _IS_LEAF = 0x01, 0x02
+MAGIC, VERSION = 0xED0CDAED, 2
+PAGE_HEADER = struct.Struct("<QHHI")  # number, kind, count, overflow pages
+META = struct.Struct("<IIIIQQQQQQ")
+BRANCH_ENTRY = struct.Struct("<IIQ")  # key offset, key size, page
+LEAF_ENTRY = struct.Struct("<IIII")  # kind, key offset, key size, value size
+BUCKET = struct.Struct("<QQ")  # page, sequence
+IS_BRANCH, IS_LEAF = 0x01, 0x02
 _PAGE_SIZES = tuple(1 << power for power in range(10, 17))
 # Four levels already hold more than any etcd can store.
 _MAX_DEPTH = 16
@@ -30,8 +30,8 @@ _MAX_RESIDENT_BYTES = 8 << 20
 # Limits for buckets that are read at once, such as the members with their addresses.
 MAX_SMALL_ENTRIES = 100
 _MAX_SMALL_VALUE_BYTES = 1 << 14
-# The bytes needed to read a meta page: the page header and `_META`.
-HEAD_BYTES = _PAGE_HEADER.size + _META.size
+# The bytes needed to read a meta page: the page header and `META`.
+HEAD_BYTES = PAGE_HEADER.size + META.size
 
 
 def map_file(file: BinaryIO) -> AbstractContextManager[mmap.mmap]:
@@ -62,13 +62,13 @@ def read_meta(data: bytes | mmap.mmap, start: int = 0) -> Meta | None:
     """Parse one of the two meta pages; return None if it is invalid."""
     if len(data) < start + HEAD_BYTES:
         return None
-    at = start + _PAGE_HEADER.size
+    at = start + PAGE_HEADER.size
     magic, version, size, _, root, _, _, pages, transaction, checksum = (
-        _META.unpack_from(data, at)
+        META.unpack_from(data, at)
     )
-    content = data[at : at + _META.size - 8]
-    is_valid = (magic, version) == (_MAGIC, _VERSION) and size in _PAGE_SIZES
-    if not is_valid or _fnv(content) != checksum:
+    content = data[at : at + META.size - 8]
+    is_valid = (magic, version) == (MAGIC, VERSION) and size in _PAGE_SIZES
+    if not is_valid or fnv(content) != checksum:
         return None
     return Meta(page_size=size, root=root, pages=pages, transaction=transaction)
 
@@ -80,7 +80,7 @@ def newest_meta(data: bytes | mmap.mmap) -> Meta | None:
     return max(found, key=lambda meta: meta.transaction, default=None)
 
 
-def _fnv(content: bytes) -> int:
+def fnv(content: bytes) -> int:
     """Return the 64-bit FNV-1a hash."""
     checksum = 0xCBF29CE484222325
     for byte in content:
@@ -127,11 +127,11 @@ class Database:
 
     def leaves(self, bucket: int) -> Iterator[Leaf]:
         """Yield a bucket's leaf pages in key order."""
-        if bucket + _BUCKET.size > self._end:
+        if bucket + BUCKET.size > self._end:
             raise DamagedDatabaseError
-        page, _ = _BUCKET.unpack_from(self.data, bucket)
+        page, _ = BUCKET.unpack_from(self.data, bucket)
         # A small bucket is stored inline and has no page of its own.
-        yield from self._leaves(self._page(page) if page else bucket + _BUCKET.size)
+        yield from self._leaves(self._page(page) if page else bucket + BUCKET.size)
 
     def entries(self, leaf: Leaf) -> Iterator[tuple[bytes, int, int]]:
         """Yield each key with the start and end offsets of its value."""
@@ -154,41 +154,41 @@ class Database:
             if remaining < release_at:  # pages read count as this process's memory
                 release_at = remaining - _MAX_RESIDENT_BYTES
                 self.data.madvise(mmap.MADV_DONTNEED)
-            if kind == _IS_LEAF:
+            if kind == IS_LEAF:
                 yield Leaf(start, end, count)
-            elif kind == _IS_BRANCH:
+            elif kind == IS_BRANCH:
                 levels.append(self._children(start, end, count))
             else:
                 raise DamagedDatabaseError
 
     def _read_header(self, start: int) -> tuple[int, int, int]:
         """Return a page's kind, entry count and end offset."""
-        if start + _PAGE_HEADER.size > self._end:
+        if start + PAGE_HEADER.size > self._end:
             raise DamagedDatabaseError
-        _, kind, count, overflow = _PAGE_HEADER.unpack_from(self.data, start)
+        _, kind, count, overflow = PAGE_HEADER.unpack_from(self.data, start)
         end = start + self._meta.page_size * (overflow + 1)
         return kind, count, min(end, self._end)
 
     def _children(self, start: int, end: int, count: int) -> Iterator[int]:
-        first = start + _PAGE_HEADER.size
-        if first + count * _BRANCH_ENTRY.size > end:
+        first = start + PAGE_HEADER.size
+        if first + count * BRANCH_ENTRY.size > end:
             raise DamagedDatabaseError
-        for at in range(first, first + count * _BRANCH_ENTRY.size, _BRANCH_ENTRY.size):
-            yield self._page(_BRANCH_ENTRY.unpack_from(self.data, at)[2])
+        for at in range(first, first + count * BRANCH_ENTRY.size, BRANCH_ENTRY.size):
+            yield self._page(BRANCH_ENTRY.unpack_from(self.data, at)[2])
 
     def _entries(self, leaf: Leaf) -> Iterator[tuple[int, bytes, int, int]]:
         data, last = self.data, leaf.end
-        at = leaf.start + _PAGE_HEADER.size
-        table = data[at : at + leaf.count * _LEAF_ENTRY.size]
-        if len(table) != leaf.count * _LEAF_ENTRY.size:
+        at = leaf.start + PAGE_HEADER.size
+        table = data[at : at + leaf.count * LEAF_ENTRY.size]
+        if len(table) != leaf.count * LEAF_ENTRY.size:
             raise DamagedDatabaseError
-        for kind, key_at, key_size, value_size in _LEAF_ENTRY.iter_unpack(table):
+        for kind, key_at, key_size, value_size in LEAF_ENTRY.iter_unpack(table):
             key = at + key_at
             value = key + key_size
             if value + value_size > last or key_size > _MAX_KEY_BYTES:
                 raise DamagedDatabaseError
             yield kind, data[key:value], value, value + value_size
-            at += _LEAF_ENTRY.size
+            at += LEAF_ENTRY.size
 
     def _page(self, number: int) -> int:
         if not 1 < number < self._meta.pages:
