@@ -35,7 +35,7 @@ class SnapshotKeys:
     def __init__(self, path: Path, sha256: str, prefix: bytes) -> None:
         self.path, self.prefix = path, prefix
         self.has_failed = False
-        with _translate_errors():
+        with translate_read_errors():
             self._file = path.open("rb")
         self._index = sqlite3.connect("", check_same_thread=False)
         self._steps = self._build(sha256)
@@ -43,7 +43,7 @@ class SnapshotKeys:
     def index(self) -> Iterator[None]:
         """Verify the file and index it, yielding often. A later call continues."""
         try:
-            with _translate_errors():
+            with translate_read_errors():
                 for _step in self._steps:  # `yield from` would close it with this one
                     yield
         except Exception:
@@ -57,7 +57,7 @@ class SnapshotKeys:
             query += " AND key < ?"
         bounds = (start,) if end is None else (start, end)
         spans, total = [], 0
-        with _translate_errors():
+        with translate_read_errors():
             rows = self._index.execute(f"{query} ORDER BY key", bounds)
             for offset, size in islice(rows, _MAX_BATCH_KEYS):
                 spans.append((offset, size))
@@ -69,7 +69,7 @@ class SnapshotKeys:
     def count(self, start: bytes = b"") -> int:
         """Return the number of keys from `start` on."""
         query = "SELECT count(*) FROM keys WHERE key >= ? AND size > 0"
-        with _translate_errors():
+        with translate_read_errors():
             return int(self._index.execute(query, (start,)).fetchone()[0])
 
     def close(self) -> None:
@@ -124,7 +124,7 @@ class SnapshotKeys:
 
 
 @contextmanager
-def _translate_errors() -> Iterator[None]:
+def translate_read_errors() -> Iterator[None]:
     try:
         yield
     except DamagedDatabaseError as error:

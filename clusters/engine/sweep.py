@@ -43,6 +43,7 @@ from clusters.models import (
     Installation,
     Observation,
     Operation,
+    RevisionTime,
     StateTransition,
 )
 from clusters.models.authorities import are_keys_lost
@@ -184,6 +185,7 @@ def check_hosts(*, only_processes: bool = False, only_due: bool = False) -> None
             superseded_data.read_superseded_data(host)
     wiring.get_release_store().remove_unused()
     StateTransition.delete_expired()
+    RevisionTime.delete_expired()
 
 
 def _check_host(host: Host) -> None:

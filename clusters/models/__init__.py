@@ -28,6 +28,7 @@ from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartb
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.outage import Outage
+from clusters.models.revision_time import RevisionTime
 from clusters.models.roles import Restriction
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
@@ -77,6 +78,7 @@ __all__ = [
     "PlaceCopy",
     "PortLease",
     "Restriction",
+    "RevisionTime",
     "Silence",
     "Snapshot",
     "SnapshotSchedule",

@@ -75,6 +75,7 @@ class OperationKind(models.TextChoices):
     FREE_SPACE = "free_space", _("compact and defragment")
     CLEAN_UP = "clean_up", _("clean-up")
     SNAPSHOT = "snapshot", _("snapshot")
+    REWIND = "rewind", _("point-in-time snapshot")
     PROVE = "prove", _("verify a snapshot")
     RESTORE = "restore", _("restore")
     RECOVER = "recover", _("recover")

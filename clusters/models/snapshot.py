@@ -18,6 +18,13 @@ _ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
 
 
+class _TakenManager(models.Manager["Snapshot"]):
+    """The snapshots that can count as a cluster's newest: no point-in-time ones."""
+
+    def get_queryset(self) -> models.QuerySet["Snapshot"]:
+        return super().get_queryset().filter(is_point_in_time=False)
+
+
 class Snapshot(models.Model):
     """The index row of one manifest. The snapshot folder is the source of truth.
 
@@ -43,6 +50,12 @@ class Snapshot(models.Model):
     wanted_here = models.BooleanField(default=False, editable=False)
     # When it was last downloaded from a destination.
     fetched_at = models.DateTimeField(null=True, editable=False)
+    is_point_in_time = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
+
+    objects: ClassVar[models.Manager["Snapshot"]] = models.Manager()
+    taken: ClassVar[_TakenManager] = _TakenManager()
 
     class Meta:
         ordering: ClassVar = ["-taken_at", "-revision"]
@@ -90,5 +103,6 @@ class Snapshot(models.Model):
             size=manifest.size,
             manifest=manifest.as_json(),
             pinned=manifest.pinned,
+            is_point_in_time=manifest.reason == SnapshotReason.POINT_IN_TIME,
             proven_at=parse_datetime(manifest.verified_at),
         )

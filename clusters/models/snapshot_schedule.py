@@ -51,7 +51,7 @@ class SnapshotSchedule(models.Model):
         takeover.
         """
         cluster = self.cluster
-        snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
+        snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk))
         last = snapshots.aggregate(at=models.Max("taken_at"))["at"]
         if cluster.epoch:
             last = last if last and last >= cluster.created_at else None

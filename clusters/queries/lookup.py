@@ -96,7 +96,7 @@ def _newest_snapshot(snapshots: QuerySet[Snapshot], name: str) -> list[uuid.UUID
     """Return the newest snapshot, never that of a former cluster if the name is
     reused.
     """
-    named = snapshots.filter(cluster_name=name)
+    named = snapshots.filter(cluster_name=name, is_point_in_time=False)
     named = named.order_by("-taken_at", "-pk")
     cluster = Cluster.objects.filter(name=name).first()
     own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named

@@ -28,7 +28,7 @@ def find_last_before_loss(row: Snapshot) -> Snapshot | None:
 
 
 def _earlier(row: Snapshot) -> QuerySet[Snapshot]:
-    own = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid, deleted_at=None)
+    own = Snapshot.taken.filter(cluster_uuid=row.cluster_uuid, deleted_at=None)
     return own.filter(taken_at__lt=row.taken_at).order_by("-taken_at")
 
 

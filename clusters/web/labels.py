@@ -226,6 +226,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "users_return": _("these users get access again"),
     "enables_authentication": _("authentication is turned on"),
     "users_not_compared": _("the users may change"),
+    "field_ignored": _("the field is ignored"),
     "gateway_needs_password": _("gateway clients need a password"),
     "go_clients_must_restart": _("Go clients may need a restart"),
     "unknown_certificates": _("other certificates may be refused"),

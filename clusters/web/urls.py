@@ -14,6 +14,7 @@ from clusters.web.backups import (
     restore,
     restore_commands,
     restore_keys,
+    rewind,
     schedules,
     snapshots,
     upload,
@@ -160,6 +161,11 @@ urlpatterns = [
         "clusters/<slug:name>/snapshots/schedule/",
         schedules.schedule,
         name="snapshot_schedule",
+    ),
+    path(  # takes ?at= or ?revision=
+        "clusters/<slug:name>/snapshots/point-in-time/",
+        rewind.rewind,
+        name="snapshot_rewind",
     ),
     path(  # takes ?prefix= and ?snapshot=
         "clusters/<slug:name>/restore-keys/", restore_keys.compare, name="restore_keys"

@@ -155,3 +155,24 @@ def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
     expect(page.locator("#other-change")).to_contain_text("+theirs")
     expect(page.locator("#id_value")).to_have_value("\nmine")
     check(page)
+
+
+def test_keys_that_no_snapshot_has_return_from_a_point_in_time(shop):
+    revision = shop.etcd.put("/recent/a", "1").header.revision
+    shop.etcd.delete_prefix("/recent/")
+    page = shop.tab.open(f"/clusters/{shop.name}/backups/")
+    click(page, "Point in time…")
+    page.get_by_label("Time (UTC").fill("2001-02-03 14:05")
+    click(page, "Preview", "button")
+    expect(page.locator("#notes-at")).to_contain_text("are known from")
+    page.get_by_label("Time (UTC").fill("")
+    page.get_by_label("Or a revision").fill(str(revision))
+    click(page, "Preview", "button")
+    expect(page.locator("#preview")).to_contain_text("Users and roles")
+    assert Axe().run(page).violations_count == 0
+    click(page, "Take this snapshot", "button")
+    wait_for_success(page, f"Take a point-in-time snapshot of {shop.name}")
+    click(page, "Compare keys…")
+    page.get_by_label("Prefix", exact=True).fill("/recent/")
+    click(page, "Compare", "button")
+    expect(page.get_by_role("link", name="/recent/a", exact=True)).to_be_visible()

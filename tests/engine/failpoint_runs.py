@@ -193,7 +193,8 @@ def get_scenario_key(kind):
 
 def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
-    if kind in {StepKind.EXAMINE_CLUSTER, StepKind.RESTORE_KEYS}:
+    rewinding = {StepKind.SAVE_HISTORY, StepKind.REWIND_SNAPSHOT}
+    if kind in {StepKind.EXAMINE_CLUSTER, StepKind.RESTORE_KEYS, *rewinding}:
         return "it needs real etcd: a scenario or a sequence kills its worker"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"

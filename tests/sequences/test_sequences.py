@@ -1,4 +1,4 @@
-"""Fixed sequences and seeds keep guarantees 1 to 5. `make soak` runs long ones."""
+"""Fixed sequences and seeds keep the guarantees. `make soak` runs long ones."""
 
 import pytest
 
@@ -16,7 +16,7 @@ RUNS = {
         host="processes",
         tls=True,
         sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
-        "restore-keys recover:running connect freeze:1",
+        "restore-keys rewind+kill-worker@0 recover:running connect freeze:1",
     ),
     "recovery and a full quota": Run(
         host="processes",

@@ -187,6 +187,7 @@ MATRIX = {
     # Snapshots
     "clusters/<slug:name>/snapshots/take/": POST,
     "clusters/<slug:name>/snapshots/schedule/": FORM,
+    "clusters/<slug:name>/snapshots/point-in-time/": FORM,
     "clusters/<slug:name>/restore-keys/": FORM,
     "clusters/<slug:name>/restore-keys/diff/": {"get": OPERATOR},
     "snapshots/<uuid:snapshot_id>/restore-keys/": {"get": OPERATOR},

@@ -64,7 +64,7 @@ def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
         actor,
         OperationKind.PROVE,
         request,
-        partial(_start, actor, OperationKind.PROVE, request, {}),
+        partial(start_with_params, actor, OperationKind.PROVE, request, {}),
     )
 
 
@@ -103,7 +103,7 @@ def restore_in_place(
             *unreachable_host_problems(cluster),
         )
         require_accepted(actor, problems, accept)
-        return _start(
+        return start_with_params(
             actor, OperationKind.RESTORE, request, _build_restore_params(cluster)
         )
 
@@ -154,7 +154,7 @@ def undo_restore(
             else PRE_RESTORE_DATA
         )
         params = {**_build_restore_params(cluster), "snapshot": key}
-        return _start(actor, OperationKind.RESTORE, request, params)
+        return start_with_params(actor, OperationKind.RESTORE, request, params)
 
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
@@ -208,7 +208,7 @@ def recover_cluster(
         # Clock skew on a new host must not block a recovery.
         accepted = [*request["accept"], "clock_differs"]
         params = {**_build_restore_params(cluster), **found.request, "accept": accepted}
-        return _start(actor, OperationKind.RECOVER, request, params)
+        return start_with_params(actor, OperationKind.RECOVER, request, params)
 
     return run_idempotent(actor, OperationKind.RECOVER, request, submit)
 
@@ -238,7 +238,7 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     # Volumes that a member has run on are never overwritten.
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
     params = _build_restore_params(cluster) if has_run else {}
-    return _start(actor, OperationKind(old.kind), request, params)
+    return start_with_params(actor, OperationKind(old.kind), request, params)
 
 
 def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
@@ -246,7 +246,7 @@ def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
     return {"mark": secrets.token_hex(3), **save_pre_restore_request(cluster)}
 
 
-def _start(
+def start_with_params(
     actor: Actor,
     kind: OperationKind,
     request: Mapping[str, Any],

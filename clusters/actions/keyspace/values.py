@@ -15,6 +15,7 @@ from clusters.core.keyspace.diff import diff_values
 from clusters.core.keyspace.parameters import check_number, parse_key
 from clusters.core.keyspace.results import KeyDiff, KeyHistory, KeyValue
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.queries.key_times import with_write_times
 
 
 @sensitive_variables()
@@ -51,7 +52,7 @@ def read_history(actor: Actor, name: str, key: str, *, revision: int = 0) -> Key
     )
     details = {"versions": len(found.versions)}
     record(actor, cluster=cluster, target=found.key, new=details)
-    return found
+    return with_write_times(cluster, found)
 
 
 @sensitive_variables()

@@ -21,7 +21,7 @@ from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.tls_state import INITIAL_TLS, TlsState
-from clusters.models import Cluster, Host, Member, Observation, PortLease
+from clusters.models import Cluster, Host, Member, Observation, PortLease, RevisionTime
 from clusters.models.authorities import create_authority
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.models.unused_authorities import delete_unused_authorities
@@ -68,6 +68,7 @@ def store_definition(cluster: Cluster, found: OutdatedDefinition) -> None:
         _lease_ports(_save_member(cluster, member, ordinal))
     _save_cluster(cluster, found)
     observed = Q(cluster=cluster) | Q(member__cluster=cluster)
+    RevisionTime.save_until(cluster)
     Observation.objects.filter(observed).delete()
 
 

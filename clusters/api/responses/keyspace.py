@@ -2,7 +2,13 @@
 
 import base64
 
-from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
+from rest_framework.serializers import (
+    BooleanField,
+    CharField,
+    DateTimeField,
+    IntegerField,
+    ListField,
+)
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
@@ -81,6 +87,12 @@ class KeyVersionAnswer(_KeyVersion):
     """One version of a key."""
 
     preview = _PreviewField(source="value", help_text=_PREVIEW)
+    written_after = DateTimeField(
+        allow_null=True, help_text="The last health check before the write, if known."
+    )
+    written_before = DateTimeField(
+        allow_null=True, help_text="The first health check after the write, if known."
+    )
 
 
 @derived_from(KubernetesObject)

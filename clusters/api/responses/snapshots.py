@@ -7,6 +7,7 @@ from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.queries.backups.destinations import DestinationRow
+from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.backups.schedules import ScheduleView
 from clusters.queries.backups.snapshots import SnapshotRow
 
@@ -20,7 +21,10 @@ class SnapshotAnswer(Answer):
     is_there = described("The panel still has this cluster.")
     uploaded = described("The snapshot was uploaded and belongs to no cluster.")
     is_external = described("The snapshot is of an external cluster.")
-    taken_at = described("For an uploaded snapshot: the upload time.")
+    taken_at = described(
+        "For an uploaded snapshot, the upload time; for a point-in-time one, the time "
+        "of its data."
+    )
     size = described("Size of the file, in bytes.")
     sha256 = described("Checksum of the whole file.")
     member = described("The member that was copied.")
@@ -98,6 +102,17 @@ class RestorePreviewAnswer(Answer):
         required=False,
         help_text="The errors that the real request would return.",
     )
+
+
+@derived_from(RewindPreview)
+class RewindPreviewAnswer(Answer):
+    """A point-in-time snapshot before it is written."""
+
+    requested_at = described("The time that `at` means.")
+    uncertain_seconds = described(
+        "Writes in this many seconds before that time may be missing."
+    )
+    source = described("The snapshot to rewind. Empty: a new one is taken first.")
 
 
 @derived_from(ScheduleView, exclude=["going", "problems"])

@@ -14,6 +14,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions.backups.restore_dry_run import preview_restore_in_place
+from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.actions.backups.snapshots import SnapshotFile
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.api.base import ApiView, page_response, parse_query
@@ -21,6 +22,7 @@ from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.destinations import SnapshotDeleteQuery
 from clusters.api.requests.members import DryRunQuery
+from clusters.api.requests.past_snapshots import TakeSnapshotBody, read_snapshot_body
 from clusters.api.requests.snapshots import (
     RecoverBody,
     RestoreBody,
@@ -34,6 +36,7 @@ from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.recovery import RecoveryAnswer, RecoveryDryRunAnswer
 from clusters.api.responses.snapshots import (
     RestorePreviewAnswer,
+    RewindPreviewAnswer,
     ScheduleAnswer,
     SnapshotAnswer,
 )
@@ -91,14 +94,24 @@ class ClusterSnapshots(ClusterApiView):
     @extend_schema(
         operation_id="take_snapshot",
         summary="Take a snapshot of a cluster",
-        description="It is kept on the panel's disk.",
-        parameters=[IDEMPOTENCY_KEY],
-        request=None,
-        responses={202: ACCEPTED},
+        description="It is kept on the panel's disk. With `at` or `revision`, it has "
+        "the data of that moment, and a dry run describes it.",
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
+        request=TakeSnapshotBody,
+        responses={
+            202: ACCEPTED,
+            200: OpenApiResponse(RewindPreviewAnswer, "The result of a dry run."),
+        },
     )
     def post(self, request: Request, name: str) -> Response:
-        parse_query(request, NoQuery)
+        is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
         actor = self.get_actor(idempotency_key(request))
+        past = read_snapshot_body(request)
+        if is_dry_run:
+            preview = preview_past_snapshot(actor, name, **past)
+            return Response(serialize(RewindPreviewAnswer, preview))
+        if past:
+            return accepted_response(take_past_snapshot(actor, name, **past))
         return accepted_response(actions.take_snapshot(actor, name))
 
 

@@ -52,6 +52,8 @@ class SnapshotReason(StrEnum):
     RECOVERY = "recovery"
     BEFORE_DELETE = "before_delete"
     AFTER_RESTORE = "after_restore"
+    BEFORE_REWIND = "before_rewind"
+    POINT_IN_TIME = "point_in_time"
 
     @classmethod
     def parse(cls, stored: object) -> "SnapshotReason":
@@ -75,6 +77,9 @@ class Manifest:
     `keys_dropped_at` is when the next snapshot held far fewer keys, and
     `schedule_version` when the schedule last changed, both as Unix timestamps.
     `external` is set for an external cluster, and lists its members.
+
+    `rewind` is set for a point-in-time snapshot. Its `taken_at` is the time of its
+    data, and its `members` are those of the snapshot from which it was written.
     """
 
     cluster: str
@@ -105,6 +110,7 @@ class Manifest:
     schedule_version: float = 0
     ports: list[list[int]] = field(default_factory=list)
     external: Mapping[str, Any] = field(default_factory=dict)
+    rewind: Mapping[str, int] = field(default_factory=dict)
     format: int = 1
 
     @property
@@ -130,9 +136,8 @@ class Manifest:
 
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
-        if not self.external:
-            del values["external"]
-        return values
+        optional = ("external", "rewind")
+        return {name: v for name, v in values.items() if v or name not in optional}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
@@ -183,6 +188,9 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
+    "rewind": lambda v: (
+        v is None or (isinstance(v, dict) and all(map(_is_count, v.values())))
+    ),
     # Missing until the first test restore.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),
 }
@@ -217,6 +225,8 @@ def reason_label(manifest: Manifest) -> Text:
         SnapshotReason.BEFORE_RESTORE: say("before a restore"),
         SnapshotReason.AFTER_RESTORE: say("after a restore"),
         SnapshotReason.RECOVERY: say("for a recovery"),
+        SnapshotReason.BEFORE_REWIND: say("source for rewinding"),
+        SnapshotReason.POINT_IN_TIME: say("point in time"),
         SnapshotReason.BEFORE_DELETE: say("before disconnecting")
         if manifest.external
         else say("before deletion"),
@@ -238,6 +248,8 @@ def describe_snapshot(manifest: Manifest) -> Text:
 
 def describe_agreement(manifest: Manifest) -> Text:
     """Describe whether the members held the same data, and which did not."""
+    if manifest.rewind and manifest.is_consistent:
+        return _describe_rewind(manifest)
     is_proxied = manifest.external and not manifest.members
     if manifest.uploaded or not manifest.has_quorum or is_proxied:
         return _not_compared(manifest)
@@ -248,6 +260,15 @@ def describe_agreement(manifest: Manifest) -> Text:
         stopped = say("from {name}, after writes had stopped", name=manifest.member)
         return say("from the only member") if len(manifest.members) == 1 else stopped
     return _describe_equal_members(manifest)
+
+
+def _describe_rewind(manifest: Manifest) -> Text:
+    if seconds := manifest.rewind.get("uncertain_seconds"):
+        return say(
+            "rewound; may lack the last {seconds} s before the requested time",
+            seconds=seconds,
+        )
+    return say("rewound from a later snapshot")
 
 
 def _describe_equal_members(manifest: Manifest) -> Text:

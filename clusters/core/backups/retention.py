@@ -22,6 +22,7 @@ _SAFETY = (
     SnapshotReason.BEFORE_RESTORE,
     SnapshotReason.AFTER_RESTORE,
     SnapshotReason.RECOVERY,
+    SnapshotReason.BEFORE_REWIND,
 )
 
 
@@ -192,9 +193,9 @@ def _earliest_expiry(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
 
 
 def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
-    return sorted(
-        snapshots, key=lambda snapshot: (snapshot.at, snapshot.key), reverse=True
-    )
+    """Omit point-in-time snapshots, which never expire and replace no other."""
+    taken = (one for one in snapshots if one.reason != SnapshotReason.POINT_IN_TIME)
+    return sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
 
 
 def _scheduled(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:

@@ -74,6 +74,8 @@ def describe_verification(manifest: Manifest) -> Text:
         return say("not verified yet")
     if not manifest.is_verified:
         return say("verification failed: the data differs from the cluster's")
+    if manifest.proof["same"] and manifest.rewind:
+        return say("verified: etcd reads the rewound keys and values")
     if manifest.proof["same"]:
         return say("verified: keys and values match the cluster")
     return say("verified: the key count matches")

@@ -87,6 +87,7 @@ class ClusterHealthFacts(TypedDict, total=False):
     space: Serialized | None
     proposed_quota: int | None
     reached: Serialized  # a RevisionWatermark
+    timed_revision: int  # the reported revision, or 0; see RevisionTime
     found_id: str  # an unexpected cluster ID
     broken_links: list[list[str]]
     confirmed_broken_links: list[list[str]]

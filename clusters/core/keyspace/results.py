@@ -44,7 +44,8 @@ class KeyValue:
 
     Use `revision` to read it again: `mod_revision` may be compacted already. `size` is
     that of the whole value, of which a history holds only the start. `lease_ttl` is the
-    seconds left, if the lease was looked up and still exists.
+    seconds left, if the lease was looked up and still exists. In a history,
+    `written_after` and `written_before` are ISO times of the checks around the write.
     """
 
     key: str
@@ -56,6 +57,8 @@ class KeyValue:
     version: int
     lease: str = ""
     lease_ttl: int | None = None
+    written_after: str | None = None
+    written_before: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

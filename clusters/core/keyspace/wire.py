@@ -54,4 +54,5 @@ def _decode(kind: Any, value: Any) -> Any:
         return tuple(_decode(get_args(kind)[0], item) for item in value)
     if get_origin(kind) is UnionType:  # X | None
         return _decode(get_args(kind)[0], value)
-    return kind(**{f.name: _decode(f.type, value[f.name]) for f in fields(kind)})
+    sent = (f for f in fields(kind) if f.name in value)  # an older worker sends fewer
+    return kind(**{f.name: _decode(f.type, value[f.name]) for f in sent})

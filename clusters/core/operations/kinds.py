@@ -45,6 +45,7 @@ from clusters.core.plan.recreate import (
 from clusters.core.plan.replace import plan_replace, with_replacement
 from clusters.core.plan.restore import (
     plan_restore,
+    plan_rewind,
     plan_verification,
     with_restore,
     with_revision_choice,
@@ -553,6 +554,20 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the snapshot"),
         success=say("The snapshot is complete."),
         is_preemptible=True,
+        pauses_health_checks=False,
+        on_external=ExternalUse.ALWAYS,
+        is_read_only=True,
+        is_disruptive=False,
+    ),
+    "rewind": OperationRules(
+        planner=plan_rewind,
+        target=with_snapshot,
+        deadline_minutes=185,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Take a point-in-time snapshot of {name}", name=name),
+        watch_label=say("Watch the snapshot"),
+        audit_action="snapshot.rewind",
+        success=say("The point-in-time snapshot is complete and verified."),
         pauses_health_checks=False,
         on_external=ExternalUse.ALWAYS,
         is_read_only=True,

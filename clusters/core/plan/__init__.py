@@ -77,6 +77,8 @@ class StepKind(StrEnum):
     TAKE_OFFLINE_SNAPSHOT = "rescue_data"
     RESTORE_DATA = "restore_data"
     COMMIT_DATA = "keep_data"
+    SAVE_HISTORY = "save_history"
+    REWIND_SNAPSHOT = "rewind_snapshot"
     RESTORE_KEYS = "restore_keys"
     EXAMINE_CLUSTER = "examine_cluster"
 

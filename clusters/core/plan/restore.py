@@ -1,4 +1,4 @@
-"""Plans for in-place restores and test restores.
+"""Plans for in-place restores, test restores and point-in-time snapshots.
 
 An undo restores the snapshot that the previous restore saved.
 """
@@ -45,6 +45,15 @@ def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         cause=say("verifying that the snapshot can be restored"),
     )
     return in_sequence([step])
+
+
+def plan_rewind(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan a point-in-time snapshot from `spec.snapshot`, or else from a new one."""
+    cause = say("no stored snapshot has the revision")
+    save = [] if spec.snapshot else [_cluster_step(spec, StepKind.SAVE_HISTORY, cause)]
+    cause = say("later revisions are left out")
+    rewind = _cluster_step(spec, StepKind.REWIND_SNAPSHOT, cause)
+    return in_sequence([*save, rewind, *plan_verification(spec, observed)])
 
 
 def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:

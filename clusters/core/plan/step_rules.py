@@ -162,6 +162,14 @@ STEPS: dict[str, StepRules] = {
     StepKind.TAKE_SNAPSHOT: StepRules(
         say("Take a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
+    StepKind.SAVE_HISTORY: StepRules(
+        say("Take a snapshot of {name} with its history"),
+        _MEMBERS,
+        timeout_seconds=_COPY,
+    ),
+    StepKind.REWIND_SNAPSHOT: StepRules(
+        say("Rewind the snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
+    ),
     StepKind.VERIFY_SNAPSHOT: StepRules(
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from pathlib import Path
+from typing import BinaryIO
 
 from clusters.backups.bbolt import DamagedDatabaseError, map_file, newest_meta
 from clusters.backups.contents import read_contents
@@ -116,11 +116,13 @@ def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
     with translate_os_errors(scratch.parent):
         scratch.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:
-        with driver.rescued(source.volume, scratch, job.stop) as extracted:
+        with (
+            driver.rescued(source.volume, scratch, job.stop) as extracted,
+            translate_os_errors(extracted.database),
+            extracted.database.open("rb") as file,
+        ):
             manifest = _with_contents(manifest, extracted)
-            return catalog.save(
-                manifest, _stream_as_snapshot(job, extracted.database), job.guard
-            )
+            return catalog.save(manifest, stream_as_snapshot(job, file), job.guard)
     finally:
         scratch.unlink(missing_ok=True)
 
@@ -167,18 +169,18 @@ def _with_contents(manifest: Manifest, extracted: OfflineDatabase) -> Manifest:
     )
 
 
-def _stream_as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
+def stream_as_snapshot(job: Job, database: BinaryIO) -> Iterator[bytes]:
     """Yield etcd's snapshot format: the used pages, then their SHA-256."""
     digest, current = hashlib.sha256(), 0
-    with database.open("rb") as file:
-        with map_file(file) as data:
-            meta = newest_meta(data)
-            total = meta.size if meta else len(data)
-        while chunk := file.read(min(_CHUNK_BYTES, total - current)):
-            if job.stop():
-                raise restore_stopped_error()
-            digest.update(chunk)
-            yield chunk
-            current += len(chunk)
-            job.progress({"current": current, "total": total, "unit": "bytes"})
+    with map_file(database) as data:
+        meta = newest_meta(data)
+        total = meta.size if meta else len(data)
+    database.seek(0)
+    while chunk := database.read(min(_CHUNK_BYTES, total - current)):
+        if job.stop():
+            raise restore_stopped_error()
+        digest.update(chunk)
+        yield chunk
+        current += len(chunk)
+        job.progress({"current": current, "total": total, "unit": "bytes"})
     yield digest.digest()

@@ -82,7 +82,7 @@ def _start_snapshot_after(restore: Operation, now: datetime) -> bool:
     cluster, kind = restore.cluster, OperationKind.SNAPSHOT
     if cluster is None:
         return False
-    own = Snapshot.objects.filter(
+    own = Snapshot.taken.filter(
         cluster_uuid=str(cluster.pk),
         manifest__cluster_id=as_hex(
             get_expected_cluster_id(cluster, cluster.to_spec())
@@ -178,7 +178,7 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
 
 def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
     """Return the newest local snapshot, unless one was verified within a day."""
-    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     if snapshots.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
         return None
     return snapshots.filter(is_here=True).order_by("-taken_at").first()

@@ -129,6 +129,7 @@ def _evaluate(
         ),
         members=(),
         reached=reached,
+        revision=revision,
         space=None if found.is_proxied else space,  # each sample is of another member
     )
 

@@ -515,6 +515,7 @@ def _build_result(
         members=(),
         reached=reached,
         space=space,
+        revision=_revision(verified),
     )
 
 

@@ -14,7 +14,7 @@ from django.db.models.functions import Now
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.space import SpaceUsage
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.engine.health import space_samples
+from clusters.engine.health import revision_times, space_samples
 from clusters.engine.health.external_transitions import member_transitions
 from clusters.models import Cluster, Observation, StateTransition
 from clusters.models.compiled import compiled_once
@@ -86,7 +86,8 @@ class CheckStart:
 class CheckResult:
     """The unsaved observations of one cluster and its members.
 
-    If it `is_repeat`, only counters differ from the result that `start` has read.
+    `revision` is 0 unless a member of the expected cluster served. If it `is_repeat`,
+    only counters differ from the result that `start` has read.
     """
 
     cluster: Cluster
@@ -95,6 +96,7 @@ class CheckResult:
     members: tuple[Observation, ...]
     reached: RevisionWatermark
     space: SpaceUsage | None
+    revision: int = 0
     is_repeat: bool = False
 
 
@@ -136,6 +138,7 @@ class _Batch:
         self._changed: list[dict[str, Any]] = []
         self._repeated: list[Observation] = []
         self._transitions: list[StateTransition] = []
+        self._revisions: dict[uuid.UUID, revision_times.RevisionChange] = {}
         self._samples: dict[uuid.UUID, SpaceUsage] = {}
 
     def add(self, result: CheckResult) -> bool:
@@ -158,6 +161,11 @@ class _Batch:
             RevisionWatermark.from_facts(start.previous),
         )
         result.observation.cluster_facts.update(start.as_facts() | reached.as_facts())
+        result.observation.cluster_facts["timed_revision"] = result.revision
+        if result.revision != stored.get("timed_revision", 0):
+            self._revisions[cluster_id] = revision_times.RevisionChange(
+                result.cluster.etcd_id, result.revision, start.time, stored
+            )
         self._replace(old, result.observation)
         self._transitions += member_transitions(result.observation, stored)
         if result.space and space_samples.is_due(old.seen_at if old else None):
@@ -180,6 +188,7 @@ class _Batch:
                 update_fields=_REPLACED,
             )
         StateTransition.objects.bulk_create(self._transitions)
+        revision_times.store(self._revisions, self._now.timestamp())
         space_samples.store(self._samples)
         if self._changed:  # not in a batch of first results
             space_samples.delete_expired(self._samples)

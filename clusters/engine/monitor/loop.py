@@ -30,7 +30,14 @@ from clusters.engine.monitor.definitions import DefinitionCache, DueCluster
 from clusters.engine.monitor.quick import Baseline
 from clusters.engine.tls import delivery
 from clusters.etcd.channels import ChannelPool
-from clusters.models import Cluster, Host, Observation, StateTransition, Store
+from clusters.models import (
+    Cluster,
+    Host,
+    Observation,
+    RevisionTime,
+    StateTransition,
+    Store,
+)
 
 TICK_SECONDS = 0.5
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
@@ -322,6 +329,7 @@ class Monitor:
         self.channels.close_idle()
         wiring.close_idle_connections()
         StateTransition.delete_expired()
+        RevisionTime.delete_expired()
         self._general_pool.submit("releases", wiring.get_release_store().remove_unused)
 
 

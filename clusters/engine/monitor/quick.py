@@ -192,7 +192,9 @@ def _repeat(
     for row in result.members:
         report = reports[names[cast("int", row.member_id)]]
         row.facts.update(raft_index=report.raft_index, revision=report.revision)
-    return replace(result, start=start, reached=reached, is_repeat=True)
+    return replace(
+        result, start=start, reached=reached, revision=revision, is_repeat=True
+    )
 
 
 def _are_hosts_unchanged(

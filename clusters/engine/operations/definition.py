@@ -22,6 +22,7 @@ from clusters.models import (
     Observation,
     Operation,
     Place,
+    RevisionTime,
     StepRecord,
 )
 from clusters.models.examinations import store_examination
@@ -155,6 +156,7 @@ def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
     cluster.token, cluster.snapshot = after.token, after.snapshot
     cluster.bind_address = after.bind_address
     cluster.etcd_id = as_hex(after.predicted_cluster_id())
+    RevisionTime.save_until(cluster)
     Observation.objects.filter(Q(cluster=cluster) | Q(member__cluster=cluster)).delete()
 
 

@@ -135,11 +135,11 @@ class VerifySnapshot(StepHandler):
     """Test-restore a snapshot and record the result in its manifest."""
 
     def observe(self, job: Job) -> Manifest | None:
-        return job.backends.catalog.folder.manifest(job.spec.snapshot)
+        return get_source_snapshot(_with_tested_snapshot(job))
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
         if observed is None:
-            return await_download(job)
+            return await_download(_with_tested_snapshot(job))
         is_tested = observed.proof.get("operation") == job.operation
         return verification_outcome(observed) if is_tested else None
 
@@ -171,6 +171,12 @@ class CommitRestore(StepHandler):
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
         result = build_commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
+
+
+def _with_tested_snapshot(job: Job) -> Job:
+    """After a rewind, test the written snapshot instead of its source."""
+    key = get_step_result(job, StepKind.REWIND_SNAPSHOT).get("key", job.spec.snapshot)
+    return replace(job, spec=replace(job.spec, snapshot=key))
 
 
 def _is_leftover(job: Job, volume: ObservedObject) -> bool:

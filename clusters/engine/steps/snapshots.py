@@ -41,6 +41,7 @@ _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DISCONNECT: SnapshotReason.BEFORE_DELETE,
     OperationKind.RESTORE: SnapshotReason.BEFORE_RESTORE,
     OperationKind.RECOVER: SnapshotReason.RECOVERY,
+    OperationKind.REWIND: SnapshotReason.BEFORE_REWIND,
 }
 # The disk cap never blocks a restore, an undo or a recovery.
 _UNCAPPED = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
@@ -98,12 +99,10 @@ class TakeSnapshot(StepHandler):
                 raise error
             return Failed(code=error.code, why=error.text, advice=error.advice)
         if observed.capacity < report.db_size and _reason(job) not in _UNCAPPED:
-            return _cap_reached_failure(report.db_size, max(observed.capacity, 0))
+            return cap_reached_failure(report.db_size, max(observed.capacity, 0))
         needed = report.db_size + DISK_NEEDED
         return (
-            _disk_full_failure(needed, observed.free)
-            if observed.free < needed
-            else None
+            disk_full_failure(needed, observed.free) if observed.free < needed else None
         )
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
@@ -220,7 +219,7 @@ def _report_progress(job: Job, chunks: Iterator[bytes], total: int) -> Iterator[
         )
 
 
-def _cap_reached_failure(needed: int, capacity: int) -> Failed:
+def cap_reached_failure(needed: int, capacity: int) -> Failed:
     return Failed(
         code="snapshots_full",
         why=say(
@@ -235,7 +234,7 @@ def _cap_reached_failure(needed: int, capacity: int) -> Failed:
     )
 
 
-def _disk_full_failure(needed: int, free: int) -> Failed:
+def disk_full_failure(needed: int, free: int) -> Failed:
     return Failed(
         code="disk_full",
         why=say(

@@ -1,32 +1,75 @@
 """Take a snapshot from the command line."""
 
 from argparse import Namespace
+from dataclasses import asdict
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
+from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
 from clusters.queries import OperationProgress
+from clusters.queries.backups.rewind import find_rewound_snapshot
 
 
 class Command(OperationStartCommand):
     """With `--wait`, prints the new snapshot."""
 
-    help = gettext_noop("Take a snapshot of a cluster.")
-    examples = ("shop --wait",)
+    help = gettext_noop("Take a snapshot of a cluster, now or at a past time.")
+    examples = (
+        "shop --wait",
+        "shop --at '10m ago' --wait",
+        "shop --at 14:05Z --dry-run",
+    )
     performs = actions.take_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "--at",
+            metavar="TIME",
+            help=_("save the data of this time: 14:05Z, 14:05+08:00 or '10m ago'"),
+        )
+        parser.add_argument(
+            "--revision",
+            type=int,
+            metavar="N",
+            help=_("save the data of this revision"),
+        )
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("with --at or --revision: describe the snapshot and take none"),
+        )
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        return self.report_operation(args, actions.take_snapshot(self.actor, args.name))
+        if args.at is None and args.revision is None and not args.dry_run:
+            operation = actions.take_snapshot(self.actor, args.name)
+            return self.report_operation(args, operation)
+        at, revision = args.at or "", args.revision
+        preview = preview_past_snapshot(self.actor, args.name, at=at, revision=revision)
+        if not args.json:
+            for note in preview.notes:
+                self.print_line(note)
+        elif args.dry_run:
+            self.print_json(asdict(preview))
+        if args.dry_run:
+            return ExitCode.DONE
+        at = preview.requested_at.isoformat() if preview.requested_at else ""
+        operation = take_past_snapshot(self.actor, args.name, at=at, revision=revision)
+        return self.report_operation(args, operation)
+
+    def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
+        row = find_rewound_snapshot(progress.id)
+        return {"snapshot": row.id} if row else {}
 
     def print_success(self, progress: OperationProgress) -> None:
         rows, _more = queries.snapshot_list(cluster=progress.cluster, limit=1)
-        self.print_table(snapshot_table(rows))
+        row = find_rewound_snapshot(progress.id)
+        self.print_table(snapshot_table([row] if row else rows))

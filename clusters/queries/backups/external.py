@@ -49,7 +49,7 @@ def unencrypted_copies_warning() -> str:
 
 def backup_warnings(cluster_uuid: str) -> tuple[str, ...]:
     """Return what keeps an external cluster from getting verified backups."""
-    rows = Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None)
+    rows = Snapshot.taken.filter(cluster_uuid=cluster_uuid, deleted_at=None)
     newest = rows.first()
     taken = Operation.objects.filter(
         cluster__pk=cluster_uuid, kind=OperationKind.SNAPSHOT, state__in=FAILED_STATES

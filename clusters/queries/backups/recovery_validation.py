@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from django.db.models import Q
+
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import Problem
 from clusters.core.health.superseded import MAY_SERVE
@@ -33,6 +35,7 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
     hold data that the user discarded. One that failed verification comes last.
     """
     rows = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    rows = rows.filter(Q(is_point_in_time=False) | Q(key=cluster.snapshot))
     ranked = sorted(
         rows.order_by("-taken_at", "-revision"),
         key=lambda row: (

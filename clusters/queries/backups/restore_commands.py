@@ -20,6 +20,7 @@ from clusters.core.external.snapshots import (
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import say
 from clusters.models import CheckupEvidence, Cluster, Snapshot
+from clusters.queries.backups.restore_validation import unverified_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.snapshot_losses import find_last_before_loss
@@ -72,6 +73,8 @@ def restore_commands(
             code="snapshot_not_external",
             advice=say("The panel restores it: use Restore, or restore-cluster."),
         )
+    for problem in unverified_problems(row):
+        raise ConflictError(problem.text, code=problem.code)
     target = RestoreTarget.parse(installer, data_dir)
     source = _read_source(row, panel_url)
     restore = ManualRestore(source, target)

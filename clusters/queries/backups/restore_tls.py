@@ -61,7 +61,7 @@ def default_tls(row: Snapshot, name: str) -> RestoreTls:
     live = next((one for one in named if str(one.pk) == row.cluster_uuid), None)
     if live is not None and TlsState.from_json(live.tls).has_certificates:
         return _new_cas(_in_use(live.name), live.server_names)
-    newest = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid).first() or row
+    newest = Snapshot.taken.filter(cluster_uuid=row.cluster_uuid).first() or row
     create = next(filter(None, map(_tls_definition, (newest, row))), None)
     copies = KeyCopy.objects.filter(is_withdrawn=False).select_related("place")
     own = copies.filter(cluster_uuid=row.cluster_uuid).order_by("-saved_at")

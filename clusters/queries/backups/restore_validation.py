@@ -39,9 +39,20 @@ def snapshot_cluster(row: Snapshot) -> Cluster:
     return found
 
 
+def unverified_problems(row: Snapshot) -> Iterator[Problem]:
+    """Let no file that the panel wrote replace data before etcd has read it."""
+    if row.is_point_in_time and row.proven_at is None:
+        text = say(
+            "This point-in-time snapshot has not passed a test restore. Verify it "
+            "first."
+        )
+        yield Problem(field="snapshot", code="snapshot_unverified", text=text)
+
+
 def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
     """Yield the problems with restoring this snapshot in place."""
     spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
+    yield from unverified_problems(row)
     yield from restore_problems(spec, manifest.etcd_version)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
     if 0 < quota <= manifest.size:
@@ -84,7 +95,7 @@ def may_have_authentication(cluster: Cluster) -> bool:
         return bool(observed)
     if cluster.sealed_login or not cluster.tls:
         return bool(cluster.sealed_login)
-    newest = Snapshot.objects.filter(cluster_uuid=str(cluster.pk)).first()
+    newest = Snapshot.taken.filter(cluster_uuid=str(cluster.pk)).first()
     known = AuthObservation.objects.filter(cluster=cluster).first()
     if known and (newest is None or known.seen_at > newest.taken_at):
         return AuthState.from_json(known.state).enabled

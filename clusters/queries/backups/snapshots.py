@@ -99,12 +99,15 @@ def snapshot_list(
     before: str = "",
     limit: int = PAGE_SIZE,
     scope: ClusterScope = ALL_CLUSTERS,
+    with_point_in_time: bool = True,
 ) -> tuple[tuple[SnapshotRow, ...], str | None]:
     """Return one page of snapshots, newest first, and the next cursor.
 
     `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
     """
     rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
+    if not with_point_in_time:
+        rows = rows.filter(is_point_in_time=False)
     if before:
         last = get_snapshot(before)
         if not scope.includes(last.cluster_uuid):
@@ -164,7 +167,7 @@ def is_old(taken_at: datetime) -> bool:
 
 
 def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
-    rows = Snapshot.objects.filter(deleted_at=None, cluster_uuid=cluster_uuid)
+    rows = Snapshot.taken.filter(deleted_at=None, cluster_uuid=cluster_uuid)
     return rows.exclude(proven_at=None).order_by("-taken_at")
 
 

@@ -31,10 +31,14 @@ from clusters.web.responses import get_actor, handle_panel_errors, is_partial_re
 _CARD_LIMIT = 10
 
 
-def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
+def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
     """Return the template context of a cluster's newest snapshots and schedule."""
     cluster = queries.cluster_uuid(name)
-    rows, _more = queries.snapshot_list(cluster_uuid=cluster, limit=limit)
+    rows, _more = queries.snapshot_list(
+        cluster_uuid=cluster,
+        limit=1 if only_newest else _CARD_LIMIT,
+        with_point_in_time=not only_newest,
+    )
     return {
         "snapshots": rows,
         "total": queries.snapshot_total(cluster_uuid=cluster),

@@ -120,7 +120,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
         "bar": build_usage_bar(space),
         "topology": build_topology(cluster.members, broken_links(cluster.name)),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
-        **snapshots.card_context(cluster.name, limit=1),
+        **snapshots.card_context(cluster.name, only_newest=True),
         **checkup.card_context(cluster),
         **cluster_cards.firing_context(cluster),
     }

@@ -97,6 +97,6 @@ def _redirect_to_parent(name: str, deleted: str, done: WriteResult) -> HttpRespo
 
 def _latest_snapshot(name: str) -> SnapshotRow | None:
     rows, _more = queries.snapshot_list(
-        cluster_uuid=queries.cluster_uuid(name), limit=1
+        cluster_uuid=queries.cluster_uuid(name), limit=1, with_point_in_time=False
     )
     return rows[0] if rows else None

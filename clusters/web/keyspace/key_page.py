@@ -5,6 +5,7 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
+from django.utils.dateparse import parse_datetime
 from django.utils.http import content_disposition_header
 from django.utils.translation import gettext_lazy as _
 from django.views.decorators.debug import sensitive_variables
@@ -97,6 +98,8 @@ def _history(actor: Actor, name: str, key: str, start: int) -> dict[str, Any]:
             "revision": version.revision,
             "mod_revision": version.mod_revision,
             "size": version.size,
+            "after": parse_datetime(version.written_after or ""),
+            "before": parse_datetime(version.written_before or ""),
             "preview": short_preview(version.value),
             "previous": previous,
         }

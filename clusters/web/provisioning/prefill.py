@@ -19,6 +19,7 @@ from clusters.core.request import ClusterRequest
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress, cluster_page, store_list
+from clusters.queries.backups.rewind import find_rewound_snapshot
 from clusters.web.backups.restore_links import keep_revision_url
 from clusters.web.labels import LazyText
 from clusters.web.option_forms import format_field_value
@@ -92,7 +93,9 @@ class Link:
 
 
 def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
-    """Return links to the remedies for a failed operation, other than a retry."""
+    """Return links to the next steps after an operation, other than a retry."""
+    if operation.kind == OperationKind.REWIND and operation.is_over:
+        return tuple(_rewind_links(operation))
     if operation.code == WRITES_BLOCKED and operation.cluster_exists:
         return tuple(_space_links(operation.cluster))
     if operation.code == CANNOT_RAISE and operation.can_retry:
@@ -101,6 +104,17 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
         return ()
     return (*_store_links(operation), _edit_link(operation))
+
+
+def _rewind_links(operation: OperationProgress) -> Iterator[Link]:
+    if row := find_rewound_snapshot(operation.id):
+        address = reverse("snapshot_restore_keys", args=[row.id])
+        yield Link(words=_("Compare keys…"), address=address)
+        address = reverse("snapshot_restore", args=[row.id])
+        yield Link(words=_("Restore…"), address=address)
+    if operation.cluster_exists:
+        address = reverse("snapshot_rewind", args=[operation.cluster])
+        yield Link(words=_("Choose another time…"), address=address)
 
 
 def _space_links(name: str) -> Iterator[Link]:

@@ -42,6 +42,7 @@ MODULE_ACTIONS = {
     "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
+    "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
     "keyspace.listing": ("list_keys", "count_prefix", "list_leases", "measure_space"),
     "keyspace.values": ("read_value", "read_history", "diff_revisions"),
     "keyspace.watch": ("watch_keys",),

@@ -4,7 +4,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from clusters.etcd.compat import etcdrpc
-from tests.sequences.etcd import call, prefix_range
+from tests.sequences.etcd import Connection, call, prefix_range
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.notation import Step
 from tests.sequences.steps.backups import snapshot
@@ -46,6 +46,29 @@ def restore_keys(world: World, _: str) -> None:
     body = {name: compared[name] for name in ("revision", "cluster_id")}
     world.change(f"{path}restore-keys/", {"prefix": prefix, "changed": True, **body})
     _require_values(world, prefix, {"a": "old", "b": "new", "c": "old"})
+
+
+def rewind(world: World, _: str) -> None:
+    """Undo a delete from a point-in-time snapshot, which must equal that revision."""
+    prefix = _prefix(world)
+    _put(world, f"{prefix}a", "old", 0)
+    then = call(world.endpoints()[0], Connection.read)
+    _delete(world, prefix)
+    world.change("snapshots/", {"revision": then.revision})
+    (row,) = (r for r in world.snapshots.new_rows() if r["reason"] == "point_in_time")
+    found = world.snapshots.read(row)
+    if (found.revision, found.keys) != (then.revision, then.keys):
+        raise GuaranteeError(8, f"the snapshot differs from revision {then.revision}")
+    path = f"snapshots/{row['id']}/"
+    compared = world.rest.get(world.path(f"{path}comparison/?prefix={prefix}"))
+    body = {name: compared[name] for name in ("revision", "cluster_id")}
+    step, world.step = (
+        world.step,
+        Step("restore-keys"),
+    )  # only the rewind is interrupted
+    world.change(f"{path}restore-keys/", {"prefix": prefix, **body})
+    world.step = step
+    _require_values(world, prefix, {"a": "old"})
 
 
 def _prefix(world: World) -> str:

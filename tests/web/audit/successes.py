@@ -26,6 +26,7 @@ from clusters.models import (
     Observation,
     Place,
     PlaceCopy,
+    RevisionTime,
     Snapshot,
     StepRecord,
 )
@@ -172,6 +173,14 @@ def _sampled_failure(_values):
     builders.end(builders.operation_row(pk=SAMPLE_UUID), "failed")
 
 
+def _with_timed_revision(_values):
+    cluster = Cluster.objects.get(name="a")
+    times = dict.fromkeys(("history", "since", "until"), 1.0)
+    RevisionTime.objects.create(
+        cluster=cluster, etcd_id=cluster.etcd_id, revision=1, **times
+    )
+
+
 def _with_second_factor(values):
     TOTP.activate(User.objects.get(pk=values["user_id"]), generate_totp_secret())
 
@@ -224,6 +233,7 @@ SUCCESSES = {
     r"clusters/.*/restore-keys/": Success(
         body=_SELECTION, query="?prefix=a&snapshot={snapshot_id}"
     ),
+    r".*/point-in-time/": Success(_with_timed_revision, {"revision": 1}),
     r".*/fetch/": Success(_at_destination),
     r"hosts/.*/accept-key/": Success(_ssh_host, {"host_key": "SHA256:" + "A" * 43}),
     r"(api/v1/)?snapshots/(upload/)?": Success(uploads=True),

@@ -93,7 +93,7 @@ def _open_failures(since: datetime) -> QuerySet[Operation]:
     is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
     is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
-    verified = Snapshot.objects.filter(
+    verified = Snapshot.taken.filter(
         cluster_name=OuterRef("cluster_name"), proven_at__gt=OuterRef("finished_at")
     )
     return (

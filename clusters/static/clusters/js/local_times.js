@@ -32,6 +32,9 @@ export function showLocalTimes(root) {
 }
 
 export function enterLocalTimes() {
+  for (const input of document.querySelectorAll("[data-zone-input]")) {
+    input.value = zoneAt(new Date());
+  }
   for (const input of document.querySelectorAll("input[type=datetime-local]")) {
     // Only the default changes, so a value that the browser restored is not converted twice.
     if (input.defaultValue) input.defaultValue = localClock(new Date(`${input.defaultValue}Z`));

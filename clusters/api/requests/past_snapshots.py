@@ -1,0 +1,71 @@
+"""The body of a request for a snapshot, which may name a past time or revision."""
+
+import difflib
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from rest_framework.exceptions import ParseError, UnsupportedMediaType
+from rest_framework.request import Request
+
+from clusters.api.fields import (
+    MAX_NAME_LENGTH,
+    MAX_UNKNOWN_FIELDS,
+    StrictCharField,
+    StrictIntegerField,
+    StrictSerializer,
+)
+from clusters.core.errors import Problem
+from clusters.core.text import say
+from clusters.queries.advisory import report_advisory
+
+_PAST_NAMES = ("at", "revision", "time", "when", "date", "before", "until")
+_PAST_PREFIXES = ("at_", "rev", "time", "point")
+_NAME_IN_TEXT = re.compile(rb"(\w{1,20})[\"']?\s*[:=]")
+_SEARCHED_BYTES = 1000
+
+
+class TakeSnapshotBody(StrictSerializer):
+    """Empty for the current data, or one field for a point-in-time snapshot."""
+
+    at = StrictCharField(
+        required=False,
+        help_text="A time with its zone, such as `2030-01-31T14:05:30Z` or "
+        "`14:05+08:00`, or an age such as `10m ago`.",
+    )
+    revision = StrictIntegerField(required=False)
+
+
+def read_snapshot_body(request: Request) -> dict[str, Any]:
+    """Refuse only a body that may ask for the past: earlier releases ignored any."""
+    text = request.body[:_SEARCHED_BYTES]
+    try:
+        names = list(request.data) if isinstance(request.data, Mapping) else []
+    except (ParseError, UnsupportedMediaType):
+        if any(_means_past(name.decode()) for name in _NAME_IN_TEXT.findall(text)):
+            raise
+        return {}
+    shown = [name[:MAX_NAME_LENGTH] for name in names[:MAX_UNKNOWN_FIELDS]]
+    if {"at", "revision"}.intersection(names) or any(map(_means_past, shown)):
+        body = TakeSnapshotBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        return dict(body.validated_data)
+    report_advisory(map(_ignored_field_warning, shown))
+    return {}
+
+
+def _means_past(name: str) -> bool:
+    name = name.strip().lower()
+    near = difflib.get_close_matches(name, _PAST_NAMES, cutoff=0.8)
+    return bool(near) or name.startswith(_PAST_PREFIXES)
+
+
+def _ignored_field_warning(name: str) -> Problem:
+    text = say(
+        "The field {name} is unknown and was ignored. The snapshot has the "
+        "current data.",
+        name=name,
+    )
+    return Problem(
+        field=name, code="field_ignored", text=text, can_accept=True, is_advisory=True
+    )

@@ -1,0 +1,74 @@
+"""When a cluster had which revision, as health checks saw it. etcd stores no times.
+
+All times are Unix timestamps by the database's clock.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+_MINUTE, _HOUR, _DAY = 60, 3600, 86_400
+# One sighting in each period of this many seconds is kept for this long.
+_RESOLUTIONS = ((15 * _MINUTE, 8 * _DAY), (_MINUTE, _DAY))
+_EVERY_SIGHTING_KEPT = _HOUR
+# Sightings that are further apart mean that the cluster was not checked in between.
+MAX_UNCERTAINTY = _RESOLUTIONS[0][0] + _MINUTE
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Sighting:
+    """A revision that one or more consecutive health checks reported.
+
+    It existed at `since`, when the first check ended. The next revision did not exist
+    at `until`, when the last one began. A restore or a reset of the data begins another
+    history, in which a revision means other data; `history` is when it was first seen.
+    """
+
+    etcd_id: str
+    history: float
+    revision: int
+    since: float
+    until: float
+
+    def is_continued_by(self, etcd_id: str, revision: int) -> bool:
+        return etcd_id == self.etcd_id and revision >= self.revision
+
+    def get_expiry(self, now: float, *, ends_history: bool) -> float:
+        """Return when to delete this sighting, given that it is superseded now.
+
+        The one that spans the start of a period stands for it, so a long time without
+        writes stays exact.
+        """
+        for period, kept in _RESOLUTIONS:
+            if ends_history or self.since // period != now // period:
+                return now + kept
+        return now + _EVERY_SIGHTING_KEPT
+
+
+class RevisionTimes:
+    """The sightings of one cluster, oldest first."""
+
+    def __init__(self, sightings: Sequence[Sighting]) -> None:
+        self.sightings = sightings
+        self._histories = sorted({(one.history, one.etcd_id) for one in sightings})
+
+    def find_history(self, etcd_id: str, at: float) -> float:
+        """Return the history that the cluster with this ID had then; 0 if unknown."""
+        starts = [start for start, own_id in self._histories if own_id == etcd_id]
+        earlier = (start for start in starts if start <= at)
+        return max(earlier, default=starts[0] if starts else 0)
+
+    def around(self, at: float) -> tuple[Sighting | None, Sighting | None]:
+        """Return the last revision known to exist then, and the next one seen."""
+        earlier = [one for one in self.sightings if one.since <= at]
+        later = (one for one in self.sightings if one.since > at)
+        return earlier[-1] if earlier else None, next(later, None)
+
+    def written_between(
+        self, history: float, revision: int
+    ) -> tuple[float | None, float | None]:
+        """Return the times around the write of a revision; None if unknown."""
+        own = [one for one in self.sightings if one.history == history]
+        return (
+            max((one.until for one in own if one.revision < revision), default=None),
+            min((one.since for one in own if one.revision >= revision), default=None),
+        )

@@ -1,0 +1,176 @@
+"""Choose the revision and the source of a point-in-time snapshot.
+
+Times are Unix timestamps.
+"""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.rewind import describe_compacted
+from clusters.core.errors import SpecError, field_error
+from clusters.core.health.revision_times import MAX_UNCERTAINTY, RevisionTimes
+from clusters.core.keyspace.errors import FUTURE_REVISION, REVISION_COMPACTED
+from clusters.core.text import Text, say
+from clusters.queries.past_times import format_time
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RewindPoint:
+    """A revision, and the snapshot that has it; without a `source`, the cluster does.
+
+    `at` is the time of its data, as far as it is known. Writes in the last
+    `uncertain_seconds` before a requested time may have later revisions.
+    """
+
+    etcd_id: str
+    revision: int
+    at: float
+    source: Manifest | None
+    timing: Text
+    uncertain_seconds: int = 0
+
+
+class RewindSources:
+    """A cluster's sightings, and the snapshots taken from it, best first."""
+
+    def __init__(
+        self,
+        times: RevisionTimes,
+        snapshots: Sequence[Manifest],
+        etcd_id: str,
+        now: float,
+    ) -> None:
+        self._times, self._now = times, now
+        self._current = (etcd_id, times.find_history(etcd_id, now))
+        self._by_history: dict[tuple[str, float], list[Manifest]] = {self._current: []}
+        for manifest in snapshots:
+            own_id = manifest.cluster_id
+            history = (own_id, times.find_history(own_id, _taken_at(manifest)))
+            self._by_history.setdefault(history, []).append(manifest)
+
+    def find_time(self, at: float) -> RewindPoint:
+        """Return the last revision known to exist then; raise SpecError without one."""
+        seen, following = self._times.around(at)
+        if seen is None:
+            raise _before_window_error(following.since if following else None)
+        missing = max(math.ceil(at - seen.until), 0)
+        if missing > MAX_UNCERTAINTY:
+            text = say(
+                "No health check saw the cluster between {start} and {end} UTC. Choose "
+                "revision {revision}, which it had before, or a later time.",
+                start=format_time(seen.until),
+                end=format_time(following.since + 1 if following else self._now),
+                revision=seen.revision,
+            )
+            raise field_error("at", "time_in_gap", text)
+        history = (seen.etcd_id, seen.history)
+        source = self._find_snapshot(history, seen.revision)
+        if not (source or self._may_be_live(history, seen.revision)):
+            raise self._compacted_error("at", history, seen.revision)
+        return RewindPoint(
+            etcd_id=seen.etcd_id,
+            revision=seen.revision,
+            at=min(at, seen.until),
+            source=source,
+            timing=_describe_time(at, seen.revision, missing),
+            uncertain_seconds=missing,
+        )
+
+    def find_revision(self, revision: int) -> RewindPoint:
+        """Prefer the current history: a restore may have repeated the number."""
+        _, reached_at = self._times.written_between(self._current[1], revision)
+        for history in self._by_history:
+            source = self._find_snapshot(history, revision)
+            if source or (reached_at and self._may_be_live(history, revision)):
+                after, before = self._times.written_between(history[1], revision)
+                before = min(
+                    before or self._now, _taken_at(source) if source else math.inf
+                )
+                return RewindPoint(
+                    etcd_id=history[0],
+                    revision=revision,
+                    at=before,
+                    source=source,
+                    timing=_describe_revision(revision, after, before),
+                )
+        if reached_at:
+            raise self._compacted_error("revision", self._current, revision)
+        text = say(
+            "Neither a health check nor a snapshot has seen revision {revision} yet.",
+            revision=revision,
+        )
+        raise field_error("revision", FUTURE_REVISION, text)
+
+    def _find_snapshot(
+        self, history: tuple[str, float], revision: int
+    ) -> Manifest | None:
+        own = self._by_history.get(history, ())
+        return next(
+            (m for m in own if m.compact_revision <= revision <= m.revision), None
+        )
+
+    def _may_be_live(self, history: tuple[str, float], revision: int) -> bool:
+        """Return whether the cluster has the revision, unless it was just compacted."""
+        return history == self._current and all(
+            manifest.compact_revision <= revision
+            for manifest in self._by_history[history]
+        )
+
+    def _compacted_error(
+        self, field: str, history: tuple[str, float], revision: int
+    ) -> SpecError:
+        own = self._by_history.get(history, ())
+        earlier = max((m.revision for m in own if m.revision < revision), default=0)
+        later = (m.compact_revision for m in own if m.compact_revision > revision)
+        text = describe_compacted(revision, earlier, min(later, default=0))
+        return field_error(field, REVISION_COMPACTED, text)
+
+
+def _taken_at(manifest: Manifest) -> float:
+    """Return the end of the second in which it was taken."""
+    return datetime.fromisoformat(manifest.taken_at).timestamp() + 1
+
+
+def _before_window_error(first: float | None) -> SpecError:
+    text = say("No health check has seen the cluster's revision yet. Give a revision.")
+    if first:
+        text = say(
+            "The times of revisions are known from {when} UTC on. Choose a later time, "
+            "a revision or an earlier snapshot.",
+            when=format_time(first + 1),
+        )
+    return field_error("at", "time_before_window", text)
+
+
+def _describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:
+    if not uncertain_seconds:
+        return say(
+            "At {when} UTC, the cluster had exactly revision {revision}.",
+            when=format_time(at),
+            revision=revision,
+        )
+    return say(
+        "Revision {revision} is the last one known to exist at {when} UTC. It has no "
+        "later write, but may lack those of the last {seconds} s before.",
+        revision=revision,
+        when=format_time(at),
+        seconds=uncertain_seconds,
+    )
+
+
+def _describe_revision(revision: int, after: float | None, before: float) -> Text:
+    if after is None:
+        return say(
+            "Revision {revision} was written before {end} UTC.",
+            revision=revision,
+            end=format_time(math.ceil(before)),
+        )
+    return say(
+        "Revision {revision} was written between {start} and {end} UTC.",
+        revision=revision,
+        start=format_time(after),
+        end=format_time(math.ceil(before)),
+    )
