@@ -8,6 +8,7 @@ from functools import partial
 from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
+from clusters.actions.backups.rewind import retry_rewind
 from clusters.actions.external.connect import retry_connect
 from clusters.actions.members.changes import (
     change_members,
@@ -93,7 +94,8 @@ def _resubmit(
 ) -> Operation:
     _require_not_superseded(old)
     cluster = old.cluster
-    if cluster is None or "spec" in old.request:  # its host is chosen again
+    # The host of a test restore, and the source of a rewind, are chosen again.
+    if cluster is None or "spec" in old.request or kind == OperationKind.REWIND:
         return _retry_without_cluster(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept, host = old.request["accept"], old.request.get("host", "")
@@ -146,6 +148,8 @@ def _retry_without_cluster(
         return create_cluster(actor, ClusterRequest.from_json(old.request))
     if kind == OperationKind.PROVE:
         return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
+    if kind == OperationKind.REWIND and old.cluster:
+        return retry_rewind(actor, old)
     name = old.cluster_name
     raise ConflictError(
         say("The cluster {name} no longer exists.", name=name), code="cluster_gone"

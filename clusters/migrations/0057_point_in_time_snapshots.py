@@ -74,7 +74,7 @@ class Migration(migrations.Migration):
                     ),
                 ),
                 ("etcd_id", models.CharField(max_length=16)),
-                ("history", models.FloatField()),
+                ("lineage", models.FloatField()),
                 ("revision", models.BigIntegerField()),
                 ("since", models.FloatField()),
                 ("until", models.FloatField()),

@@ -19,7 +19,7 @@ class RevisionTime(models.Model):
 
     cluster = models.ForeignKey(Cluster, on_delete=models.CASCADE, db_index=False)
     etcd_id = models.CharField(max_length=16)
-    history = models.FloatField()
+    lineage = models.FloatField()
     revision = models.BigIntegerField()
     since = models.FloatField()
     until = models.FloatField()
@@ -37,7 +37,7 @@ class RevisionTime(models.Model):
     def to_sighting(self, until: float = 0) -> Sighting:
         return Sighting(
             etcd_id=self.etcd_id,
-            history=self.history,
+            lineage=self.lineage,
             revision=self.revision,
             since=self.since,
             until=max(self.until, until),

@@ -11,7 +11,7 @@ from clusters.models import Cluster, RevisionTime
 def with_write_times(cluster: Cluster, history: KeyHistory) -> KeyHistory:
     """Give each version the whole seconds between which it was written."""
     times = RevisionTime.read(cluster)
-    current = times.find_history(cluster.etcd_id, math.inf)
+    current = times.find_lineage(cluster.etcd_id, math.inf)
 
     def with_times(version: KeyValue) -> KeyValue:
         after, before = times.written_between(current, version.mod_revision)

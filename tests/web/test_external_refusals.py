@@ -133,7 +133,7 @@ def cluster_commands():
 def test_only_these_operations_apply_to_external_clusters():
     assert set(select_kinds(lambda rules: rules.on_external != ExternalUse.NEVER)) == {
         *("connect", "disconnect", "delete", "snapshot", "prove", "restore_keys"),
-        *("compact", "defragment", "clear_alarms", "free_space", "lead"),
+        *("compact", "defragment", "clear_alarms", "free_space", "lead", "rewind"),
     }
 
 

@@ -44,7 +44,7 @@ def take_past_snapshot(
         if shown not in {0, point.revision}:
             text = say("That time now has another revision. Review it, then confirm.")
             raise field_error("at", "source_changed", text)
-        params = serialize_point(point)
+        params = serialize_point(point, target)
         if not cluster.is_managed:
             version = point.source.etcd_version if point.source else cluster.version
             like = Snapshot(cluster_name=name, manifest={"etcd_version": version})
@@ -68,6 +68,13 @@ def preview_past_snapshot(
     cluster = find_cluster(name)
     target = parse_target(cluster, at, revision, zone)
     return describe_point(_find_after_check(cluster, target), target)
+
+
+def retry_rewind(actor: Actor, old: Operation) -> Operation:
+    """Ask for the same moment. Its source and test host are chosen again."""
+    at = old.request["requested_at"]
+    revision = None if at else old.request["revision"]
+    return take_past_snapshot(actor, old.cluster_name, at=at, revision=revision)
 
 
 def _find_after_check(cluster: Cluster, target: RewindTarget) -> RewindPoint:

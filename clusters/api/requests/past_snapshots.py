@@ -3,8 +3,10 @@
 import difflib
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
+from django.http import RawPostDataException
 from rest_framework.exceptions import ParseError, UnsupportedMediaType
 from rest_framework.request import Request
 
@@ -38,19 +40,21 @@ class TakeSnapshotBody(StrictSerializer):
 
 def read_snapshot_body(request: Request) -> dict[str, Any]:
     """Refuse only a body that may ask for the past: earlier releases ignored any."""
-    text = request.body[:_SEARCHED_BYTES]
+    text = b""
+    with suppress(RawPostDataException):  # a session's CSRF check has parsed it
+        text = request.body[:_SEARCHED_BYTES]
     try:
         names = list(request.data) if isinstance(request.data, Mapping) else []
     except (ParseError, UnsupportedMediaType):
         if any(_means_past(name.decode()) for name in _NAME_IN_TEXT.findall(text)):
             raise
         return {}
-    shown = [name[:MAX_NAME_LENGTH] for name in names[:MAX_UNKNOWN_FIELDS]]
-    if {"at", "revision"}.intersection(names) or any(map(_means_past, shown)):
+    clipped = [name[:MAX_NAME_LENGTH] for name in names[:MAX_UNKNOWN_FIELDS]]
+    if {"at", "revision"}.intersection(names) or any(map(_means_past, clipped)):
         body = TakeSnapshotBody(data=request.data)
         body.is_valid(raise_exception=True)
         return dict(body.validated_data)
-    report_advisory(map(_ignored_field_warning, shown))
+    report_advisory(map(_ignored_field_warning, clipped))
     return {}
 
 

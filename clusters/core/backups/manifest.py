@@ -189,7 +189,12 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
     "rewind": lambda v: (
-        v is None or (isinstance(v, dict) and all(map(_is_count, v.values())))
+        v is None
+        or (
+            isinstance(v, dict)
+            and all(map(_is_count, v.values()))
+            and _is_optional_time(v.get("source_time"))
+        )
     ),
     # Missing until the first test restore.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),

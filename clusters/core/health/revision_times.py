@@ -3,6 +3,7 @@
 All times are Unix timestamps by the database's clock.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -20,11 +21,11 @@ class Sighting:
 
     It existed at `since`, when the first check ended. The next revision did not exist
     at `until`, when the last one began. A restore or a reset of the data begins another
-    history, in which a revision means other data; `history` is when it was first seen.
+    lineage, in which a revision means other data; `lineage` is when it was first seen.
     """
 
     etcd_id: str
-    history: float
+    lineage: float
     revision: int
     since: float
     until: float
@@ -32,14 +33,14 @@ class Sighting:
     def is_continued_by(self, etcd_id: str, revision: int) -> bool:
         return etcd_id == self.etcd_id and revision >= self.revision
 
-    def get_expiry(self, now: float, *, ends_history: bool) -> float:
+    def get_expiry(self, now: float, *, ends_lineage: bool) -> float:
         """Return when to delete this sighting, given that it is superseded now.
 
         The one that spans the start of a period stands for it, so a long time without
         writes stays exact.
         """
         for period, kept in _RESOLUTIONS:
-            if ends_history or self.since // period != now // period:
+            if ends_lineage or self.since // period != now // period:
                 return now + kept
         return now + _EVERY_SIGHTING_KEPT
 
@@ -49,13 +50,30 @@ class RevisionTimes:
 
     def __init__(self, sightings: Sequence[Sighting]) -> None:
         self.sightings = sightings
-        self._histories = sorted({(one.history, one.etcd_id) for one in sightings})
+        self._lineages = sorted({(one.lineage, one.etcd_id) for one in sightings})
 
-    def find_history(self, etcd_id: str, at: float) -> float:
-        """Return the history that the cluster with this ID had then; 0 if unknown."""
-        starts = [start for start, own_id in self._histories if own_id == etcd_id]
+    def find_lineage(self, etcd_id: str, at: float) -> float:
+        """Return the lineage that the cluster with this ID had then; 0 if unknown."""
+        starts = [start for start, own_id in self._lineages if own_id == etcd_id]
         earlier = (start for start in starts if start <= at)
         return max(earlier, default=starts[0] if starts else 0)
+
+    def place_snapshot(self, etcd_id: str, at: float, revision: int) -> float:
+        """Return a snapshot's lineage, or -1 if the sightings contradict its revision.
+
+        It is then from before a reset that is forgotten, or after one not yet seen.
+        """
+        lineage = self.find_lineage(etcd_id, at)
+        own = [one for one in self.sightings if one.lineage == lineage]
+        was_reset = self.find_lineage(etcd_id, math.inf) != lineage
+        is_ahead = any(one.until > at and one.revision < revision for one in own)
+        is_behind = any(one.since < at - 1 and one.revision > revision for one in own)
+        return -1 if is_ahead or (is_behind and was_reset) else lineage
+
+    def first_revision(self, lineage: float) -> int:
+        return next(
+            (one.revision for one in self.sightings if one.lineage == lineage), 0
+        )
 
     def around(self, at: float) -> tuple[Sighting | None, Sighting | None]:
         """Return the last revision known to exist then, and the next one seen."""
@@ -64,10 +82,10 @@ class RevisionTimes:
         return earlier[-1] if earlier else None, next(later, None)
 
     def written_between(
-        self, history: float, revision: int
+        self, lineage: float, revision: int
     ) -> tuple[float | None, float | None]:
         """Return the times around the write of a revision; None if unknown."""
-        own = [one for one in self.sightings if one.history == history]
+        own = [one for one in self.sightings if one.lineage == lineage]
         return (
             max((one.until for one in own if one.revision < revision), default=None),
             min((one.since for one in own if one.revision >= revision), default=None),

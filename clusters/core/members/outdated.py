@@ -31,7 +31,7 @@ UNKNOWN_CA = say(
     "replace the CAs at once: every client then needs a new certificate."
 )
 # Operations that only read.
-ALWAYS_ALLOWED = frozenset({"snapshot", "prove", "connect", "disconnect"})
+ALWAYS_ALLOWED = frozenset({"snapshot", "rewind", "prove", "connect", "disconnect"})
 _SETTINGS = ("version", "image", "memory", "cpus", "bind_address", "network")
 
 

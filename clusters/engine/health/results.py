@@ -161,11 +161,7 @@ class _Batch:
             RevisionWatermark.from_facts(start.previous),
         )
         result.observation.cluster_facts.update(start.as_facts() | reached.as_facts())
-        result.observation.cluster_facts["timed_revision"] = result.revision
-        if result.revision != stored.get("timed_revision", 0):
-            self._revisions[cluster_id] = revision_times.RevisionChange(
-                result.cluster.etcd_id, result.revision, start.time, stored
-            )
+        self._time_revision(result, stored)
         self._replace(old, result.observation)
         self._transitions += member_transitions(result.observation, stored)
         if result.space and space_samples.is_due(old.seen_at if old else None):
@@ -192,6 +188,19 @@ class _Batch:
         space_samples.store(self._samples)
         if self._changed:  # not in a batch of first results
             space_samples.delete_expired(self._samples)
+
+    def _time_revision(self, result: CheckResult, stored: ClusterHealthFacts) -> None:
+        revision, known = result.revision, stored.get("timed_revision", 0)
+        if (
+            revision
+            and result.start.previous.get("timed_revision", 0) <= revision < known
+        ):
+            revision = known  # no reset: a check that began later was stored first
+        result.observation.cluster_facts["timed_revision"] = revision
+        if revision != known:
+            self._revisions[result.cluster.pk] = revision_times.RevisionChange(
+                result.cluster.etcd_id, revision, result.start.time, stored
+            )
 
     def _replace(self, old: Observation | None, new: Observation) -> None:
         new.seen_at = self._now

@@ -34,20 +34,20 @@ def store(changes: Mapping[uuid.UUID, RevisionChange], now: float) -> None:
     latest = {row.cluster_id: row for row in _latest(frozenset(changes))}
     updated, added = [], []
     for cluster_id, (etcd_id, revision, began_at, stored) in changes.items():
-        history, is_new = now, bool(revision)
+        lineage, is_new = now, bool(revision)
         if row := latest.get(cluster_id):
             was_seen = stored.get("timed_revision") == row.revision
             last = row.to_sighting(stored["probed_at"] if was_seen else 0)
             is_continued = last.is_continued_by(etcd_id, revision)
-            history = last.history if is_continued else now
+            lineage = last.lineage if is_continued else now
             is_new &= not (is_continued and revision == last.revision)
-            expiry = last.get_expiry(now, ends_history=not is_continued)
+            expiry = last.get_expiry(now, ends_lineage=not is_continued)
             expires_at = expiry if is_new else None
             updated.append(
                 {"id": row.pk, "until": last.until, "expires_at": expires_at}
             )
         if is_new:
-            times = {"history": history, "since": now, "until": began_at}
+            times = {"lineage": lineage, "since": now, "until": began_at}
             seen = {"cluster_id": cluster_id, "etcd_id": etcd_id, "revision": revision}
             added.append(seen | times)
     _update.many(updated)
@@ -67,5 +67,5 @@ def _update() -> Statement:
 
 @CompiledWrite
 def _insert() -> Statement:
-    columns = ("cluster_id", "etcd_id", "history", "revision", "since", "until")
+    columns = ("cluster_id", "etcd_id", "lineage", "revision", "since", "until")
     return insert_statement(RevisionTime(**parameters(RevisionTime, *columns)))

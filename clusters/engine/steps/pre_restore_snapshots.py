@@ -198,7 +198,7 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     One above the last observed revision predates a reset of the data under the same ID.
     """
     observed = Observation.objects.filter(cluster__name=job.spec.name).first()
-    rows = Snapshot.objects.filter(
+    rows = Snapshot.taken.filter(
         cluster_uuid=saved.cluster_uuid,
         deleted_at=None,
         revision__gt=saved.revision,

@@ -94,7 +94,7 @@ class RewindSnapshot(StepHandler):
             or source.revision < observed.revision
         ):
             return Failed(
-                code="history_changed",
+                code="data_replaced",
                 why=say("The cluster's data was replaced after the request."),
                 advice=say("Request the point-in-time snapshot again."),
                 touched=False,
@@ -172,6 +172,7 @@ def _build_manifest(
         operation=_writer(job),
         reason=_REASON,
         rewind={
+            "source_time": int(datetime.fromisoformat(source.taken_at).timestamp()),
             "source_revision": source.revision,
             "uncertain_seconds": observed.uncertain_seconds,
             "added_leases": rewound.added_leases,

@@ -62,7 +62,9 @@ class Command(OperationStartCommand):
         if args.dry_run:
             return ExitCode.DONE
         at = preview.requested_at.isoformat() if preview.requested_at else ""
-        operation = take_past_snapshot(self.actor, args.name, at=at, revision=revision)
+        operation = take_past_snapshot(
+            self.actor, args.name, at=at, revision=revision, shown=preview.revision
+        )
         return self.report_operation(args, operation)
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Compare a cluster's users and roles with those that a restore would bring back."""
 
 from collections.abc import Iterator
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (where the snapshot's file is)
@@ -50,8 +50,11 @@ def _read_users(row: Snapshot) -> AuthState | None:
 def _earliest_time(row: Snapshot) -> datetime:
     """Return a time before which the snapshot has every change.
 
-    `taken_at` is rounded down to a second; its operation's time can be closer.
+    `taken_at` is rounded down to a second; its operation's time can be closer. A
+    point-in-time snapshot has the users of its source.
     """
+    if source_time := row.manifest.get("rewind", {}).get("source_time"):
+        return datetime.fromtimestamp(source_time, UTC)
     second = (row.taken_at, row.taken_at + timedelta(seconds=1))
     for operation in Operation.objects.filter(created_at__range=second):
         if str(operation.pk) == row.manifest.get("operation"):

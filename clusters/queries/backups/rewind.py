@@ -1,16 +1,17 @@
 """Resolve a request for a point-in-time snapshot, and describe what it will hold."""
 
 import uuid
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
 from django.db.models.functions import Now
 
-from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
 from clusters.core.backups.rewind import DEFAULT_LEASE_TTL
 from clusters.core.errors import field_error
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import Cluster, RevisionTime, Snapshot
 from clusters.queries.backups.rewind_sources import RewindPoint, RewindSources
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
@@ -61,7 +62,10 @@ def find_point(cluster: Cluster, target: RewindTarget) -> RewindPoint:
     """Raise SpecError, with the nearest choices, if nothing has that data."""
     rows = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     stored = rows.order_by("-is_here", "-taken_at").values_list("manifest", flat=True)
-    snapshots = sorted(map(Manifest.from_json, stored), key=_is_doubtful)
+    usable = (
+        m for m in map(Manifest.from_json, stored) if m.is_verified or not m.proof
+    )
+    snapshots = sorted(usable, key=lambda manifest: not manifest.is_consistent)
     now = _read_clock(cluster).timestamp()
     sources = RewindSources(RevisionTime.read(cluster), snapshots, cluster.etcd_id, now)
     if target.at:
@@ -72,7 +76,7 @@ def find_point(cluster: Cluster, target: RewindTarget) -> RewindPoint:
 def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
     source = say(
         "A new snapshot is taken and rewound, unless etcd has compacted that revision. "
-        "Users and roles stay as they are now."
+        "Users and roles are the current ones."
     )
     if point.source:
         source = say(
@@ -90,16 +94,17 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
         requested_at=target.at,
         uncertain_seconds=point.uncertain_seconds,
         source=str(Snapshot.id_of(point.source.key)) if point.source else "",
-        notes=tuple(map(translate, (point.timing, source, leases))),
+        notes=tuple(map(translate, (point.timing, source, *_warnings(point), leases))),
     )
 
 
-def serialize_point(point: RewindPoint) -> dict[str, Any]:
+def serialize_point(point: RewindPoint, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
     return {
         "snapshot": point.source.key if point.source else "",
         "cluster_id": point.etcd_id,
         "revision": point.revision,
+        "requested_at": target.at.isoformat() if target.at else "",
         "data_time": point.at,
         "uncertain_seconds": point.uncertain_seconds,
     }
@@ -112,9 +117,11 @@ def find_rewound_snapshot(operation_id: uuid.UUID | str) -> SnapshotRow | None:
     return next(iter(snapshot_rows(rows.filter(is_point_in_time=True))), None)
 
 
-def _is_doubtful(manifest: Manifest) -> bool:
-    has_failed = bool(manifest.proof) and not manifest.is_verified
-    return has_failed or not manifest.is_consistent
+def _warnings(point: RewindPoint) -> Iterator[Text]:
+    if point.is_replaced:
+        yield say("This data is from before the cluster was restored or reset.")
+    if point.source and DataComparison.OTHER in point.source.members.values():
+        yield say("The members had different data when that snapshot was taken.")
 
 
 def _read_clock(cluster: Cluster) -> datetime:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.backups.rewind import describe_compacted
 from clusters.core.errors import SpecError, field_error
 from clusters.core.health.revision_times import MAX_UNCERTAINTY, RevisionTimes
@@ -22,13 +23,15 @@ class RewindPoint:
     """A revision, and the snapshot that has it; without a `source`, the cluster does.
 
     `at` is the time of its data, as far as it is known. Writes in the last
-    `uncertain_seconds` before a requested time may have later revisions.
+    `uncertain_seconds` before a requested time may have later revisions. If it
+    `is_replaced`, the cluster has been restored or reset since.
     """
 
     etcd_id: str
     revision: int
     at: float
     source: Manifest | None
+    is_replaced: bool
     timing: Text
     uncertain_seconds: int = 0
 
@@ -44,12 +47,12 @@ class RewindSources:
         now: float,
     ) -> None:
         self._times, self._now = times, now
-        self._current = (etcd_id, times.find_history(etcd_id, now))
-        self._by_history: dict[tuple[str, float], list[Manifest]] = {self._current: []}
+        self._current = (etcd_id, times.find_lineage(etcd_id, now))
+        self._by_lineage: dict[tuple[str, float], list[Manifest]] = {self._current: []}
         for manifest in snapshots:
             own_id = manifest.cluster_id
-            history = (own_id, times.find_history(own_id, _taken_at(manifest)))
-            self._by_history.setdefault(history, []).append(manifest)
+            start = times.place_snapshot(own_id, _taken_at(manifest), manifest.revision)
+            self._by_lineage.setdefault((own_id, start), []).append(manifest)
 
     def find_time(self, at: float) -> RewindPoint:
         """Return the last revision known to exist then; raise SpecError without one."""
@@ -66,34 +69,40 @@ class RewindSources:
                 revision=seen.revision,
             )
             raise field_error("at", "time_in_gap", text)
-        history = (seen.etcd_id, seen.history)
-        source = self._find_snapshot(history, seen.revision)
-        if not (source or self._may_be_live(history, seen.revision)):
-            raise self._compacted_error("at", history, seen.revision)
+        lineage = (seen.etcd_id, seen.lineage)
+        source = self._find_snapshot(lineage, seen.revision)
+        if not (source or self._may_be_live(lineage, seen.revision)):
+            raise self._compacted_error("at", lineage, seen.revision)
         return RewindPoint(
             etcd_id=seen.etcd_id,
             revision=seen.revision,
             at=min(at, seen.until),
             source=source,
+            is_replaced=lineage != self._current,
             timing=_describe_time(at, seen.revision, missing),
             uncertain_seconds=missing,
         )
 
     def find_revision(self, revision: int) -> RewindPoint:
-        """Prefer the current history: a restore may have repeated the number."""
+        """Prefer the current lineage: a restore may have repeated the number."""
         _, reached_at = self._times.written_between(self._current[1], revision)
-        for history in self._by_history:
-            source = self._find_snapshot(history, revision)
-            if source or (reached_at and self._may_be_live(history, revision)):
-                after, before = self._times.written_between(history[1], revision)
+        first = self._times.first_revision(self._current[1])
+        is_current = reached_at and first <= revision
+        # A restore that raised the revision has compacted all lower ones.
+        may_be_live = reached_at and first - revision < MARGIN
+        for lineage in [self._current] if is_current else self._by_lineage:
+            source = self._find_snapshot(lineage, revision)
+            if source or (may_be_live and self._may_be_live(lineage, revision)):
+                after, before = self._times.written_between(lineage[1], revision)
                 before = min(
                     before or self._now, _taken_at(source) if source else math.inf
                 )
                 return RewindPoint(
-                    etcd_id=history[0],
+                    etcd_id=lineage[0],
                     revision=revision,
                     at=before,
                     source=source,
+                    is_replaced=lineage != self._current,
                     timing=_describe_revision(revision, after, before),
                 )
         if reached_at:
@@ -105,24 +114,24 @@ class RewindSources:
         raise field_error("revision", FUTURE_REVISION, text)
 
     def _find_snapshot(
-        self, history: tuple[str, float], revision: int
+        self, lineage: tuple[str, float], revision: int
     ) -> Manifest | None:
-        own = self._by_history.get(history, ())
+        own = self._by_lineage.get(lineage, ())
         return next(
             (m for m in own if m.compact_revision <= revision <= m.revision), None
         )
 
-    def _may_be_live(self, history: tuple[str, float], revision: int) -> bool:
+    def _may_be_live(self, lineage: tuple[str, float], revision: int) -> bool:
         """Return whether the cluster has the revision, unless it was just compacted."""
-        return history == self._current and all(
+        return lineage == self._current and all(
             manifest.compact_revision <= revision
-            for manifest in self._by_history[history]
+            for manifest in self._by_lineage[lineage]
         )
 
     def _compacted_error(
-        self, field: str, history: tuple[str, float], revision: int
+        self, field: str, lineage: tuple[str, float], revision: int
     ) -> SpecError:
-        own = self._by_history.get(history, ())
+        own = self._by_lineage.get(lineage, ())
         earlier = max((m.revision for m in own if m.revision < revision), default=0)
         later = (m.compact_revision for m in own if m.compact_revision > revision)
         text = describe_compacted(revision, earlier, min(later, default=0))
@@ -153,8 +162,9 @@ def _describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:
             revision=revision,
         )
     return say(
-        "Revision {revision} is the last one known to exist at {when} UTC. It has no "
-        "later write, but may lack those of the last {seconds} s before.",
+        "Revision {revision} is the last one known to exist at {when} UTC. Writes in "
+        "the {seconds} s before that time may be missing; later ones are never "
+        "included.",
         revision=revision,
         when=format_time(at),
         seconds=uncertain_seconds,

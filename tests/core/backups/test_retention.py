@@ -134,7 +134,7 @@ def test_unscheduled_snapshots_do_not_evict_a_small_cluster(reason):
 def test_other_snapshots_stay_seven_days_or_until_deleted(reason):
     taken = history("a", 1, 3, reason=reason)
     assert dropped(taken, NOTHING, now=NOW + 7 * DAY) == ()
-    is_permanent = reason in {SnapshotReason.MANUAL, SnapshotReason.BEFORE_DELETE}
+    is_permanent = reason in {"manual", "before_delete", "point_in_time"}
     assert len(dropped(taken, NOTHING, now=NOW + 9 * DAY)) == (0 if is_permanent else 2)
 
 
@@ -161,3 +161,14 @@ def test_predicted_expiry_matches_deletion(hours, rule):
         now += hours * HOUR
         kept = [*remaining(kept, expired), Taken(key=str(now), at=now)]
     assert deleted == predicted
+
+
+def test_a_point_in_time_snapshot_is_not_the_newest_and_shows_no_drop_in_keys():
+    source = retention.RetentionEntry(
+        key="a", at=0, reason=SnapshotReason.BEFORE_REWIND, keys=900, verified=True
+    )
+    rewound = retention.RetentionEntry(
+        key="b", at=1, reason=SnapshotReason.POINT_IN_TIME, keys=1, verified=True
+    )
+    assert retention.key_drops([source, rewound]) == {}
+    assert retention.select_expired([source, rewound], RetentionRule(), 10**9) == ()

@@ -5,6 +5,7 @@ import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from django.test import Client
 from django.utils import timezone
 
 from clusters import actions, queries
@@ -119,13 +120,25 @@ def test_a_compacted_revision_or_a_damaged_source_writes_nothing(mistake):
     again = take_past_snapshot(ACTOR, "prod", revision=mistake.revision + 1)
     assert mistake.finish(again).code == "snapshot_damaged"
     assert list(Snapshot.objects.all()) == [source]
+    actions.delete_snapshot(ACTOR, source.pk)
+    assert mistake.finish(actions.retry_operation(ACTOR, again.pk)).state == "succeeded"
+    assert written().revision == mistake.revision + 1
 
 
 def test_rest_refuses_a_body_that_may_mean_the_past_and_ignores_others(
-    mistake, admin_client
+    mistake, admin_client, settings
 ):
     def post(body, query="", content_type="application/json"):
         return admin_client.post(REST + query, body, content_type=content_type)
+
+    session = Client(enforce_csrf_checks=True, headers={"X-CSRFToken": "a" * 32})
+    session.cookies.update(admin_client.cookies)
+    session.cookies[settings.CSRF_COOKIE_NAME] = "a" * 32
+    body = {"revision": mistake.revision}
+    assert (
+        session.post(f"{REST}?dry_run=true", body, "application/json").status_code
+        == 200
+    )
 
     for body in (
         *({"revison": 3}, {"time": "10m ago"}, {"At": "10m ago"}, {"revision": "3"}),

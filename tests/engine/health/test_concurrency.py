@@ -10,7 +10,7 @@ from django.db.models.functions import Now
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import claims, results
 from clusters.engine.health.results import CheckResult, CheckStart
-from clusters.models import Cluster, Host, Observation, StateTransition
+from clusters.models import Cluster, Host, Observation, RevisionTime, StateTransition
 from tests.builders import cluster_row, operation_row
 from tests.engine.health.conftest import make_due
 from tests.racing import run_concurrently
@@ -104,6 +104,23 @@ def test_a_quick_result_is_not_a_fresh_check_for_a_request():
     results.store([full], wait=True)
     assert results.store([started(result(cluster), is_quick=True)], wait=False)
     assert Observation.began_at(cluster.pk) == full.start.time
+
+
+def test_a_full_check_that_a_quick_one_overtook_is_no_reset():
+    (cluster,) = clusters(1)
+
+    def check(revision, **how):
+        return replace(started(result(cluster), **how), revision=revision)
+
+    results.store([check(90, seconds=-2)], wait=True)
+    full, quick = check(100, seconds=-1), check(110, is_quick=True)
+    for one in (quick, full):
+        assert results.store([one], wait=True)
+    results.store([check(120)], wait=True)
+    results.store([check(5)], wait=True)
+    seen = RevisionTime.read(cluster).sightings
+    assert [one.revision for one in seen] == [90, 110, 120, 5]
+    assert [one.lineage == seen[0].lineage for one in seen] == [True] * 3 + [False]
 
 
 def test_the_result_of_a_worker_that_was_frozen_is_dropped():

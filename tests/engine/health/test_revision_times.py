@@ -85,7 +85,7 @@ def test_an_outage_is_a_gap_unless_nothing_was_written(checks):
 
 
 @pytest.mark.parametrize("etcd_id", ["c1", "c2"], ids=["reset", "restore"])
-def test_a_revision_is_never_taken_from_another_history(checks, etcd_id):
+def test_a_revision_is_never_taken_from_another_lineage(checks, etcd_id):
     for at, revision in ((0, 5), (10, 20)):
         checks.see(at, revision)
     before = checks.save(12, 0, 20)
@@ -97,6 +97,26 @@ def test_a_revision_is_never_taken_from_another_history(checks, etcd_id):
     after = checks.save(40, 0, 25)
     assert checks.sources.find_revision(5).source == after
     assert refusal(checks.at, 5)[0] == "revision_compacted"
+
+
+def test_a_snapshot_that_the_sightings_contradict_is_no_source(checks):
+    checks.etcd_id = "c1"
+    checks.save(-(10**6), 0, 20_000)  # before a reset that is forgotten
+    for at, revision in ((0, 400), (10, 500)):
+        checks.see(at, revision)
+    assert checks.at(5)[::2] == (400, None)
+    assert checks.sources.find_revision(450).source is None
+    assert checks.sources.find_revision(9000).is_replaced
+    checks.save(14, 0, 450)  # after a reset that the next check sees
+    checks.see(15, 460)
+    assert refusal(checks.at, 5)[0] == "revision_compacted"
+
+
+def test_a_revision_from_before_a_raise_comes_from_a_snapshot(checks):
+    checks.see(0, 20)
+    before = checks.save(1, 0, 20)
+    checks.see(10, 1_000_000_020, "c2")
+    assert checks.sources.find_revision(15).source == before
 
 
 def test_a_compacted_revision_is_refused_with_the_nearest_ones(checks):

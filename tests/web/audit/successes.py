@@ -175,7 +175,7 @@ def _sampled_failure(_values):
 
 def _with_timed_revision(_values):
     cluster = Cluster.objects.get(name="a")
-    times = dict.fromkeys(("history", "since", "until"), 1.0)
+    times = dict.fromkeys(("lineage", "since", "until"), 1.0)
     RevisionTime.objects.create(
         cluster=cluster, etcd_id=cluster.etcd_id, revision=1, **times
     )

@@ -33,7 +33,10 @@ export function showLocalTimes(root) {
 
 export function enterLocalTimes() {
   for (const input of document.querySelectorAll("[data-zone-input]")) {
-    input.value = zoneAt(new Date());
+    input.form.addEventListener("formdata", ({ formData }) => {
+      const typed = new Date(formData.get("at").trim().replace(" ", "T"));
+      formData.set(input.name, zoneAt(Number.isNaN(typed.getTime()) ? new Date() : typed));
+    });
   }
   for (const input of document.querySelectorAll("input[type=datetime-local]")) {
     // Only the default changes, so a value that the browser restored is not converted twice.
