@@ -15,6 +15,7 @@ from django.db.models import QuerySet
 
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
 from clusters.engine.backups import destination_sync, scheduler, sync_process
+from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
@@ -105,6 +106,8 @@ def watch_cluster(cluster_id: str) -> None:
 @shared_task
 def watch_snapshots() -> None:
     """Maintain the snapshot folder, start due snapshots, and enqueue syncs."""
+    if _is_delivered(watch_snapshots):
+        start_recorder(_get_worker_pid())
     _maintain_snapshots()
     for destination_id in destination_sync.get_due_destinations():
         visit_place.delay(destination_id)
@@ -125,11 +128,13 @@ def visit_place(place_id: int) -> None:
     elif (
         place_id in destination_sync.get_due_destinations()
     ):  # a late duplicate must not skip the backoff
-        # Pool processes are recycled, so follow their parent.
-        in_pool = getattr(current_process(), "index", None) is not None
-        sync_process.start_sync_process(
-            place_id, os.getppid() if in_pool else os.getpid()
-        )
+        sync_process.start_sync_process(place_id, _get_worker_pid())
+
+
+def _get_worker_pid() -> int:
+    """Pool processes are recycled, so a background process follows their parent."""
+    in_pool = getattr(current_process(), "index", None) is not None
+    return os.getppid() if in_pool else os.getpid()
 
 
 def _maintain_snapshots() -> None:
@@ -250,7 +255,9 @@ def reconcile(
     delivery.deliver_due()
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
     store_monitor.observe_stores()
-    if not background_copies:  # a repeating caller must stay free for operations
+    if background_copies:
+        start_recorder(os.getpid())
+    else:  # a repeating caller must stay free for operations
         collector.collect_due()
     _maintain_snapshots()
     for destination_id in destination_sync.get_due_destinations():

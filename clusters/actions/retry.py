@@ -96,7 +96,7 @@ def _resubmit(
     cluster = old.cluster
     # The host of a test restore, and the source of a rewind, are chosen again.
     if cluster is None or "spec" in old.request or kind == OperationKind.REWIND:
-        return _retry_without_cluster(actor, kind, old)
+        return _request_again(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept, host = old.request["accept"], old.request.get("host", "")
         member = old.request["member"]
@@ -132,9 +132,7 @@ def _repeat(
     return start_operation(actor, kind, cluster, old.request)
 
 
-def _retry_without_cluster(
-    actor: Actor, kind: OperationKind, old: Operation
-) -> Operation:
+def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operation:
     if kind == OperationKind.CREATE and old.request.get("ca_certificate"):
         raise ConflictError(
             say("The key of your CA was deleted when the create was rolled back."),
@@ -148,7 +146,7 @@ def _retry_without_cluster(
         return create_cluster(actor, ClusterRequest.from_json(old.request))
     if kind == OperationKind.PROVE:
         return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
-    if kind == OperationKind.REWIND and old.cluster:
+    if kind == OperationKind.REWIND:
         return retry_rewind(actor, old)
     name = old.cluster_name
     raise ConflictError(

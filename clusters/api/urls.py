@@ -95,6 +95,7 @@ _ROUTES = [
         ("export/", import_export.Export, "export"),
         ("snapshots/", snapshots.ClusterSnapshots, "cluster_snapshots"),
         ("snapshots/schedule/", snapshots.Schedule, "snapshot_schedule"),
+        ("restore-window/", snapshots.RestoreWindow, "restore_window"),
         ("undo-restore/", snapshots.UndoRestore, "undo_restore"),
         ("recover/", snapshots.Recover, "recover_cluster"),
         ("connection/", external_connection.Connection, "connection"),

@@ -1,6 +1,7 @@
 """Object store clients for S3 buckets and folders, and folder listing."""
 
 import os
+import threading
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -26,6 +27,7 @@ UPLOAD_TIMEOUT = timedelta(minutes=15)
 # A short outage should cost one part, not the whole upload.
 UPLOAD_RETRIES = 10
 _RETRIES = 2
+_environment_lock = threading.Lock()
 
 
 def open_bucket_store(
@@ -65,7 +67,7 @@ def open_bucket_store(
             "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
             "backoff": {"init_backoff": timedelta(seconds=1)},
         }
-    with translate_store_errors(), _without_aws_variables():
+    with translate_store_errors(), _environment_lock, _without_aws_variables():
         return S3Store(
             location.bucket,
             prefix=location.prefix or None,

@@ -1,4 +1,4 @@
-"""Write an etcd database as it was at an earlier revision, from a snapshot's history.
+"""Write an etcd database as it was at a revision, from a snapshot and later changes.
 
 The result is compacted at the revision before the target: all history could exceed the
 quota, and a delete at the target must stay for etcd to find its revision. Sources:
@@ -8,11 +8,11 @@ https://github.com/etcd-io/etcd, `server/storage/mvcc/hash.go` for HashKV and
 
 import mmap
 import sqlite3
-from collections.abc import Callable, Iterator
+import struct
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
-from itertools import takewhile
-from typing import IO
+from typing import IO, Any
 
 import google_crc32c
 
@@ -20,7 +20,14 @@ from clusters.backups.bbolt import DamagedDatabaseError, Database, newest_meta
 from clusters.backups.bbolt_writer import DatabaseWriter, Entry
 from clusters.backups.contents import iter_revisions
 from clusters.core.backups.rewind import DEFAULT_LEASE_TTL
+from clusters.core.keyspace.results import KeyValue
 
+# Reads a change log as `ChangeLogFolder.read_events` does, and adds the TTLs of leases.
+Changes = Callable[[dict[int, int]], Iterable[tuple[float, int, Any]]]
+# An entry's name and key, whether it is a put, and where its value is.
+_Change = tuple[bytes, bytes, bool, mmap.mmap | bytes, int, int]
+
+_NAME = struct.Struct(">qcq")
 _COMPACTION_MARKS = (b"scheduledCompactRev", b"finishedCompactRev")
 _PACE_ENTRIES = 10_000
 # The flags of an entry: it is in the new file; it is a key's value at the target.
@@ -43,76 +50,114 @@ class CompactedError(Exception):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rewound:
-    """What etcd must report for the new file, and the number of leases added to it."""
+    """What etcd must report for the new file."""
 
     compact_revision: int
     keys: int
     hash_kv: int
-    added_leases: int
 
 
 def rewind_database(
-    source: mmap.mmap, target: IO[bytes], revision: int, pace: Callable[[], None]
+    source: mmap.mmap,
+    target: IO[bytes],
+    revision: int,
+    pace: Callable[[], None],
+    changes: Changes = lambda _: (),
 ) -> Rewound:
-    """Write the database at `revision`, which the source must have reached.
+    """Write the database at `revision`, which the source or its `changes` must have.
 
     `pace` is called often and may raise. Raises CompactedError or DamagedDatabaseError.
     """
-    meta = newest_meta(source)
-    if meta is None or len(source) < meta.size:
-        raise DamagedDatabaseError
-    database = Database(source, meta)
-    buckets = database.buckets()
-    if not buckets.keys() >= {b"key", b"meta", b"lease"}:
-        raise DamagedDatabaseError
-    settings = dict(_read_bucket(database, buckets[b"meta"]))
-    first = max(int.from_bytes(settings.pop(m, b"")[:8]) for m in _COMPACTION_MARKS)
-    if revision < first:
-        raise CompactedError(first)
-    history = _History(database, buckets[b"key"], revision, first, pace)
+    history = _History(source, revision, pace, changes)
+    history.compact(max(revision - 1, history.first))
+    database, buckets, settings = history.database, history.buckets, history.settings
     if history.compacted:
         mark = history.compacted.to_bytes(8) + b"_" + bytes(8)
         settings |= dict.fromkeys(_COMPACTION_MARKS, mark)
-    writer = DatabaseWriter(target, meta.page_size)
+    writer = DatabaseWriter(target, history.page_size)
     writer.add_bucket(b"key", history.select())
     # etcd never expires a key whose lease it does not know.
     leases = dict(_read_bucket(database, buckets[b"lease"]))
-    added = [entry for entry in map(_lease, history.leases) if entry[0] not in leases]
+    used = (_lease(one, history.ttls.get(one, 0)) for one in history.leases)
+    added = [entry for entry in used if entry[0] not in leases]
     replaced = {
         b"meta": sorted(settings.items()),
         b"lease": sorted([*leases.items(), *added]),
-        b"alarm": [],  # they are about the later data
+        b"alarm": [],  # they are about other data
     }
     for name in sorted(buckets.keys() - {b"key"}):
         entries = replaced.get(name, _read_bucket(database, buckets[name]))
         writer.add_bucket(name, entries)
     writer.finish()
     return Rewound(
-        compact_revision=history.compacted,
-        keys=history.keys,
-        hash_kv=history.hash_kv,
-        added_leases=len(added),
+        compact_revision=history.compacted, keys=history.keys, hash_kv=history.hash_kv
     )
 
 
+def compute_hash(
+    source: mmap.mmap,
+    revision: int,
+    compacted: int,
+    pace: Callable[[], None],
+    changes: Changes,
+) -> int:
+    """Return the HashKV at `revision` of a member that was compacted at `compacted`."""
+    history = _History(source, revision, pace, changes)
+    history.compact(compacted)
+    for _entry in history.select():
+        pass
+    return int(history.hash_kv)
+
+
+def find_key(
+    source: mmap.mmap, key: bytes, revision: int, changes: Changes
+) -> KeyValue | None:
+    """Return the key as it was at a revision, if it existed."""
+    from clusters.etcd.compat import etcdrpc
+    from clusters.etcd.keyspace.values import to_value
+
+    history, found = _History(source, revision, lambda: None, changes), b""
+    for _, own_key, is_put, data, start, end in history.read():
+        if own_key == key:
+            found = data[start:end] if is_put else b""
+    kv = etcdrpc.KeyValue.FromString(found)
+    return to_value(kv, revision, kv.value) if found else None
+
+
 class _History:
-    """The `key` bucket up to a revision. Read `select` to its end for the totals."""
+    """The `key` bucket and later changes up to a revision.
+
+    Call `compact`, then read `select` to its end for the totals.
+    """
 
     def __init__(
         self,
-        database: Database,
-        bucket: int,
+        source: mmap.mmap,
         revision: int,
-        first: int,
         pace: Callable[[], None],
+        changes: Changes,
     ) -> None:
-        self._database, self._bucket, self._pace = database, bucket, pace
-        self.compacted = max(revision - 1, first)
-        # An entry's name begins with its revision, so these compare as bounds.
-        self._end = (revision + 1).to_bytes(8)
-        self._uncompacted = (self.compacted + 1).to_bytes(8)
+        meta = newest_meta(source)
+        if meta is None or len(source) < meta.size:
+            raise DamagedDatabaseError
+        self.database, self.page_size = Database(source, meta), meta.page_size
+        self.buckets = self.database.buckets()
+        if not self.buckets.keys() >= {b"key", b"meta", b"lease"}:
+            raise DamagedDatabaseError
+        self.settings = dict(_read_bucket(self.database, self.buckets[b"meta"]))
+        marks = (self.settings.pop(name, b"")[:8] for name in _COMPACTION_MARKS)
+        self.first = self.compacted = max(map(int.from_bytes, marks))
+        if revision < self.first:
+            raise CompactedError(self.first)
+        self._revision, self._pace, self._changes = revision, pace, changes
         self.keys, self.hash_kv = 0, google_crc32c.value(b"key")
         self.leases: set[int] = set()
+        self.ttls: dict[int, int] = {}
+
+    def compact(self, revision: int) -> None:
+        if revision < self.first:
+            raise CompactedError(self.first)
+        self.compacted = revision
 
     def select(self) -> Iterator[Entry]:
         """Yield the entries that a compaction would leave."""
@@ -120,12 +165,16 @@ class _History:
 
         from clusters.etcd.compat import etcdrpc
 
-        flags, has_live = self._mark_entries()
-        for (name, _, _, start, end), flag in zip(self._read(), flags, strict=True):
-            is_uncompacted = name >= self._uncompacted
+        # An entry's name begins with its revision, so this compares as a bound.
+        uncompacted = (self.compacted + 1).to_bytes(8)
+        flags, has_live = self._mark_entries(uncompacted)
+        for (name, _, _, data, start, end), flag in zip(
+            self.read(), flags, strict=True
+        ):
+            is_uncompacted = name >= uncompacted
             if not (flag or is_uncompacted):
                 continue
-            value = self._database.data[start:end]
+            value = data[start:end]
             # Of the compacted entries, etcd hashes the live ones, or all if none is.
             if is_uncompacted or flag & _IS_LIVE or not has_live:
                 self.hash_kv = google_crc32c.extend(self.hash_kv, name + value)
@@ -138,15 +187,21 @@ class _History:
                 raise DamagedDatabaseError from error
             yield name, value
 
-    def _mark_entries(self) -> tuple[bytearray, bool]:
+    def read(self) -> Iterator[_Change]:
+        for number, change in enumerate(self._read_both()):
+            if not number % _PACE_ENTRIES:
+                self._pace()
+            yield change
+
+    def _mark_entries(self, uncompacted: bytes) -> tuple[bytearray, bool]:
         """Return each entry's flags, and whether any is live.
 
         A temporary database without a name on disk sorts the keys in bounded memory.
         """
         # `--bump-revision` writes an entry without a value, which etcd reads as a put.
         rows = (
-            (key, name < self._uncompacted, number << 1 | (is_put or start == end))
-            for number, (name, key, is_put, start, end) in enumerate(self._read())
+            (key, name < uncompacted, number << 1 | (is_put or start == end))
+            for number, (name, key, is_put, _, start, end) in enumerate(self.read())
         )
         has_live = False
         with closing(sqlite3.connect("")) as index:
@@ -163,12 +218,25 @@ class _History:
                     has_live = True
         return flags, has_live
 
-    def _read(self) -> Iterator[tuple[bytes, bytes, bool, int, int]]:
-        entries = iter_revisions(self._database, self._bucket)
-        for number, entry in enumerate(takewhile(lambda e: e[0] < self._end, entries)):
-            if not number % _PACE_ENTRIES:
-                self._pace()
-            yield entry
+    def _read_both(self) -> Iterator[_Change]:
+        """Yield the file's entries, then the changes that it does not have yet."""
+        after, data, name = (self._revision + 1).to_bytes(8), self.database.data, b""
+        for name, key, is_put, start, end in iter_revisions(
+            self.database, self.buckets[b"key"]
+        ):
+            if name >= after:
+                return
+            yield name, key, is_put, data, start, end
+        stored = max(int.from_bytes(name[:8]), self.first)
+        # Read to the end, where the last file's checksum is verified.
+        for _, position, event in self._changes(self.ttls):
+            kv = event.kv
+            if stored < (revision := kv.mod_revision) <= self._revision:
+                name, is_put = _NAME.pack(revision, b"_", position), not event.type
+                if not is_put:  # etcd stores a delete with only its key
+                    name, kv = name + b"t", type(kv)(key=kv.key)
+                value = kv.SerializeToString()
+                yield name, kv.key, is_put, value, 0, len(value)
 
 
 def _read_bucket(database: Database, bucket: int) -> Iterator[Entry]:
@@ -177,10 +245,10 @@ def _read_bucket(database: Database, bucket: int) -> Iterator[Entry]:
             yield key, database.data[start:end]
 
 
-def _lease(lease_id: int) -> Entry:
+def _lease(lease_id: int, ttl: int) -> Entry:
     """Return the entry of a lease: protobuf fields 1 and 2 are its ID and TTL."""
     unsigned = lease_id & _UINT64
-    message = b"\x08" + _varint(unsigned) + b"\x10" + _varint(DEFAULT_LEASE_TTL)
+    message = b"\x08" + _varint(unsigned) + b"\x10" + _varint(ttl or DEFAULT_LEASE_TTL)
     return unsigned.to_bytes(8), message
 
 

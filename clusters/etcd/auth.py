@@ -41,6 +41,8 @@ _UNKNOWN_CALLER_MESSAGES = (
     "auth: user not found",
     "auth: permission denied",
 )
+# They name no other user, so "not found" can only mean the caller.
+_ROOT_METHODS = ("/Compact", "/AuthStatus", "/UserList", "/RoleList")
 _STUBS = {
     "kvstub": "KVStub",
     "clusterstub": "ClusterStub",
@@ -220,7 +222,7 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
 def _is_unknown_caller(method: str, call: Any) -> bool:
     """Return whether a call that needs root rejected the certificate's user."""
     is_unknown = _error_message(call).endswith(_UNKNOWN_CALLER_MESSAGES)
-    return is_unknown and ("Maintenance/" in method or method.endswith("/Compact"))
+    return is_unknown and ("Maintenance/" in method or method.endswith(_ROOT_METHODS))
 
 
 def _with_token(details: Any, token: str, seconds: float | None) -> Any:

@@ -9,6 +9,7 @@ from clusters.models.certificate import (
     ClientCertificate,
     MemberCertificate,
 )
+from clusters.models.change_log import ChangeRecorder, ChangeSegment
 from clusters.models.check import Check
 from clusters.models.checkup import CheckupDismissal, CheckupEvidence
 from clusters.models.cluster import Cluster, Member, PortLease
@@ -48,6 +49,8 @@ __all__ = [
     "AuthEvent",
     "AuthObservation",
     "CertificateAuthority",
+    "ChangeRecorder",
+    "ChangeSegment",
     "Channel",
     "ChannelAlert",
     "Check",

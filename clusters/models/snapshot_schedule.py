@@ -6,6 +6,7 @@ from typing import ClassVar
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS
 from clusters.core.backups.retention import RetentionRule
 from clusters.models.cluster import Cluster
 from clusters.models.snapshot import Snapshot
@@ -30,6 +31,14 @@ class SnapshotSchedule(models.Model):
     )
     weekly = models.PositiveSmallIntegerField(
         _("weeks kept"), default=RetentionRule().weekly
+    )
+    continuous = models.BooleanField(
+        _("continuous backup"), default=False, db_default=False
+    )
+    window_hours = models.PositiveSmallIntegerField(
+        _("restore window (hours)"),
+        default=DEFAULT_WINDOW_HOURS,
+        db_default=DEFAULT_WINDOW_HOURS,
     )
     # When a user last saved it, in seconds since 1970. The snapshot folder records it
     # too, which reveals a database that was restored from an older backup.

@@ -17,7 +17,9 @@ _TIME = re.compile(
 _INVALID = say("Use a time such as 14:05Z, 2030-01-31 14:05:30+08:00 or 10m ago.")
 
 
-def parse_past_time(field: str, text: str, now: datetime, zone: str = "") -> datetime:
+def parse_past_time(
+    field: str, text: str, now: datetime, zone: str = "", *, allows_future: bool = False
+) -> datetime:
     """Return the time in UTC; raise SpecError unless it is unambiguous and past.
 
     `zone`, such as UTC+8, applies if the text has none. Without a date, it means today.
@@ -29,7 +31,7 @@ def parse_past_time(field: str, text: str, now: datetime, zone: str = "") -> dat
         moment = None
     if moment is None:
         raise field_error(field, "time_invalid", _INVALID)
-    if moment > now:
+    if moment > now and not allows_future:
         message = say(
             "{when} UTC is in the future. It is now {now} UTC.",
             when=format_time(moment.timestamp()),

@@ -10,6 +10,7 @@ from clusters.web.audit.pages import audit_log
 from clusters.web.auth import views as auth
 from clusters.web.backups import (
     destinations,
+    recorded_changes,
     recovery,
     restore,
     restore_commands,
@@ -166,6 +167,11 @@ urlpatterns = [
         "clusters/<slug:name>/snapshots/point-in-time/",
         rewind.rewind,
         name="snapshot_rewind",
+    ),
+    path(
+        "clusters/<slug:name>/changes/",
+        recorded_changes.changes,
+        name="cluster_changes",
     ),
     path(  # takes ?prefix= and ?snapshot=
         "clusters/<slug:name>/restore-keys/", restore_keys.compare, name="restore_keys"

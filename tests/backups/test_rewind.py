@@ -84,9 +84,13 @@ def rewind(source, revision):
     path = source.with_name("rewound.db")
     with source.open("rb") as file, map_file(file) as data, path.open("w+b") as target:
         rewound = rewind_database(data, target, revision, lambda: None)
-        target.seek(0)
-        target.write(hashlib.sha256(target.read()).digest())
-    return rewound, path
+    return rewound, with_checksum(path)
+
+
+def with_checksum(path):
+    with path.open("r+b") as file:
+        file.write(hashlib.sha256(file.read()).digest())
+    return path
 
 
 def read_keys(path):

@@ -102,7 +102,7 @@ def vault(cluster, tmp_path):
 
 
 def record_at_destination(epoch=HIGHER, installation=""):
-    files = destination_sync._open(Place.objects.get())
+    files = destination_sync.open_destination(Place.objects.get())
     files.save_epoch(installation or Installation.mark(), epoch)
 
 
@@ -413,7 +413,7 @@ def test_a_destination_gets_the_epoch_when_it_returns(vault):
     Place.objects.update(next_try_at=None)
     work()
 
-    files = destination_sync._open(Place.objects.get())
+    files = destination_sync.open_destination(Place.objects.get())
     assert files.read_epoch(Installation.mark()) == epoch
 
 

@@ -188,6 +188,7 @@ MATRIX = {
     "clusters/<slug:name>/snapshots/take/": POST,
     "clusters/<slug:name>/snapshots/schedule/": FORM,
     "clusters/<slug:name>/snapshots/point-in-time/": FORM,
+    "clusters/<slug:name>/changes/": READ,
     "clusters/<slug:name>/restore-keys/": FORM,
     "clusters/<slug:name>/restore-keys/diff/": {"get": OPERATOR},
     "snapshots/<uuid:snapshot_id>/restore-keys/": {"get": OPERATOR},
@@ -393,6 +394,7 @@ MATRIX = {
     },
     "api/v1/clusters/<str:name>/logs/": {"get": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
+    "api/v1/clusters/<str:name>/restore-window/": READ,
     "api/v1/clusters/<str:name>/snapshots/schedule/": {
         "get": VIEWER,
         "patch": Probe(OPERATOR, {"hours": 2}),

@@ -11,7 +11,7 @@ from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import Actor
-from clusters.models import SnapshotSchedule
+from clusters.models import ChangeRecorder, SnapshotSchedule
 from clusters.queries.backups.schedules import preview_schedule
 
 
@@ -23,7 +23,7 @@ def change_schedule(
     *,
     accept: Sequence[str] = (),
 ) -> None:
-    """Change `hours` (None disables the schedule), `hourly`, `daily` or `weekly`.
+    """Change `hours` (None disables the schedule), or another field of the schedule.
 
     Raises SpecError naming the snapshots that the new rule would delete, unless that
     warning is accepted.
@@ -37,6 +37,11 @@ def change_schedule(
         return
     rule = {"hourly": found.hourly, "daily": found.daily, "weekly": found.weekly}
     saved = {"version": timezone.now().timestamp(), "is_stale": False}
-    wanted = {"hours": found.hours, **rule, **saved}
-    rows.update_or_create(cluster=cluster, defaults=wanted)
+    log = {"continuous": found.continuous, "window_hours": found.window_hours}
+    wanted = {"hours": found.hours, **rule, **log, **saved}
+    schedule, _ = rows.update_or_create(cluster=cluster, defaults=wanted)
+    if found.continuous:
+        ChangeRecorder.objects.get_or_create(schedule=schedule)
+    else:
+        ChangeRecorder.objects.filter(schedule=schedule).delete()
     transaction.on_commit(enqueue_snapshot_maintenance)

@@ -11,11 +11,14 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.waiting import count_waiting_read
+from clusters.core.errors import PanelError
 from clusters.core.keyspace.diff import diff_values
+from clusters.core.keyspace.errors import REVISION_COMPACTED
 from clusters.core.keyspace.parameters import check_number, parse_key
 from clusters.core.keyspace.results import KeyDiff, KeyHistory, KeyValue
 from clusters.core.keyspace.wire import KeyRequest
-from clusters.queries.key_times import with_write_times
+from clusters.queries.backups.recorded_changes import read_recorded_value
+from clusters.queries.key_times import Deletion, describe_deletion, with_write_times
 
 
 @sensitive_variables()
@@ -23,19 +26,34 @@ from clusters.queries.key_times import with_write_times
 def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyValue:
     """Return the key at a revision, or at the current one for 0.
 
+    The change log supplies a compacted revision.
     `core.keyspace.formats.format_value` prepares the value for display.
     """
     cluster = find_cluster(name)
-    found = request_once(
-        cluster,
-        KeyRequest.VALUE,
-        KeyValue,
-        key=parse_key(key),
-        revision=check_number(revision, "revision"),
-    )
+    parsed, revision = parse_key(key), check_number(revision, "revision")
+    try:
+        found = request_once(
+            cluster, KeyRequest.VALUE, KeyValue, key=parsed, revision=revision
+        )
+    except PanelError as error:
+        is_compacted = error.code == REVISION_COMPACTED
+        if not (
+            is_compacted
+            and (recorded := read_recorded_value(cluster, parsed, revision))
+        ):
+            raise
+        found = recorded
     details = {"revision": found.mod_revision}
     record(actor, cluster=cluster, target=found.key, new=details)
     return found
+
+
+@action("key.history", Policy.READ_VALUES, cluster="name", target="key")
+def find_deletion(actor: Actor, name: str, key: str) -> Deletion | None:
+    """Find the last delete of an absent key in etcd's history or the change log."""
+    cluster, parsed = find_cluster(name), parse_key(key)
+    revision = request_once(cluster, KeyRequest.DELETION, int, key=parsed)
+    return describe_deletion(cluster, parsed, revision)
 
 
 @sensitive_variables()

@@ -33,7 +33,8 @@ class TakeSnapshotBody(StrictSerializer):
     at = StrictCharField(
         required=False,
         help_text="A time with its zone, such as `2030-01-31T14:05:30Z` or "
-        "`14:05+08:00`, or an age such as `10m ago`.",
+        "`14:05+08:00`, an age such as `10m ago`, or `latest` for the end of the "
+        "change log.",
     )
     revision = StrictIntegerField(required=False)
 

@@ -170,6 +170,13 @@ class ScheduleBody(StrictSerializer):
         required=False,
         help_text="Number of recent weeks for which one snapshot each is kept.",
     )
+    continuous = StrictBooleanField(
+        required=False,
+        help_text="Record every change, including short-lived secrets.",
+    )
+    window_hours = UnitDurationField(
+        unit=HOUR, required=False, help_text="Hours of changes to keep, at most 720."
+    )
     accept = StringListField(
         required=False,
         help_text="`snapshots_go`, to delete the snapshots that the error lists.",

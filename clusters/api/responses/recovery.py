@@ -33,6 +33,9 @@ class RecoveryAnswer(Answer):
     snapshot = SnapshotAnswer(
         allow_null=True, help_text="The source, if no member has data."
     )
+    recorded_revision = IntegerField(
+        allow_null=True, help_text="The change log takes `snapshot` to this revision."
+    )
     lost = CharField(help_text="The writes that may be missing afterwards.")
     risk = CharField(
         help_text="What the members on unreachable hosts can do until the panel "

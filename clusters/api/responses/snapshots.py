@@ -7,6 +7,11 @@ from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.queries.backups.destinations import DestinationRow
+from clusters.queries.backups.restore_window import (
+    GapView,
+    RangeView,
+    RestoreWindowView,
+)
 from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.backups.schedules import ScheduleView
 from clusters.queries.backups.snapshots import SnapshotRow
@@ -113,6 +118,28 @@ class RewindPreviewAnswer(Answer):
         "Writes in this many seconds before that time may be missing."
     )
     source = described("The snapshot to rewind. Empty: a new one is taken first.")
+
+
+@derived_from(RangeView)
+class RestoreRangeAnswer(Answer):
+    """A time in which each second can be restored."""
+
+
+@derived_from(GapView)
+class RestoreGapAnswer(Answer):
+    """The time between two ranges."""
+
+    has_revisions = described("Its revisions can be restored by number.")
+
+
+@derived_from(RestoreWindowView)
+class RestoreWindowAnswer(Answer):
+    """What a cluster's change log can restore, oldest first."""
+
+    problem = described("Why recording has stopped, if it has.")
+    verified_revision = described("The log last matched a snapshot's HashKV here.")
+    ranges = RestoreRangeAnswer(many=True)
+    gaps = RestoreGapAnswer(many=True)
 
 
 @derived_from(ScheduleView, exclude=["going", "problems"])

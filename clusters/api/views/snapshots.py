@@ -36,6 +36,7 @@ from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.recovery import RecoveryAnswer, RecoveryDryRunAnswer
 from clusters.api.responses.snapshots import (
     RestorePreviewAnswer,
+    RestoreWindowAnswer,
     RewindPreviewAnswer,
     ScheduleAnswer,
     SnapshotAnswer,
@@ -55,6 +56,7 @@ from clusters.models.cluster_scope import ClusterScope
 from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
+from clusters.queries.backups.restore_window import restore_window
 
 _CHUNK_BYTES = 1 << 18
 _PAGE = page_serializer(SnapshotAnswer)
@@ -141,6 +143,19 @@ class Schedule(ClusterApiView):
         accept = changes.pop("accept", ())
         actions.change_schedule(self.get_actor(), name, changes, accept=accept)
         return Response(serialize(ScheduleAnswer, queries.snapshot_schedule(name)))
+
+
+class RestoreWindow(ClusterApiView):
+    """The ranges and gaps of a cluster's change log."""
+
+    @extend_schema(
+        operation_id="show_restore_window",
+        summary="Show which times can be restored",
+        responses=RestoreWindowAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        return Response(serialize(RestoreWindowAnswer, restore_window(name)))
 
 
 class Snapshots(ApiView):

@@ -20,6 +20,8 @@ KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
 FOLDER = "snapshots"
 # Used in a definition instead of a key: the snapshot that the same operation takes.
 OWN_SNAPSHOT = "own"
+# Likewise, the point-in-time snapshot that the same operation writes.
+RECORDED_SNAPSHOT = "recorded"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
     "If a destination has a copy, move the .db file out of the snapshot folder and "
@@ -80,6 +82,7 @@ class Manifest:
 
     `rewind` is set for a point-in-time snapshot. Its `taken_at` is the time of its
     data, and its `members` are those of the snapshot from which it was written.
+    `change_log` is LOG/NUMBER for a base snapshot of that change log.
     """
 
     cluster: str
@@ -111,6 +114,7 @@ class Manifest:
     ports: list[list[int]] = field(default_factory=list)
     external: Mapping[str, Any] = field(default_factory=dict)
     rewind: Mapping[str, int] = field(default_factory=dict)
+    change_log: str = ""
     format: int = 1
 
     @property
@@ -136,7 +140,7 @@ class Manifest:
 
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
-        optional = ("external", "rewind")
+        optional = ("external", "rewind", "change_log")
         return {name: v for name, v in values.items() if v or name not in optional}
 
     @classmethod
@@ -188,6 +192,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
+    "change_log": lambda v: v is None or isinstance(v, str),
     "rewind": lambda v: (
         v is None
         or (
@@ -268,6 +273,8 @@ def describe_agreement(manifest: Manifest) -> Text:
 
 
 def _describe_rewind(manifest: Manifest) -> Text:
+    if manifest.rewind.get("source_revision", manifest.revision) < manifest.revision:
+        return say("from an earlier snapshot and the change log")
     if seconds := manifest.rewind.get("uncertain_seconds"):
         return say(
             "rewound; may lack the last {seconds} s before the requested time",

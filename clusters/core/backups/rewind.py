@@ -19,3 +19,16 @@ def describe_compacted(revision: int, *nearest: int) -> Text:
         revision=revision,
         choices=", ".join(str(choice) for choice in nearest if choice),
     )
+
+
+def describe_recorded_source(when: str) -> tuple[Text, Text]:
+    """Describe what a change log lacks; `when` is the time of its base snapshot."""
+    return say(
+        "The change log is applied to the snapshot of {when} UTC. Users and roles are "
+        "those of that snapshot.",
+        when=when,
+    ), say(
+        "Keys keep their lease IDs. A lease that ended before its TTL was recorded "
+        "gets a TTL of {seconds} s.",
+        seconds=DEFAULT_LEASE_TTL,
+    )

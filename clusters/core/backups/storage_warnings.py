@@ -4,6 +4,7 @@ from clusters.core.text import say
 
 FULL = "snapshots_full"
 CAPPED = "snapshots_capped"
+SHORTENED = "restore_window_shortened"
 SUSPENDED = "retention_suspended"
 
 # Label, description and advice for each code.
@@ -18,6 +19,14 @@ MESSAGES = {
         say(
             "In the last 24 hours, the disk cap deleted scheduled snapshots that the "
             "retention rule would have kept."
+        ),
+        say("Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB."),
+    ),
+    SHORTENED: (
+        say("restore window shortened"),
+        say(
+            "In the last 24 hours, the disk cap deleted changes that the restore "
+            "window would have kept."
         ),
         say("Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB."),
     ),

@@ -15,6 +15,7 @@ class KeyRequest(StrEnum):
     LIST = "keys.list"
     VALUE = "keys.value"
     HISTORY = "keys.history"
+    DELETION = "keys.deletion"
     LEASES = "keys.leases"
     SPACE = "keys.space"
     COUNT = "keys.count"

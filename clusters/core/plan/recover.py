@@ -8,12 +8,17 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.backups.manifest import OWN_SNAPSHOT
+from clusters.core.backups.manifest import OWN_SNAPSHOT, RECORDED_SNAPSHOT
 from clusters.core.observed import ObservedCluster, RunState
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
 from clusters.core.plan.paths import path_check_steps
-from clusters.core.plan.restore import collect_old_data, restore_phases, with_restore
+from clusters.core.plan.restore import (
+    collect_old_data,
+    restore_phases,
+    rewind_steps,
+    with_restore,
+)
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 
@@ -35,14 +40,16 @@ def get_changed_locations(
 def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition of the recovered cluster.
 
-    Its data comes from the surviving members, or from a snapshot if there are none.
+    Its data comes from the surviving members, or from a snapshot if there are none,
+    to which the change log is applied if the request has a `point`.
     Members with a new host or address get the locations in the request's `places`.
     """
     locations = request.get("places", {})
     members = (replace(m, **locations.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
-    target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
+    recorded = {"snapshot": RECORDED_SNAPSHOT} if "point" in request else {}
+    target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request, **recorded})
     renumbered = tuple(
         (new.name, new.published_address)
         for old, new in zip(spec.members, target.members, strict=True)
@@ -63,7 +70,9 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     ]
     pulls, *restore = restore_phases(spec, observed)
     unproven = [m for m in spec.peers if _needs_path_check(spec, m, observed)]
-    return in_phases((checks, pulls, path_check_steps(spec, unproven), *restore))
+    steps = rewind_steps(spec, observed) if spec.snapshot == RECORDED_SNAPSHOT else ()
+    paths = path_check_steps(spec, unproven)
+    return in_phases((checks, pulls, paths, *([step] for step in steps), *restore))
 
 
 def _needs_path_check(

@@ -51,9 +51,13 @@ def plan_rewind(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan a point-in-time snapshot from `spec.snapshot`, or else from a new one."""
     cause = say("no stored snapshot has the revision")
     save = [] if spec.snapshot else [_cluster_step(spec, StepKind.SAVE_HISTORY, cause)]
+    return in_sequence([*save, *rewind_steps(spec, observed)])
+
+
+def rewind_steps(spec: ClusterSpec, observed: ObservedCluster) -> list[Step]:
     cause = say("later revisions are left out")
     rewind = _cluster_step(spec, StepKind.REWIND_SNAPSHOT, cause)
-    return in_sequence([*save, rewind, *plan_verification(spec, observed)])
+    return [rewind, *plan_verification(spec, observed)]
 
 
 def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:

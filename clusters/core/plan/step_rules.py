@@ -168,7 +168,9 @@ STEPS: dict[str, StepRules] = {
         timeout_seconds=_COPY,
     ),
     StepKind.REWIND_SNAPSHOT: StepRules(
-        say("Rewind the snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
+        say("Write the point-in-time snapshot of {name}"),
+        _MEMBERS,
+        timeout_seconds=_COPY,
     ),
     StepKind.VERIFY_SNAPSHOT: StepRules(
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY

@@ -7,12 +7,14 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
+from typing import Any
 
 from django.db import InterfaceError, OperationalError
+from django.db.models import QuerySet
 from django.utils import timezone
 
+from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import UNSUPPORTED
-from clusters.backups.epoch_records import EpochDestination
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.engine import epochs
@@ -27,10 +29,14 @@ from clusters.engine.backups.copier import (
 from clusters.engine.backups.copy_index import unwritten_pins
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
+from clusters.engine.backups.segment_copies import (
+    SegmentCopier,
+    pending_segment_downloads,
+)
 from clusters.engine.error_isolation import ignore_errors_if_deleted
 from clusters.engine.lease.owner import current_owner, is_dead
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
-from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
 from clusters.models.encryption import DecryptionError
 from clusters.models.panel_state import get_panel_state, may_make_changes
 
@@ -41,6 +47,8 @@ LEASE = timedelta(seconds=60)
 LIST_INTERVAL = timedelta(minutes=10)
 # One bad snapshot must not block the rest; after this many, blame the destination.
 _MAX_FAILED_COPIES = 3
+# A recorder uploads its segments itself, unless it has stopped or fails to.
+_SEGMENT_GRACE_SECONDS = 30
 _MAX_FAILURE_COUNT = 10_000  # the column is a small integer
 _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 
@@ -63,17 +71,22 @@ def _is_busy(destination: Place, now: datetime) -> bool:
 
 
 def _is_due(destination: Place, now: datetime) -> bool:
-    if pending_downloads(destination).exists() and _may_fetch(destination, now):
+    downloads = (pending_downloads(destination), pending_segment_downloads(destination))
+    is_wanted = any(rows.exists() for rows in downloads)
+    if is_wanted and _may_fetch(destination, now):
         return True
     if destination.next_try_at is not None and destination.next_try_at > now:
         return False
-    if _is_listing_stale(destination) or pending_downloads(destination).exists():
+    if _is_listing_stale(destination) or is_wanted:
         return True
     state = get_panel_state()
     work = (
         pending_uploads(destination),
         pending_deletions(destination),
         unwritten_pins(destination),
+        ChangeSegment.pending_uploads(destination).filter(
+            until__lt=now.timestamp() - _SEGMENT_GRACE_SECONDS
+        ),
     )
     return state.may_make_changes and (
         destination.epoch < state.epoch
@@ -189,7 +202,7 @@ class _Sync:
         destination, interrupter = self._destination, Interrupter(self._must_go)
         wanted = list(pending_downloads(destination).select_related("snapshot"))
         with interrupter.polling():
-            files = _open(destination)
+            files = open_destination(destination)
             _update_destination(
                 destination,
                 on_panel_disk=files.shares_disk_with(self._catalog.folder.root),
@@ -199,11 +212,17 @@ class _Sync:
                     SnapshotCopier(
                         destination, files, self._catalog, interrupter
                     ).download(copy.snapshot)
+            self._repeat(self._segments(files).download, interrupter)
         # A newly requested download interrupts even a running upload.
         newly_wanted = pending_downloads(destination).exclude(
             pk__in=[copy.pk for copy in wanted]
         )
-        interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
+        requests: list[QuerySet[Any]] = [newly_wanted]
+        if not self._errors:
+            requests.append(pending_segment_downloads(destination))
+        interrupter = Interrupter(
+            lambda: self._must_go() or any(rows.exists() for rows in requests)
+        )
         with interrupter.polling():
             home = self._catalog.folder.root.parent
             may_write = partial(self._may_write, files)
@@ -212,18 +231,21 @@ class _Sync:
                 SnapshotCopier(destination, files, self._catalog, interrupter),
                 ArchiveSync(destination, files, interrupter, home, may_write),
             )
+            segments = self._segments(files)
+            self._repeat(lambda: may_make_changes() and segments.update(), interrupter)
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
 
     def _update(
-        self, files: EpochDestination, copier: SnapshotCopier, archives: ArchiveSync
+        self, files: ChangeLogDestination, copier: SnapshotCopier, archives: ArchiveSync
     ) -> None:
         began = timezone.now()
         may_write = self._may_write(files)
         # Before the snapshots, so that none is offered for a restore without its keys.
         index_keys(self._destination, files)
         copier.index.refresh()
+        self._segments(files).index()
         archives.index()
         _update_destination(self._destination, listed_at=began)
         if not may_write:
@@ -253,7 +275,15 @@ class _Sync:
             with self._collect_errors():
                 archives.update()
 
-    def _may_write(self, files: EpochDestination) -> bool:
+    def _segments(self, files: ChangeLogDestination) -> SegmentCopier:
+        return SegmentCopier(self._destination, files, self._catalog.folder.root)
+
+    def _repeat(self, batch: Callable[[], bool], interrupter: Interrupter) -> None:
+        with self._collect_errors():
+            while batch():
+                interrupter.check()
+
+    def _may_write(self, files: ChangeLogDestination) -> bool:
         """Read the epoch, record the panel's, and return whether it makes changes."""
         if epochs.read_destination_epoch(self._destination, files):
             with self._collect_errors():  # deletions must still free a full disk
@@ -306,7 +336,7 @@ class _Sync:
             _record_failure(self._destination, error)
 
 
-def _open(destination: Place) -> EpochDestination:
+def open_destination(destination: Place) -> ChangeLogDestination:
     try:
         secrets = destination.secrets
     except DecryptionError as error:
@@ -321,7 +351,7 @@ def _open(destination: Place) -> EpochDestination:
                 "this destination and add it again."
             ),
         ) from error
-    files = EpochDestination(
+    files = ChangeLogDestination(
         destination.address, secrets, checksums=not destination.rejects_checksums
     )
     is_known = PlaceCopy.objects.filter(place=destination).exists()

@@ -17,7 +17,14 @@ from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
 from clusters.engine.health.cluster_id import get_expected_cluster_id
-from clusters.models import Cluster, Event, Operation, Snapshot, SnapshotSchedule
+from clusters.models import (
+    ChangeRecorder,
+    Cluster,
+    Event,
+    Operation,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.models.compiled import compiled_once
 from clusters.models.event import LogLine
 from clusters.models.operation import (
@@ -37,6 +44,7 @@ _RETRY_AFTER_FAILURE = timedelta(hours=1)
 # A user has acknowledged the failure.
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
+_RECORDING_SECONDS = 30
 _VERIFY_INTERVAL = timedelta(days=1)
 # How long the snapshot after a restore is tried, if it is preempted or fails.
 _RESTORE_FOLLOW_UP = timedelta(days=1)
@@ -54,7 +62,32 @@ def start_due_snapshots() -> int:
         for restore in _find_recent_restores(now)
         if restore.cluster and _is_serving(restore.cluster)
     )
-    return restored + _start_snapshots(_all_schedules(), now)
+    schedules = _all_schedules()
+    recorders = ChangeRecorder.objects.filter(
+        pk__in=[s.pk for s in schedules if s.continuous]
+    )
+    bases = sum(map(start_base_snapshot, recorders))
+    return restored + bases + _start_snapshots(schedules, now)
+
+
+def start_base_snapshot(recorder: ChangeRecorder) -> bool:
+    """Start the snapshot that a change log needs, if it is being recorded."""
+    now, kind = timezone.now(), OperationKind.SNAPSHOT
+    is_recording = now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
+    if not is_recording or recorder.has_current_base():
+        return False
+    cluster = recorder.schedule.cluster
+    latest = cluster.operations.filter(kind=kind).first()
+    # A snapshot from before the request, also a failed one, is no reason to wait.
+    is_attempt = latest and latest.request.get("base_of") == recorder.base_tag
+    if latest and is_attempt and now - latest.created_at < _get_base_delay(latest):
+        return False
+    reason = say("The change log needs a base snapshot.")
+    return _start_operation(cluster, kind, {"base_of": recorder.base_tag}, reason)
+
+
+def _get_base_delay(latest: Operation) -> timedelta:
+    return _RETRY_AFTER_PREEMPTION * (5 if latest.state in FAILED_STATES else 1)
 
 
 def continue_restore(finished: uuid.UUID) -> bool:

@@ -72,6 +72,7 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.LIST: tree.list_keys,
         KeyRequest.VALUE: values.read_value,
         KeyRequest.HISTORY: values.read_history,
+        KeyRequest.DELETION: values.find_deletion,
         KeyRequest.LEASES: leases.list_leases,
         KeyRequest.SPACE: space.measure_space,
         KeyRequest.COUNT: writes.count_prefix,

@@ -27,7 +27,7 @@ def _get_machine_id() -> str:
 
 def current_owner() -> str:
     """Return the owner ID of this process."""
-    return _build_owner_id(os.getpid())
+    return owner_of(os.getpid())
 
 
 def is_dead(owner: str) -> bool:
@@ -38,7 +38,7 @@ def is_dead(owner: str) -> bool:
     if parts[1] != _get_boot_id():
         return True
     pid = int(parts[2])
-    return _build_owner_id(pid) != owner or _is_zombie(pid)
+    return owner_of(pid) != owner or _is_zombie(pid)
 
 
 def is_alive(owner: str) -> bool:
@@ -46,7 +46,8 @@ def is_alive(owner: str) -> bool:
     return owner.startswith(f"{_get_machine_id()}|") and not is_dead(owner)
 
 
-def _build_owner_id(pid: int) -> str:
+def owner_of(pid: int) -> str:
+    """Return the owner ID of a process on this machine; "" if it has exited."""
     try:
         return f"{_get_machine_id()}|{_get_boot_id()}|{pid}|{_get_start_time(pid)}"
     except (FileNotFoundError, ProcessLookupError, psutil.NoSuchProcess):

@@ -9,10 +9,12 @@ from typing import Any
 from django.db import transaction
 
 from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.change_log import SEGMENT_FOLDER
 from clusters.core.backups.manifest import Manifest, SnapshotReason
 from clusters.core.backups.retention import key_drops
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
+from clusters.engine.snapshot_catalog.change_logs import LogRetention, index_segments
 from clusters.engine.snapshot_catalog.retention import apply_retention
 from clusters.engine.snapshot_catalog.stale_schedules import (
     find_unlisted_copies,
@@ -64,8 +66,12 @@ class SnapshotCatalog:
 
         Nothing else writes snapshots of this cluster while the operation runs.
         """
+        return self.find_by_writer(operation, self.cluster_uuid(cluster_name))
+
+    def find_by_writer(self, operation: str, cluster_uuid: str) -> Manifest | None:
+        """Do as `find_by_operation`, also for a cluster that the panel lacks."""
         require_folder(self.folder.root)
-        self._remove_partial_files(idle=self.cluster_uuid(cluster_name))
+        self._remove_partial_files(idle=cluster_uuid)
         self.index()
         row = Snapshot.objects.filter(manifest__operation=operation).first()
         return Manifest.from_json(row.manifest) if row else None
@@ -147,6 +153,8 @@ class SnapshotCatalog:
         self.folder.uploads.clean_up()
         self._remove_partial_files()
         self.index()
+        with _logging_failure(SEGMENT_FOLDER):
+            index_segments(self.folder.root)
         if not may_make_changes():
             return
         self._apply_pending_changes()  # frees a full disk before anything is written
@@ -155,7 +163,10 @@ class SnapshotCatalog:
         mark_stale_schedules(self.folder.root)
         clusters = load_snapshots_by_cluster()
         self._record_key_drops(clusters)
-        apply_retention(clusters, self.max_bytes, undecided)
+        logs = LogRetention(self.folder.root)
+        with _logging_failure(SEGMENT_FOLDER):
+            logs.expire()
+        apply_retention(clusters, self.max_bytes, logs, undecided)
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:
@@ -253,7 +264,11 @@ class SnapshotCatalog:
         if not unfinished:
             return
         running = Operation.objects.filter(state__in=ACTIVE_STATES)
-        busy = {str(pk) for pk in running.values_list("cluster", flat=True)} - {idle}
+        # An operation without a cluster writes beside its source.
+        subjects = running.values_list("cluster", "request__snapshot")
+        busy = {str(one).partition("/")[0] for pair in subjects for one in pair} - {
+            idle
+        }
         downloading = Snapshot.objects.filter(wanted_here=True).values_list(
             "key", flat=True
         )

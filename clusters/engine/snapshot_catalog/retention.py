@@ -1,13 +1,14 @@
 """Apply retention and the disk cap to the snapshot index."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from django.db import transaction
 from django.utils import timezone
 
 from clusters.core.backups.manifest import SnapshotReason
-from clusters.core.backups.retention import select_expired, select_over_cap
-from clusters.core.backups.storage_warnings import CAPPED, FULL, SUSPENDED
+from clusters.core.backups.retention import select_expired, select_over_cap, total_size
+from clusters.core.backups.storage_warnings import CAPPED, FULL, SHORTENED, SUSPENDED
+from clusters.engine.snapshot_catalog.change_logs import LogRetention, measure_logs
 from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
 from clusters.models.snapshot_capacity import (
     SnapshotCapacity,
@@ -19,28 +20,31 @@ _CAPPED_WARNING_SECONDS = 24 * 3600
 
 
 def apply_retention(
-    clusters: SnapshotsByCluster, max_bytes: int, undecided: Collection[str] = ()
+    clusters: SnapshotsByCluster,
+    max_bytes: int,
+    logs: LogRetention,
+    undecided: Collection[str] = (),
 ) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
-    Those in `undecided` do not expire.
+    It shortens the change logs first. Their bases and `undecided` do not expire.
     """
-    now = timezone.now()
+    now, kept = timezone.now(), {*undecided, *logs.base_keys}
     expired = {
         one.key
         for row in SnapshotSchedule.objects.filter(is_stale=False)
         for one in select_expired(
             clusters.get(str(row.pk), ()), row.rule, now.timestamp()
         )
-        if one.key not in undecided
+        if one.key not in kept
     }
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()
-    over = {
-        one.key
-        for one in select_over_cap(remaining, max_bytes, now.timestamp(), exempt)
-    }
+    room = max_bytes - sum(map(total_size, remaining.values()))
+    shortened = set(logs.shorten(room, max_bytes))
+    room = max_bytes - measure_logs()
+    over = {o.key for o in select_over_cap(remaining, room, now.timestamp(), exempt)}
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
     lost = over - copied
@@ -49,9 +53,8 @@ def apply_retention(
     deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
     deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
-    _record_warnings(
-        _find_full_clusters(SnapshotCapacity(remaining, max_bytes)), capped
-    )
+    full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
+    _record_warnings(full, {CAPPED: capped, SHORTENED: shortened})
 
 
 def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
@@ -64,7 +67,9 @@ def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
 
 
 @transaction.atomic
-def _record_warnings(full: Collection[str], capped: Collection[str]) -> None:
+def _record_warnings(
+    full: Collection[str], losses: Mapping[str, Collection[str]]
+) -> None:
     now = timezone.now().timestamp()
     before = Installation.objects.select_for_update().get().snapshot_warnings
     stale = [str(row.pk) for row in SnapshotSchedule.objects.filter(is_stale=True)]
@@ -72,10 +77,11 @@ def _record_warnings(full: Collection[str], capped: Collection[str]) -> None:
         code: {cluster: before.get(code, {}).get(cluster, now) for cluster in clusters}
         for code, clusters in ((FULL, full), (SUSPENDED, stale))
     }
-    warnings[CAPPED] = {
-        cluster: at
-        for cluster, at in before.get(CAPPED, {}).items()
-        if now - at < _CAPPED_WARNING_SECONDS
-    } | dict.fromkeys(capped, now)
+    for code, clusters in losses.items():
+        warnings[code] = {
+            cluster: at
+            for cluster, at in before.get(code, {}).items()
+            if now - at < _CAPPED_WARNING_SECONDS
+        } | dict.fromkeys(clusters, now)
     if warnings != before:
         Installation.objects.update(snapshot_warnings=warnings)

@@ -8,7 +8,12 @@ from typing import Any
 from django.db.models import Max, QuerySet
 from django.utils import timezone
 
-from clusters.core.backups.manifest import OWN_SNAPSHOT, Manifest, SnapshotReason
+from clusters.core.backups.manifest import (
+    OWN_SNAPSHOT,
+    RECORDED_SNAPSHOT,
+    Manifest,
+    SnapshotReason,
+)
 from clusters.core.backups.revisions import MARGIN, unrecorded_bumps
 from clusters.core.errors import BackendError
 from clusters.core.health.watermark import RevisionWatermark
@@ -28,6 +33,7 @@ HIGHEST_REVISION_KEY = "highest_revision"
 # Placeholders in `ClusterSpec.snapshot`, and the step that takes the snapshot.
 TAKEN_BY = {
     OWN_SNAPSHOT: StepKind.TAKE_OFFLINE_SNAPSHOT,
+    RECORDED_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
     PRE_RESTORE_DATA: StepKind.SAVE_PREVIOUS_DATA,
 }
 

@@ -1,24 +1,26 @@
 """The steps that write a point-in-time snapshot."""
 
-import hashlib
 import tempfile
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import IO
 
-from clusters.backups.bbolt import DamagedDatabaseError, map_file
+from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.rewind import CompactedError, Rewound, rewind_database
-from clusters.backups.snapshot_keys import translate_read_errors
+from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups.change_log import GAP_CAUSES, LOG_DAMAGED, GapReason, Segment
 from clusters.core.backups.manifest import (
+    RECORDED_SNAPSHOT,
     Manifest,
     SnapshotReason,
     describe_snapshot,
 )
 from clusters.core.backups.rewind import describe_compacted
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, ConflictError, Unavailable
 from clusters.core.keyspace.errors import REVISION_COMPACTED
-from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
@@ -35,7 +37,9 @@ from clusters.engine.steps.snapshots import (
     cap_reached_failure,
     disk_full_failure,
 )
-from clusters.models import Operation
+from clusters.models import ChangeSegment, Operation
+from clusters.models.change_log import discard_damaged, load_window, require_local
+from clusters.models.snapshot_capacity import get_available_bytes
 
 _REASON = SnapshotReason.POINT_IN_TIME
 
@@ -58,10 +62,15 @@ class SaveHistory(TakeSnapshot):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RewindState:
-    """The finished snapshot, its source, and the operation's request."""
+    """The finished snapshot, its source, and the operation's request.
+
+    `segments` lead from the source to the revision; None if the log lacks some.
+    """
 
     written: Manifest | None
+    source_key: str
     source: Manifest | None
+    segments: Sequence[Segment] | None
     cluster_id: str
     revision: int
     data_time: float
@@ -69,37 +78,48 @@ class RewindState:
 
 
 class RewindSnapshot(StepHandler):
-    """Write the snapshot of an earlier revision from the history in a later one."""
+    """Write the snapshot of a revision from a later one, or with the change log."""
 
     def observe(self, job: Job) -> RewindState:
         catalog = job.backends.catalog
         request = Operation.objects.values_list("request", flat=True).get(
             pk=job.operation
         )
+        key = request["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
+        point, source = request.get("point", request), catalog.folder.manifest(key)
         names = ("cluster_id", "revision", "data_time", "uncertain_seconds")
         return RewindState(
-            written=catalog.find_by_operation(_writer(job), job.spec.name),
-            source=catalog.folder.manifest(_with_source(job).spec.snapshot),
-            **{name: request[name] for name in names},
+            written=catalog.find_by_writer(_writer(job), key.partition("/")[0]),
+            source_key=key,
+            source=source,
+            segments=_find_segments(source, point["revision"]) if source else None,
+            **{name: point[name] for name in names},
         )
 
     def evaluate(self, job: Job, observed: RewindState) -> Outcome | None:
         written, source = observed.written, observed.source
         if written:
-            return Done(message=describe_snapshot(written), result={"key": written.key})
+            result = {"key": written.key, "keys": written.keys}
+            return Done(message=describe_snapshot(written), result=result)
         if source is None:
-            return await_download(_with_source(job))
-        if (
-            source.cluster_id != observed.cluster_id
-            or source.revision < observed.revision
-        ):
+            spec = replace(job.spec, snapshot=observed.source_key)
+            return await_download(replace(job, spec=spec))
+        is_replaced = not job.spec.snapshot and source.revision < observed.revision
+        if source.cluster_id != observed.cluster_id or is_replaced:
             return Failed(
                 code="data_replaced",
                 why=say("The cluster's data was replaced after the request."),
                 advice=say("Request the point-in-time snapshot again."),
                 touched=False,
             )
-        return _check_space(job, source)
+        if observed.segments is None:
+            return Failed(
+                code=LOG_DAMAGED,
+                why=GAP_CAUSES[GapReason.DAMAGED],
+                advice=say("Request it again, to see the nearest choices."),
+                touched=False,
+            )
+        return _check_files(job, source, observed.segments)
 
     def apply(self, job: Job, observed: RewindState) -> None:
         if (source := observed.source) is None:
@@ -109,18 +129,37 @@ class RewindSnapshot(StepHandler):
             translate_os_errors(catalog.folder.root),
             tempfile.TemporaryFile(dir=catalog.folder.root) as scratch,
         ):
-            rewound = _rewind(job, source, observed.revision, scratch)
+            rewound = _rewind(job, source, observed, scratch)
             manifest = _build_manifest(job, observed, source, rewound)
             catalog.save(manifest, stream_as_snapshot(job, scratch), job.guard)
 
 
-def _check_space(job: Job, source: Manifest) -> Failed | None:
+def _find_segments(source: Manifest, revision: int) -> list[Segment] | None:
+    if revision <= source.revision:
+        return []
+    log = source.change_log.partition("/")[0]
+    run = load_window(source.cluster_uuid).find_run(log, revision) if log else None
+    is_complete = run and run.start <= source.revision
+    return run.select(source.revision, revision) if run and is_complete else None
+
+
+def _check_files(
+    job: Job, source: Manifest, segments: Sequence[Segment]
+) -> Outcome | None:
+    try:
+        require_local(source.cluster_uuid, segments)
+    except ConflictError as error:
+        return NotYet(why=error.text, retry_in=1)
+    rows = ChangeSegment.of(source.cluster_uuid, segments)
+    size = source.size + sum(rows.values_list("size", flat=True))
+    catalog = job.backends.catalog
     # The file is written twice: its checksum needs the first pages, written last.
-    needed, free = 2 * source.size + DISK_NEEDED, job.backends.catalog.folder.free()
+    needed, free = 2 * size + DISK_NEEDED, catalog.folder.free()
     if free < needed:
         return disk_full_failure(needed, free)
-    capacity = job.backends.catalog.available_bytes(job.spec.name, _REASON)
-    if capacity < source.size:
+    capacity = get_available_bytes(source.cluster_uuid, catalog.max_bytes, _REASON)
+    # The disk cap never blocks a recovery.
+    if capacity < source.size and job.spec.snapshot != RECORDED_SNAPSHOT:
         return cap_reached_failure(source.size, max(capacity, 0))
     return None
 
@@ -130,27 +169,25 @@ def _writer(job: Job) -> str:
     return f"{job.operation}/{_REASON}"
 
 
-def _with_source(job: Job) -> Job:
-    key = job.spec.snapshot or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
-    return replace(job, spec=replace(job.spec, snapshot=key))
-
-
-def _rewind(job: Job, source: Manifest, revision: int, target: IO[bytes]) -> Rewound:
-    path = job.backends.catalog.folder.data(source.key)
-    with translate_read_errors(), path.open("rb") as file:
-        # Damaged values would otherwise get a valid checksum.
-        if hashlib.file_digest(file, "sha256").hexdigest() != source.sha256:
-            raise DamagedDatabaseError
-        try:
-            with map_file(file) as data, translate_os_errors(path.parent):
-                pace = partial(_check_stop, job)
-                return rewind_database(data, target, revision, pace)
-        except CompactedError as error:
-            raise BackendError(
-                describe_compacted(revision, error.revision),
-                code=REVISION_COMPACTED,
-                advice=say("Request that revision, or restore an earlier snapshot."),
-            ) from error
+def _rewind(
+    job: Job, source: Manifest, observed: RewindState, target: IO[bytes]
+) -> Rewound:
+    snapshots, revision = job.backends.catalog.folder, observed.revision
+    log = ChangeLogFolder(snapshots.root, source.cluster_uuid)
+    changes = partial(log.read_events, observed.segments or ())
+    try:
+        with open_intact(snapshots, source) as data:
+            pace = partial(_check_stop, job)
+            return rewind_database(data, target, revision, pace, changes)
+    except DamagedSegmentError as error:
+        discard_damaged(source.cluster_uuid, error.segment)
+        raise Unavailable(error.text, code=error.code) from error
+    except CompactedError as error:
+        raise BackendError(
+            describe_compacted(revision, error.revision),
+            code=REVISION_COMPACTED,
+            advice=say("Request that revision, or restore an earlier snapshot."),
+        ) from error
 
 
 def _check_stop(job: Job) -> None:
@@ -161,10 +198,10 @@ def _check_stop(job: Job) -> None:
 def _build_manifest(
     job: Job, observed: RewindState, source: Manifest, rewound: Rewound
 ) -> Manifest:
-    taken_at = datetime.fromtimestamp(observed.data_time, UTC)
+    taken_at = f"{datetime.fromtimestamp(observed.data_time, UTC):%Y-%m-%dT%H:%M:%SZ}"
     return replace(
         source,
-        taken_at=min(taken_at.strftime("%Y-%m-%dT%H:%M:%SZ"), source.taken_at),
+        taken_at=taken_at if source.change_log else min(taken_at, source.taken_at),
         revision=observed.revision,
         compact_revision=rewound.compact_revision,
         hash_kv=rewound.hash_kv,
@@ -175,8 +212,8 @@ def _build_manifest(
             "source_time": int(datetime.fromisoformat(source.taken_at).timestamp()),
             "source_revision": source.revision,
             "uncertain_seconds": observed.uncertain_seconds,
-            "added_leases": rewound.added_leases,
         },
+        change_log="",
         pinned=False,
         proof={},
         sequence=0,

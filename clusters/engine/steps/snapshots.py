@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
 
+from clusters.core.backups.change_log import get_etcd_id
 from clusters.core.backups.manifest import (
     Manifest,
     SnapshotReason,
@@ -30,7 +31,7 @@ from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots
-from clusters.models import Cluster, Operation
+from clusters.models import ChangeRecorder, Cluster, Operation
 from clusters.models.operation import OperationKind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
@@ -56,6 +57,7 @@ class SnapshotState:
     source: MemberSpec | None = None
     free: int = 0
     capacity: int = 0
+    recorder: ChangeRecorder | None = None
 
 
 class TakeSnapshot(StepHandler):
@@ -65,6 +67,9 @@ class TakeSnapshot(StepHandler):
         catalog = job.backends.catalog
         if manifest := catalog.find_by_operation(job.operation, job.spec.name):
             return SnapshotState(taken=manifest)
+        # Before the probe, so that no member of the same history is behind it.
+        recorders = ChangeRecorder.objects.filter(schedule__cluster__name=job.spec.name)
+        recorder = recorders.exclude(log="").first()
         reports: Mapping[str, MemberReport] = probe_with_retry(
             job, lambda report: report.reachable
         )
@@ -76,6 +81,7 @@ class TakeSnapshot(StepHandler):
             source=choose_snapshot_source(job.spec, reports, _get_failed_sources(job)),
             free=catalog.folder.free(),
             capacity=catalog.available_bytes(job.spec.name, _reason(job)),
+            recorder=recorder,
         )
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
@@ -163,7 +169,16 @@ def _build_manifest(
         ports=[[member.client_port, member.peer_port] for member in spec.voters],
         reason=_reason(job),
         operation=job.operation,
+        change_log=_find_base_tag(observed.recorder, report),
     )
+
+
+def _find_base_tag(recorder: ChangeRecorder | None, report: MemberReport) -> str:
+    """Return a tag if the member has the history that the change log records."""
+    if recorder is None or report.revision < recorder.revision:
+        return ""
+    is_same = get_etcd_id(recorder.log) == as_hex(report.cluster_id)
+    return recorder.base_tag if is_same else ""
 
 
 def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> None:

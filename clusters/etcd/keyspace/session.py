@@ -52,6 +52,7 @@ class KeySession(Closing):
     def __init__(self, client: EndpointClient, access: MemberAccess) -> None:
         self._client = client
         self._login = access.credentials.login
+        self._stubs: dict[str, Any] = {}
         self.revision = 0
 
     @property
@@ -82,12 +83,25 @@ class KeySession(Closing):
         request = etcdrpc.LeaseTimeToLiveRequest(ID=lease_id, keys=with_keys)
         return self._call(self._client.leasestub.LeaseTimeToLive, request)
 
-    def watch(self, requests: Iterable[Any], seconds: float) -> Any:
+    def call(self, service: str, method: str, request: Any, seconds: float) -> Any:
+        """Make another call, such as `Status` of the service `Maintenance`."""
+        if service not in self._stubs:
+            stub = getattr(etcdrpc, f"{service}Stub")
+            self._stubs[service] = stub(self._client.auth_channel)
+        return self._call(getattr(self._stubs[service], method), request, seconds)
+
+    def watch(
+        self, requests: Iterable[Any], seconds: float | None, *, is_parsed: bool = True
+    ) -> Any:
         """Open a watch stream, whose errors the caller passes to `translate`."""
         interceptor = self._client.auth_interceptor
         metadata = (*_REQUIRE_LEADER, *(interceptor.metadata if interceptor else ()))
-        stub = etcdrpc.WatchStub(self._client.channel)
-        return stub.Watch(requests, timeout=seconds, metadata=metadata)
+        watch = self._client.channel.stream_stream(
+            "/etcdserverpb.Watch/Watch",
+            etcdrpc.WatchRequest.SerializeToString,
+            etcdrpc.WatchResponse.FromString if is_parsed else None,
+        )
+        return watch(requests, timeout=seconds, metadata=metadata)
 
     def translate(self, message: str, status: str = "") -> BackendError:
         """Return the error for etcd's message and the name of its gRPC status."""
@@ -105,9 +119,11 @@ class KeySession(Closing):
     def close(self) -> None:
         self._client.close()
 
-    def _call(self, method: Any, request: Any) -> Any:
+    def _call(self, method: Any, request: Any, seconds: float = 0) -> Any:
         try:
-            return method(request, timeout=CALL_SECONDS, metadata=_REQUIRE_LEADER)
+            return method(
+                request, timeout=seconds or CALL_SECONDS, metadata=_REQUIRE_LEADER
+            )
         except grpc.RpcError as error:
             message = str(error.details() or "")
             raise self.translate(message, error.code().name) from error

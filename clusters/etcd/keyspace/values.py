@@ -17,7 +17,7 @@ from clusters.etcd.keyspace.tree import PAGE_SECONDS
 def read_value(session: KeySession, key: bytes, revision: int) -> KeyValue:
     """Return the key at a revision; 0 is the current one."""
     kv, revision = _read(session, key, revision)
-    value = _to_value(kv, revision, kv.value)
+    value = to_value(kv, revision, kv.value)
     ttl = session.lease(kv.lease).TTL if kv.lease else -1
     return value if ttl < 0 else replace(value, lease_ttl=ttl)
 
@@ -34,11 +34,41 @@ def read_history(session: KeySession, key: bytes, revision: int) -> KeyHistory:
             if error.code != errors.REVISION_COMPACTED:
                 raise
             return replace(history, versions=tuple(versions), is_compacted=True)
-        versions.append(_to_value(kv, revision, kv.value[:PREVIEW_BYTES]))
+        versions.append(to_value(kv, revision, kv.value[:PREVIEW_BYTES]))
         revision = kv.mod_revision - 1 if kv.version > 1 else 0
         is_full = len(versions) == HISTORY_PAGE_SIZE or time.monotonic() > deadline
         if is_full or not revision:
             return replace(history, versions=tuple(versions), next_revision=revision)
+
+
+def find_deletion(session: KeySession, key: bytes) -> int:
+    """Return the revision that deleted an absent key; 0 if none is found.
+
+    A watch of the history would delay other clients. The steps back grow instead, so
+    they can miss a key that existed for less than a tenth of the time since.
+    """
+    deadline = time.monotonic() + PAGE_SECONDS
+    absent, step, is_growing = session.revision, 1, True
+    while step and time.monotonic() < deadline:
+        try:
+            is_absent = (
+                absent > step
+                and not session.range(
+                    key, revision=absent - step, count_only=True
+                ).count
+            )
+            if absent > step == 1 and not is_absent:
+                return absent
+        except BackendError as error:
+            if error.code != errors.REVISION_COMPACTED:
+                raise
+            is_absent = False
+        if not is_absent:
+            step, is_growing = step // 2, False
+            continue
+        absent -= step
+        step = max((session.revision - absent) // 10, 1) if is_growing else step
+    return 0
 
 
 def _read(session: KeySession, key: bytes, revision: int) -> tuple[Any, int]:
@@ -48,7 +78,7 @@ def _read(session: KeySession, key: bytes, revision: int) -> tuple[Any, int]:
     return response.kvs[0], revision or response.header.revision
 
 
-def _to_value(kv: Any, revision: int, value: bytes) -> KeyValue:
+def to_value(kv: Any, revision: int, value: bytes) -> KeyValue:
     return KeyValue(
         key=key_to_text(kv.key),
         value=value,

@@ -1,6 +1,6 @@
 """Show or change the snapshot schedule and retention from the command line."""
 
-from argparse import Namespace
+from argparse import BooleanOptionalAction, Namespace
 from dataclasses import asdict
 
 from django.core.management.base import CommandParser
@@ -15,12 +15,19 @@ from clusters.management.durations import NEVER, interval
 from clusters.management.prompts import add_accept
 from clusters.queries import ScheduleView
 
+_FIELDS = ("hourly", "daily", "weekly", "continuous", "window_hours")
+
 
 class Command(PanelCommand):
     """Applies any given changes, then prints the schedule."""
 
     help = gettext_noop("Show or change the snapshot schedule and retention.")
-    examples = ("shop", "shop --every 1h --daily 14", "shop --every never")
+    examples = (
+        "shop",
+        "shop --every 1h --daily 14",
+        "shop --continuous",
+        "shop --every never",
+    )
     performs = actions.change_schedule
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -37,18 +44,32 @@ class Command(PanelCommand):
             ("weekly", _("keep one snapshot for each of the last N weeks")),
         ):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=text)
+        parser.add_argument(
+            "--continuous",
+            action=BooleanOptionalAction,
+            help=_("record every change, including short-lived secrets"),
+        )
+        parser.add_argument(
+            "--window",
+            dest="window_hours",
+            type=interval(HOUR),
+            metavar="HOURS",
+            help=_("hours of changes to keep"),
+        )
         add_accept(parser)
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
-        given = (args.every, args.hourly, args.daily, args.weekly)
+        given = (getattr(args, name) for name in ("every", *_FIELDS))
         return AccessLevel.VIEW if set(given) == {None} else self.access
 
     def run(self, args: Namespace) -> ExitCode:
         changes: dict[str, int | None] = {
             name: getattr(args, name)
-            for name in ("hourly", "daily", "weekly")
+            for name in _FIELDS
             if getattr(args, name) is not None
         }
+        if args.window_hours == NEVER:
+            changes["window_hours"] = 0  # refused with the valid range
         if args.every is not None:
             changes["hours"] = None if args.every == NEVER else args.every
         if changes:
@@ -68,4 +89,6 @@ def _describe_schedule(found: ScheduleView) -> str:
         "A snapshot is taken every %(hours)s h. Retention: %(hourly)s hourly, "
         "%(daily)s daily and %(weekly)s weekly."
     )
+    if found.continuous:
+        text += " " + _("Every change is recorded, and kept for %(window_hours)s h.")
     return text % asdict(found)

@@ -33,7 +33,7 @@ class Command(OperationStartCommand):
         parser.add_argument(
             "--at",
             metavar="TIME",
-            help=_("save the data of this time: 14:05Z, 14:05+08:00 or '10m ago'"),
+            help=_("save the data of this time: 14:05Z, '10m ago' or latest"),
         )
         parser.add_argument(
             "--revision",
@@ -61,9 +61,10 @@ class Command(OperationStartCommand):
             self.print_json(asdict(preview))
         if args.dry_run:
             return ExitCode.DONE
-        at = preview.requested_at.isoformat() if preview.requested_at else ""
+        at = preview.requested_at.isoformat() if preview.requested_at else at
+        shown = preview.revision if preview.requested_at else 0  # `latest` moves on
         operation = take_past_snapshot(
-            self.actor, args.name, at=at, revision=revision, shown=preview.revision
+            self.actor, args.name, at=at, revision=revision, shown=shown
         )
         return self.report_operation(args, operation)
 

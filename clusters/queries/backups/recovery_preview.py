@@ -27,12 +27,14 @@ from clusters.models import Host, Member, Snapshot
 from clusters.queries.backups.recovery_reports import describe_lost_writes
 from clusters.queries.backups.recovery_validation import (
     SurvivorSummary,
+    find_recovery_point,
     newest_snapshot,
     recovery_problems,
 )
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.past_times import format_time
 from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.texts import translate
 
@@ -86,12 +88,15 @@ class RecoveryView:
     risk: str = ""
     places: tuple[str, ...] = ()
     request: Mapping[str, Any] = field(default_factory=dict)
+    # The change log takes `snapshot` to this revision.
+    recorded_revision: int | None = None
 
     @property
     def fingerprint(self) -> str:
         """Return a value that changes with the data, new hosts and addresses."""
         survivors = ",".join(member.name for member in self.left)
         source = self.snapshot.id if self.snapshot else survivors
+        source += f"+{self.recorded_revision}" if self.recorded_revision else ""
         hosts = ",".join(
             filter(None, (m.goes_to or m.new_address for m in self.members))
         )
@@ -143,15 +148,26 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         can_return=len(startable) >= needed,
     )
     snapshot = None if remaining.has_data else newest_snapshot(cluster)
-    problems = tuple(recovery_problems(cluster, remaining, snapshot, relocation))
+    point = find_recovery_point(cluster, snapshot) if snapshot else None
+    if point and point.source:
+        snapshot = Snapshot.objects.get(key=point.source.key)
+    problems = tuple(recovery_problems(cluster, remaining, snapshot, relocation, point))
     target = (
         relocate_members(relocation) if all(p.can_accept for p in problems) else spec
     )
     problems += tuple(added_name_problems(spec, target, "hosts"))
     reached = RevisionWatermark.from_facts(observed_facts(cluster))
+    source = point or snapshot
     known_revision = (
-        snapshot.revision if snapshot else max((m.revision for m in members), default=0)
+        source.revision if source else max((m.revision for m in members), default=0)
     )
+    request = _build_request(relocation, target, members, reached, snapshot)
+    if point:
+        request["point"] = point.as_request()
+        request["found"] |= {
+            "revision": point.revision,
+            "taken_at": format_time(point.at),
+        }
     located = tuple(_with_location(member, spec, target) for member in members)
     return RecoveryView(
         cluster=name,
@@ -166,7 +182,8 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         lone_host=_single_host(spec, target),
         risk=_describe_risk(members, is_paused=cluster.hands_off),
         places=relocation.usable if relocation.moving_members else (),
-        request=_build_request(relocation, target, members, reached, snapshot),
+        request=request,
+        recorded_revision=point.revision if point else None,
     )
 
 

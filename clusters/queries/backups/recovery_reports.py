@@ -76,6 +76,8 @@ def recovery_report(name: str) -> RecoveryReport | None:
         return None  # older panel versions recorded less
     step = last.steps.filter(kind=StepKind.TAKE_OFFLINE_SNAPSHOT).first()
     data = step.result if step and "snapshot" not in last.request else found
+    for written in last.steps.filter(kind=StepKind.REWIND_SNAPSHOT):
+        data |= {"keys": written.result["keys"]}
     current_hosts = {member.name: member.host.name for member in cluster.members.all()}
     moved = last.request.get("places", {})
     return RecoveryReport(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from django.db.models import Q
 
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.rewind import describe_recorded_source
 from clusters.core.errors import Problem
 from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.members.relocation import Relocation
@@ -13,7 +14,10 @@ from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
+from clusters.queries.backups.recorded_points import find_continuation
 from clusters.queries.backups.restore_validation import in_place_problems
+from clusters.queries.backups.rewind_sources import RewindPoint
+from clusters.queries.past_times import format_time
 
 _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
@@ -54,11 +58,22 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
     return next(usable, ranked[0] if ranked else None)
 
 
+def find_recovery_point(cluster: Cluster, snapshot: Snapshot) -> RewindPoint | None:
+    """Return the newest recorded revision, unless it has failed its test restore."""
+    point = find_continuation(snapshot)
+    failed = cluster.operations.filter(
+        code__in=_DAMAGED_SNAPSHOT,
+        request__point__revision=point.revision if point else 0,
+    )
+    return None if failed.exists() else point
+
+
 def recovery_problems(
     cluster: Cluster,
     remaining: SurvivorSummary,
     snapshot: Snapshot | None,
     relocation: Relocation,
+    point: RewindPoint | None = None,
 ) -> Iterator[Problem]:
     """Yield the problems; `snapshot` is the source if no member has data."""
     name = cluster.name
@@ -78,7 +93,7 @@ def recovery_problems(
         yield Problem(field="name", code="can_return", text=text, can_accept=True)
     if snapshot is not None:
         yield from in_place_problems(cluster, snapshot)
-        yield _snapshot_warning(name, snapshot)
+        yield _snapshot_warning(name, snapshot, point)
     yield from relocation_problems(relocation)
     yield from _old_quorum_warnings(relocation, remaining.needed)
 
@@ -108,7 +123,9 @@ def _no_data_message(name: str, relocation: Relocation) -> Text:
     )
 
 
-def _snapshot_warning(name: str, snapshot: Snapshot) -> Problem:
+def _snapshot_warning(
+    name: str, snapshot: Snapshot, point: RewindPoint | None
+) -> Problem:
     text = say(
         "No member of {name} has reachable data. Recovery would use the newest "
         "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",
@@ -116,4 +133,15 @@ def _snapshot_warning(name: str, snapshot: Snapshot) -> Problem:
         when=snapshot.taken_at.strftime("%Y-%m-%d %H:%M"),
         keys=f"{Manifest.from_json(snapshot.manifest).keys:,}",
     )
+    if point:
+        source, leases = describe_recorded_source(
+            format_time(snapshot.taken_at.timestamp())
+        )
+        text = say(
+            "No member of {name} has reachable data. {timing} {source} {leases}",
+            name=name,
+            timing=point.timing,
+            source=source,
+            leases=leases,
+        )
     return Problem(field="name", code="from_snapshot", text=text, can_accept=True)

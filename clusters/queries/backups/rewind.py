@@ -1,20 +1,28 @@
 """Resolve a request for a point-in-time snapshot, and describe what it will hold."""
 
 import uuid
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db.models.functions import Now
-
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
-from clusters.core.backups.rewind import DEFAULT_LEASE_TTL
+from clusters.core.backups.restore_window import Run
+from clusters.core.backups.rewind import DEFAULT_LEASE_TTL, describe_recorded_source
 from clusters.core.errors import field_error
+from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.text import Text, say
-from clusters.models import Cluster, RevisionTime, Snapshot
+from clusters.models import Cluster, Installation, RevisionTime, Snapshot
+from clusters.models.change_log import load_window
+from clusters.models.clock import database_now
+from clusters.queries.backups.recorded_points import (
+    find_latest,
+    find_recorded_revision,
+    find_recorded_time,
+)
 from clusters.queries.backups.rewind_sources import RewindPoint, RewindSources
-from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
+from clusters.queries.backups.snapshots import SnapshotRow, get_snapshot, snapshot_rows
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.past_times import format_time, parse_past_time
 from clusters.queries.texts import translate
 
@@ -37,40 +45,94 @@ class RewindPreview:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RewindTarget:
-    """A request that is valid in itself; it has either a time or a revision."""
+    """A request that is valid in itself: a time, a revision, or neither for the latest.
 
-    at: datetime | None
-    revision: int
+    With a `base` snapshot, `cluster` may be None. `is_one_log` if the user chose it.
+    """
+
+    cluster: Cluster | None
+    base: Snapshot | None
+    is_one_log: bool = False
+    at: datetime | None = None
+    revision: int = 0
 
 
 def parse_target(
-    cluster: Cluster, at: str, revision: int | None, zone: str = ""
+    name: str, at: str, revision: int | None, snapshot: str = "", zone: str = ""
 ) -> RewindTarget:
+    target = find_subject(name, snapshot)
     if bool(at) == (revision is not None):
         text = say("Give either a time or a revision.")
         raise field_error("at", "time_or_revision", text)
+    if at.strip().lower() in {"latest", "newest"}:
+        return target
     if revision is None:
-        moment = parse_past_time("at", at, _read_clock(cluster), zone)
-        return RewindTarget(at=moment, revision=0)
+        return replace(target, at=parse_past_time("at", at, _read_clock(), zone))
     if not 1 <= revision <= _MAX_REVISION:
         text = say("Use a whole number of at least 1.")
         raise field_error("revision", "number_invalid", text)
-    return RewindTarget(at=None, revision=revision)
+    return replace(target, revision=revision)
 
 
-def find_point(cluster: Cluster, target: RewindTarget) -> RewindPoint:
+def find_subject(name: str, snapshot: str) -> RewindTarget:
+    """Without such a cluster, use the change log of the last one with this name."""
+    bases = Snapshot.taken.filter(
+        cluster_name=name, deleted_at=None, manifest__has_key="change_log"
+    )
+    cluster = Cluster.objects.filter(name=name).first()
+    if snapshot:
+        bases = bases.filter(pk=get_snapshot(snapshot).pk)
+    base = bases.first() if snapshot or cluster is None else None
+    if base is None:
+        return RewindTarget(cluster=find_cluster(name), base=None)
+    is_own = cluster and str(cluster.pk) == base.cluster_uuid
+    return RewindTarget(
+        cluster=cluster if is_own else None, base=base, is_one_log=bool(snapshot)
+    )
+
+
+def find_point(target: RewindTarget) -> RewindPoint:
     """Raise SpecError, with the nearest choices, if nothing has that data."""
-    rows = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    cluster, base = target.cluster, target.base
+    cluster_uuid = base.cluster_uuid if base else str(cluster and cluster.pk)
+    rows = Snapshot.taken.filter(cluster_uuid=cluster_uuid, deleted_at=None)
     stored = rows.order_by("-is_here", "-taken_at").values_list("manifest", flat=True)
     usable = (
         m for m in map(Manifest.from_json, stored) if m.is_verified or not m.proof
     )
     snapshots = sorted(usable, key=lambda manifest: not manifest.is_consistent)
-    now = _read_clock(cluster).timestamp()
-    sources = RewindSources(RevisionTime.read(cluster), snapshots, cluster.etcd_id, now)
+    window, now = load_window(cluster_uuid), _read_clock().timestamp()
+    times = RevisionTime.read(cluster) if cluster else RevisionTimes(())
+    sources = RewindSources(
+        times, snapshots, cluster.etcd_id if cluster else "", now, window
+    )
+    runs = [run for run in reversed(window.runs) if run.bases]
+    if base and target.is_one_log:
+        runs = [run for run in runs if base.manifest["change_log"].startswith(run.log)]
     if target.at:
-        return sources.find_time(target.at.timestamp())
-    return sources.find_revision(target.revision)
+        at = target.at.timestamp()
+        point = find_recorded_time(cluster_uuid, window, at) or sources.find_time(at)
+    elif target.revision:
+        point = _find_revision(cluster_uuid, target, runs, sources)
+    elif runs and (latest := find_latest(runs[0])):
+        point = latest
+    else:
+        text = say("There is no change log. Give a time or a revision.")
+        raise field_error("at", "no_change_log", text)
+    is_replaced = point.source and cluster and sources.is_replaced(point.source)
+    return replace(point, is_replaced=bool(is_replaced))
+
+
+def _find_revision(
+    cluster_uuid: str, target: RewindTarget, runs: Sequence[Run], sources: RewindSources
+) -> RewindPoint:
+    """Without a base, health checks tell which history has the number."""
+    point = None if target.base else sources.find_revision(target.revision)
+    if point:
+        tag = point.source.change_log if point.source else ""
+        runs = [run for run in runs if tag.startswith(run.log)]
+    found = (find_recorded_revision(cluster_uuid, run, target.revision) for run in runs)
+    return next(filter(None, found), point) or sources.find_revision(target.revision)
 
 
 def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
@@ -78,17 +140,20 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
         "A new snapshot is taken and rewound, unless etcd has compacted that revision. "
         "Users and roles are the current ones."
     )
-    if point.source:
-        source = say(
-            "The snapshot of {when} UTC is rewound. Users and roles are those of that "
-            "snapshot.",
-            when=format_time(datetime.fromisoformat(point.source.taken_at).timestamp()),
-        )
     leases = say(
         "Keys keep their lease IDs. A lease that has ended since gets a TTL of "
         "{seconds} s.",
         seconds=DEFAULT_LEASE_TTL,
     )
+    if point.source:
+        when = format_time(datetime.fromisoformat(point.source.taken_at).timestamp())
+        source = say(
+            "The snapshot of {when} UTC is rewound. Users and roles are those of that "
+            "snapshot.",
+            when=when,
+        )
+        if point.source.revision < point.revision:
+            source, leases = describe_recorded_source(when)
     return RewindPreview(
         revision=point.revision,
         requested_at=target.at,
@@ -100,13 +165,9 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
 
 def serialize_point(point: RewindPoint, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
-    return {
-        "snapshot": point.source.key if point.source else "",
-        "cluster_id": point.etcd_id,
-        "revision": point.revision,
+    return point.as_request() | {
         "requested_at": target.at.isoformat() if target.at else "",
-        "data_time": point.at,
-        "uncertain_seconds": point.uncertain_seconds,
+        "base": str(target.base.pk) if target.base and target.is_one_log else "",
     }
 
 
@@ -124,7 +185,6 @@ def _warnings(point: RewindPoint) -> Iterator[Text]:
         yield say("The members had different data when that snapshot was taken.")
 
 
-def _read_clock(cluster: Cluster) -> datetime:
+def _read_clock() -> datetime:
     """Return the database's time, by which health checks are timed."""
-    now: datetime = Cluster.objects.values_list(Now(), flat=True).get(pk=cluster.pk)
-    return now
+    return database_now(Installation.objects.filter(pk=Installation.mark()))

@@ -7,8 +7,10 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.backups.rewind import describe_compacted
 from clusters.core.errors import SpecError, field_error
@@ -16,6 +18,8 @@ from clusters.core.health.revision_times import MAX_UNCERTAINTY, RevisionTimes
 from clusters.core.keyspace.errors import FUTURE_REVISION, REVISION_COMPACTED
 from clusters.core.text import Text, say
 from clusters.queries.past_times import format_time
+
+_NO_WINDOW = RestoreWindow((), ())
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,6 +39,16 @@ class RewindPoint:
     timing: Text
     uncertain_seconds: int = 0
 
+    def as_request(self) -> dict[str, Any]:
+        """Return what the step that writes the snapshot needs."""
+        return {
+            "snapshot": self.source.key if self.source else "",
+            "cluster_id": self.etcd_id,
+            "revision": self.revision,
+            "data_time": self.at,
+            "uncertain_seconds": self.uncertain_seconds,
+        }
+
 
 class RewindSources:
     """A cluster's sightings, and the snapshots taken from it, best first."""
@@ -45,8 +59,9 @@ class RewindSources:
         snapshots: Sequence[Manifest],
         etcd_id: str,
         now: float,
+        window: RestoreWindow = _NO_WINDOW,
     ) -> None:
-        self._times, self._now = times, now
+        self._times, self._now, self._window = times, now, window
         self._current = (etcd_id, times.find_lineage(etcd_id, now))
         self._by_lineage: dict[tuple[str, float], list[Manifest]] = {self._current: []}
         for manifest in snapshots:
@@ -54,11 +69,17 @@ class RewindSources:
             start = times.place_snapshot(own_id, _taken_at(manifest), manifest.revision)
             self._by_lineage.setdefault((own_id, start), []).append(manifest)
 
+    def is_replaced(self, source: Manifest) -> bool:
+        return all(source.key != own.key for own in self._by_lineage[self._current])
+
     def find_time(self, at: float) -> RewindPoint:
         """Return the last revision known to exist then; raise SpecError without one."""
         seen, following = self._times.around(at)
         if seen is None:
-            raise _before_window_error(following.since if following else None)
+            recorded = (one.since for one in self._window.ranges if one.since > at)
+            starts = (*recorded, *([following.since] if following else ()))
+            ends = (one.until for one in self._window.ranges[-1:])
+            raise _before_window_error(min(starts, default=0), max(ends, default=0))
         missing = max(math.ceil(at - seen.until), 0)
         if missing > MAX_UNCERTAINTY:
             text = say(
@@ -79,7 +100,7 @@ class RewindSources:
             at=min(at, seen.until),
             source=source,
             is_replaced=lineage != self._current,
-            timing=_describe_time(at, seen.revision, missing),
+            timing=describe_time(at, seen.revision, missing),
             uncertain_seconds=missing,
         )
 
@@ -94,16 +115,16 @@ class RewindSources:
             source = self._find_snapshot(lineage, revision)
             if source or (may_be_live and self._may_be_live(lineage, revision)):
                 after, before = self._times.written_between(lineage[1], revision)
-                before = min(
-                    before or self._now, _taken_at(source) if source else math.inf
-                )
+                before = before or self._now
+                if source and revision <= source.revision:
+                    before = min(before, _taken_at(source))
                 return RewindPoint(
                     etcd_id=lineage[0],
                     revision=revision,
                     at=before,
                     source=source,
                     is_replaced=lineage != self._current,
-                    timing=_describe_revision(revision, after, before),
+                    timing=describe_revision(revision, after, before),
                 )
         if reached_at:
             raise self._compacted_error("revision", self._current, revision)
@@ -117,9 +138,9 @@ class RewindSources:
         self, lineage: tuple[str, float], revision: int
     ) -> Manifest | None:
         own = self._by_lineage.get(lineage, ())
-        return next(
-            (m for m in own if m.compact_revision <= revision <= m.revision), None
-        )
+        bases = {b.key for r in self._window.runs if (b := r.find_base(revision))}
+        having = (m for m in own if m.compact_revision <= revision <= m.revision)
+        return next((m for m in own if m.key in bases), next(having, None))
 
     def _may_be_live(self, lineage: tuple[str, float], revision: int) -> bool:
         """Return whether the cluster has the revision, unless it was just compacted."""
@@ -143,8 +164,13 @@ def _taken_at(manifest: Manifest) -> float:
     return datetime.fromisoformat(manifest.taken_at).timestamp() + 1
 
 
-def _before_window_error(first: float | None) -> SpecError:
+def _before_window_error(first: float, last: float) -> SpecError:
     text = say("No health check has seen the cluster's revision yet. Give a revision.")
+    if last:
+        text = say(
+            "The change log ends at {when} UTC. Choose that, or `latest`.",
+            when=format_time(last),
+        )
     if first:
         text = say(
             "The times of revisions are known from {when} UTC on. Choose a later time, "
@@ -154,7 +180,7 @@ def _before_window_error(first: float | None) -> SpecError:
     return field_error("at", "time_before_window", text)
 
 
-def _describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:
+def describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:
     if not uncertain_seconds:
         return say(
             "At {when} UTC, the cluster had exactly revision {revision}.",
@@ -171,7 +197,7 @@ def _describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:
     )
 
 
-def _describe_revision(revision: int, after: float | None, before: float) -> Text:
+def describe_revision(revision: int, after: float | None, before: float) -> Text:
     if after is None:
         return say(
             "Revision {revision} was written before {end} UTC.",

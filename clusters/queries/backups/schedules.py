@@ -6,10 +6,13 @@ from datetime import datetime
 
 from django.utils import timezone
 
+from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS
+from clusters.core.backups.restore_window import select_first_bases
 from clusters.core.backups.retention import RetentionRule, select_expired
 from clusters.core.errors import Problem
 from clusters.core.text import say, say_count
 from clusters.models import Snapshot, SnapshotSchedule
+from clusters.models.change_log import load_bases
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
 
@@ -31,6 +34,8 @@ class ScheduleView:
     hourly: int
     daily: int
     weekly: int
+    continuous: bool = False
+    window_hours: int = DEFAULT_WINDOW_HOURS
     next_at: datetime | None = None
     going: tuple[SnapshotRow, ...] = ()
     problems: tuple[Problem, ...] = field(default=())
@@ -51,6 +56,8 @@ def snapshot_schedule(name: str) -> ScheduleView:
         hourly=row.hourly,
         daily=row.daily,
         weekly=row.weekly,
+        continuous=row.continuous,
+        window_hours=row.window_hours,
         next_at=row.find_due_time() or cluster.created_at,
     )
 
@@ -64,13 +71,19 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
         daily=_value_or_current(changes, "daily", current.daily),
         weekly=_value_or_current(changes, "weekly", current.weekly),
     )
-    problems = tuple(_problems(hours, rule))
+    window = _value_or_current(changes, "window_hours", current.window_hours)
+    continuous = _value_or_current(
+        changes, "continuous", current.continuous and bool(hours)
+    )
+    problems = (*_problems(hours, rule), *_window_problems(hours, window, continuous))
     to_delete = () if problems or hours is None else _snapshots_to_delete(name, rule)
     return ScheduleView(
         hours=hours,
         hourly=rule.hourly,
         daily=rule.daily,
         weekly=rule.weekly,
+        continuous=bool(continuous),
+        window_hours=window,
         going=to_delete,
         problems=problems or tuple(_deletion_warnings(to_delete)),
     )
@@ -88,7 +101,8 @@ def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, .
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     taken = [row.as_taken() for row in snapshots]
     keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
-    return snapshot_rows(snapshots.filter(key__in=keys))
+    bases = select_first_bases(load_bases(str(cluster.pk)))
+    return snapshot_rows(snapshots.filter(key__in=set(keys) - bases))
 
 
 def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
@@ -99,6 +113,17 @@ def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
         if not 0 <= getattr(rule, name) <= MAX_RETAINED:
             text = say("Choose from 0 to {most}.", most=MAX_RETAINED)
             yield Problem(field=name, code="number_invalid", text=text)
+
+
+def _window_problems(
+    hours: int | None, window: int, continuous: int
+) -> Iterator[Problem]:
+    if not 1 <= window <= MAX_INTERVAL_HOURS:
+        text = say("Choose from 1 to {most} hours.", most=MAX_INTERVAL_HOURS)
+        yield Problem(field="window_hours", code="hours_invalid", text=text)
+    if continuous and hours is None:
+        text = say("Continuous backup needs scheduled snapshots.")
+        yield Problem(field="hours", code="schedule_required", text=text)
 
 
 def _deletion_warnings(to_delete: tuple[SnapshotRow, ...]) -> Iterator[Problem]:

@@ -21,6 +21,7 @@ from clusters.models import Cluster, Host, Installation, Operation, Place, Snaps
 from clusters.models.compiled import compiled_once
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.health.certificate_warnings import certificate_warnings
+from clusters.queries.health.change_log_warnings import change_log_warnings
 from clusters.queries.health.snapshot_failures import (
     describe_failure,
     snapshot_failures,
@@ -94,7 +95,7 @@ def find_warnings(
         *_paused_operations(clusters, running),
         *_unusable_hosts(remaining),
         *_superseded_members(remaining),
-        *_certificate_problems(remaining),
+        *_problems_by_id(remaining),
         *_unfinished_tls_changes(remaining, running),
         *_missing_backups(remaining),
         *_storage_problems(remaining),
@@ -140,9 +141,12 @@ def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
             yield affected[row.cluster_id], _from_host_warning(found)
 
 
-def _certificate_problems(clusters: Sequence[Cluster]) -> WarningIterator:
+def _problems_by_id(clusters: Sequence[Cluster]) -> WarningIterator:
     by_id = {cluster.pk: cluster for cluster in clusters}
-    for cluster_id, found in certificate_warnings(clusters):
+    for cluster_id, found in (
+        *certificate_warnings(clusters),
+        *change_log_warnings(clusters),
+    ):
         yield by_id[cluster_id], _from_host_warning(found)
 
 

@@ -12,10 +12,10 @@ from clusters import actions, queries
 from clusters.actions.policy import authorize_action
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.models.external_rules import require_managed
+from clusters.queries.backups.dry_runs import in_place_preview
+from clusters.queries.backups.recorded_points import find_continuation
 from clusters.queries.backups.restore_validation import (
-    in_place_problems,
     snapshot_cluster,
-    unreachable_host_problems,
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import undo_problems
@@ -97,7 +97,9 @@ def _render_form(
     error: SpecError | ConflictError | None = None,
 ) -> HttpResponse:
     snapshot = queries.snapshot_row(snapshot_id)
-    data = request.POST
+    data, row = request.POST, get_snapshot(snapshot_id)
+    can_replace = snapshot.is_there and not snapshot.is_external
+    in_place = in_place_preview(snapshot_cluster(row), row) if can_replace else None
     is_in_place = data.get("way") == "in_place"
     shown_fields = (
         ("accept", "snapshot")
@@ -107,20 +109,14 @@ def _render_form(
     context = {
         "snapshot": snapshot,
         "new": restore_as_new.form_context(request, snapshot, error),
-        "in_place": choices_context(request, _in_place_problems(snapshot)),
+        "in_place": choices_context(request, in_place.problems if in_place else ()),
+        "lost": in_place.lost if in_place else "",
+        "continuation": find_continuation(row),
         "accepted": data.getlist("accept"),
         **(form_error_context(error, "confirm", *shown_fields) if error else {}),
     }
     status = error_status(error) if error else 200
     return render(request, "snapshots/restore.html", context, status=status)
-
-
-def _in_place_problems(snapshot: queries.SnapshotRow) -> tuple[Problem, ...]:
-    if not snapshot.is_there or snapshot.is_external:
-        return ()
-    row = get_snapshot(snapshot.id)
-    cluster = snapshot_cluster(row)
-    return *in_place_problems(cluster, row), *unreachable_host_problems(cluster)
 
 
 def raises_revision(request: HttpRequest) -> bool:

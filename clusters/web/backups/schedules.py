@@ -55,6 +55,11 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
     for name in request.POST.keys() & _RETENTION_FIELDS:
         count = parse_integer(request.POST.get(name, ""))
         changes[name] = _INVALID if count is None else count
+    if "window_hours" in request.POST:
+        changes["continuous"] = "continuous" in request.POST
+        changes["window_hours"] = (
+            parse_duration(request.POST.get("window_hours", ""), HOUR) or _INVALID
+        )
     return changes
 
 
@@ -82,6 +87,7 @@ def _render_form(
             for n in _RETENTION_FIELDS
         ],
         "seen": _deletion_digest(found),
-        "wrong": errors.get("hours"),
+        "errors": errors,
+        "window": request.POST.get("window_hours", found.window_hours),
     }
     return render(request, "snapshots/schedule.html", context, status=status)

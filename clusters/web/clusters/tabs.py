@@ -26,7 +26,7 @@ from clusters.queries.key_access import key_writes_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.alerts import cluster_cards
-from clusters.web.backups import snapshots
+from clusters.web.backups import recorded_changes, snapshots
 from clusters.web.clusters import certificates, checkup, logs, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.clusters.topology import build_topology
@@ -148,6 +148,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
         "destinations": queries.destination_list(),
         "attempt": next((o for o in cluster.operations if o.kind == "snapshot"), None),
         **snapshots.card_context(cluster.name),
+        **recorded_changes.timeline_context(cluster.name),
     }
 
 

@@ -75,6 +75,10 @@ def edit(request: HttpRequest, name: str) -> HttpResponse:
     """Edit the current value, or start from the value at the revision `from`."""
     authorize_writes(request, name)
     key = request.GET.get("key", "")
+    if revision := number_param(request.POST, "put_back"):  # only if it is still absent
+        value = read_value(get_actor(request), name, key, revision=revision).value
+        form = _Form(key=key, draft=Draft.from_value(value))
+        return _save(request, name, form, value)
     if request.method == "POST":
         base = _Base(
             number_param(request.POST, "mod_revision"),
@@ -101,11 +105,12 @@ def _posted_draft(request: HttpRequest) -> Draft:
 
 
 @sensitive_variables()
-def _save(request: HttpRequest, name: str, form: _Form) -> HttpResponse:
-    value = b""
+def _save(
+    request: HttpRequest, name: str, form: _Form, value: bytes = b""
+) -> HttpResponse:
     try:
         if (file := request.FILES.get("file")) is None:
-            value = form.draft.to_value()
+            value = value or form.draft.to_value()
         else:
             value = file.read()
             # A browser does not keep the file if the form is shown again.

@@ -12,7 +12,7 @@ from django.views.decorators.debug import sensitive_variables
 from django.views.decorators.http import require_safe
 
 from clusters.actions import Actor
-from clusters.actions.keyspace.values import read_history, read_value
+from clusters.actions.keyspace.values import find_deletion, read_history, read_value
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.keyspace.diff import diff_values
@@ -47,7 +47,14 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
         return {"failure": {"what": _("Choose a key under Browse.")}}
     revision = number_param(request.GET, "revision")
     compare = number_param(request.GET, "compare")
-    stored = read_value(actor, name, key, revision=revision)
+    try:
+        stored, deletion = read_value(actor, name, key, revision=revision), None
+    except NotFoundError:
+        if revision or not (deletion := find_deletion(actor, name, key)):
+            raise
+        stored = read_value(
+            actor, name, key, revision=(revision := deletion.revision - 1)
+        )
     current = read_if_exists(actor, name, key) if revision else stored
     value = format_value(stored.value, request.GET.get("format", ""))
     diff = None
@@ -61,6 +68,7 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
     return {
         "stored": stored,
         "current": current,
+        "deletion": None if current else deletion,
         "is_earlier": current is None or current.mod_revision != stored.mod_revision,
         "value": value,
         "diff": diff,

@@ -18,7 +18,7 @@ from clusters.core.alerts.conditions import (
     list_names,
 )
 from clusters.core.alerts.rules import RuleName
-from clusters.core.backups.storage_warnings import CAPPED, FULL, SUSPENDED
+from clusters.core.backups.storage_warnings import CAPPED, FULL, SHORTENED, SUSPENDED
 from clusters.core.health import superseded
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -64,6 +64,7 @@ _STORAGE_RULES = {
     FULL: _BACKUP,
     "snapshot_folder_mismatch": _BACKUP,
     CAPPED: _ATTENTION,
+    SHORTENED: _ATTENTION,
     SUSPENDED: _ATTENTION,
 }
 _BACKUP_CODES = ("backup_failed", "backup_overdue")
@@ -184,12 +185,12 @@ def _report_other(
     context: Context, cluster: Cluster, warnings: Sequence[UntranslatedWarning]
 ) -> None:
     code = warnings[0].code
-    is_delivery = code in _DELIVERY_CODES
+    is_delivery, is_log = code in _DELIVERY_CODES, code.startswith("change_log")
     condition = cluster_condition(
         _ATTENTION,
         cluster,
         _describe(warnings),
-        tab="security" if is_delivery else "",
+        tab="security" if is_delivery else "backups" if is_log else "",
         detail=code,
     )
     if code in _HOLD_SECONDS:
@@ -198,7 +199,9 @@ def _report_other(
     has_outage = context.state_of(cluster) != ClusterState.HEALTHY or bool(
         observed_facts(cluster).get("host_warnings")
     )
-    if is_delivery and has_outage:
+    # A cluster that does not serve cannot be recorded, and has its own alert.
+    is_idle = is_log and context.state_of(cluster) not in SERVING_STATES
+    if is_idle or (is_delivery and has_outage):
         context.findings.mark(Absence.SUPPRESSED, condition.key, _ATTENTION)
     else:
         context.findings.add(condition)

@@ -1,0 +1,105 @@
+"""The names in a change log, which make it usable without the panel's database.
+
+A log has consecutive revisions of one cluster, in immutable segment files. Another log
+begins whenever the recorder cannot continue. All times are Unix timestamps.
+"""
+
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Self
+
+from clusters.core.text import say
+
+# Within a cluster's snapshot folder, also at a destination.
+SEGMENT_FOLDER = "changes"
+DEFAULT_WINDOW_HOURS = 24
+# etcd rereads a watch's backlog under a lock, which delays the cluster's clients.
+MAX_BACKLOG = 5000
+# The segments of one such period are merged into one file.
+PERIOD_SECONDS = 600
+# The resolution at which puts and deletes are counted.
+BUCKET_SECONDS = 10
+LOG_DAMAGED, LOG_DOWNLOADING = "change_log_damaged", "change_log_downloading"
+
+_NAME = re.compile(
+    r"(\d{13}\.[0-9a-f]{1,16}\.[a-z]{1,20})_(\d{1,18})_(\d{1,18})"
+    r"_(\d{13})_(\d{13})_(\d{13})\.zst",
+    re.ASCII,
+)
+
+
+class GapReason(StrEnum):
+    """Why a time cannot be restored from the change log."""
+
+    ENABLED = "enabled"
+    RESTORED = "restored"
+    RESET = "reset"
+    COMPACTED = "compacted"
+    BACKLOG = "backlog"
+    DAMAGED = "damaged"
+    UNTIMED = "untimed"
+
+
+GAP_CAUSES = {
+    GapReason.ENABLED: say("Continuous backup was off."),
+    GapReason.RESTORED: say("The cluster was restored, or replaced by another one."),
+    GapReason.RESET: say("The cluster's data was replaced outside the panel."),
+    GapReason.COMPACTED: say("etcd compacted the changes before they were recorded."),
+    GapReason.BACKLOG: say("Too many changes were missed to read them from a watch."),
+    GapReason.DAMAGED: say(
+        "Files of the change log are missing or damaged, or differ from a snapshot."
+    ),
+    GapReason.UNTIMED: say(
+        "The changes were recorded afterwards, so their times are unknown."
+    ),
+}
+
+
+def name_log(at: float, etcd_id: str, reason: GapReason) -> str:
+    """Return the name of a new log; names sort by time."""
+    return f"{round(at * 1000):013}.{etcd_id}.{reason}"
+
+
+def get_etcd_id(log: str) -> str:
+    return log.split(".")[1]
+
+
+def get_reason(log: str) -> GapReason:
+    """Return why the log had to begin."""
+    stored = log.rpartition(".")[2]
+    return next((one for one in GapReason if one == stored), GapReason.ENABLED)
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Segment:
+    """A file with the revisions `first` to `last`; an empty one marks a time.
+
+    The cluster had revision `first - 1` at `since`, and `last` by `until`. The times in
+    the file are exact from `timed_from` on; earlier ones are those of a catch-up.
+    """
+
+    log: str
+    first: int
+    since: float
+    last: int
+    timed_from: float
+    until: float
+
+    @property
+    def name(self) -> str:
+        times = (self.since, self.timed_from, self.until)
+        stamps = "_".join(f"{round(at * 1000):013}" for at in times)
+        return f"{self.log}_{self.first}_{self.last}_{stamps}.zst"
+
+    @property
+    def is_empty(self) -> bool:
+        return self.last < self.first
+
+    @classmethod
+    def parse(cls, name: str) -> Self | None:
+        if not (found := _NAME.fullmatch(name)):
+            return None
+        log, first, last, *stamps = found.groups()
+        since, timed_from, until = (int(stamp) / 1000 for stamp in stamps)
+        return cls(log, int(first), since, int(last), timed_from, until)

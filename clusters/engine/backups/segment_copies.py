@@ -1,0 +1,132 @@
+"""Index, upload, download and delete the segments of change logs at a destination."""
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+from django.db import IntegrityError
+from django.db.models import QuerySet
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.backups.change_log_destination import ChangeLogDestination
+from clusters.core.backups.change_log import LOG_DAMAGED
+from clusters.core.errors import BackendError
+from clusters.engine.backups.copier import DAMAGED_COPY_CODES
+from clusters.engine.snapshot_catalog.change_logs import removable_segments
+from clusters.models import ChangeRecorder, ChangeSegment, Place
+from clusters.models.change_log import discard_damaged, mark_damaged
+
+# Segments are small, so a transfer takes about one round trip.
+_THREADS, _BATCH = 8, 64
+
+_Copy = ChangeSegment.places.through
+
+
+def pending_segment_downloads(destination: Place) -> QuerySet[ChangeSegment]:
+    return destination.segments.filter(wanted_here=True, is_here=False)
+
+
+class SegmentCopier:
+    """The transfers with one destination. Two processes may repeat each other's."""
+
+    def __init__(
+        self, destination: Place, files: ChangeLogDestination, root: Path
+    ) -> None:
+        self._destination, self._files, self._root = destination, files, root
+
+    def index(self) -> None:
+        """Rows are read first, so a copy that arrives meanwhile is not forgotten."""
+        copies = self._destination.segments.values_list("cluster_uuid", "name", "pk")
+        known = {(uuid, name): pk for uuid, name, pk in copies}
+        found = self._files.list_segments()
+        self._forget([known[key] for key in known.keys() - found])
+        if not (new := found - known.keys()):
+            return
+        recorded = set(map(str, ChangeRecorder.objects.values_list("pk", flat=True)))
+        for is_foreign in (False, True):
+            names = (key for key in new if (key[0] not in recorded) == is_foreign)
+            ChangeSegment.add_names(names, is_here=False, is_foreign=is_foreign)
+        rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "pk")
+        self._remember([pk for uuid, name, pk in rows if (uuid, name) in new])
+
+    def update(self) -> bool:
+        """Upload a batch, or else delete one; return whether there was any.
+
+        Uploads go first, so a merged segment arrives before its parts are deleted.
+        """
+        rows = list(ChangeSegment.pending_uploads(self._destination)[:_BATCH])
+        failures = self._transfer(self._upload, rows)
+        self._remember([row.pk for row in rows if row not in failures])
+        for row in [row for row in failures if failures[row].code == LOG_DAMAGED]:
+            discard_damaged(row.cluster_uuid, row.segment)
+            del failures[row]
+        if not failures and len(rows) < _BATCH:
+            old = list(removable_segments().filter(places=self._destination)[:_BATCH])
+            failures = self._transfer(self._remove, old)
+            self._forget([row.pk for row in old if row not in failures])
+            rows += old
+        for error in failures.values():
+            raise error
+        return bool(rows)
+
+    def download(self) -> bool:
+        """Download a batch of the requested segments; return whether there was any."""
+        rows = list(pending_segment_downloads(self._destination)[:_BATCH])
+        failures = self._transfer(self._download, rows)
+        for row in (row for row in rows if row not in failures):
+            fields = {"size": row.size, "activity": row.activity}
+            ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
+        for row, error in failures.items():
+            if error.code not in {*DAMAGED_COPY_CODES, LOG_DAMAGED}:
+                raise error
+            if error.code == "copy_missing" or row.places.count() > 1:
+                self._forget([row.pk])
+            else:
+                mark_damaged(row.cluster_uuid, [row.segment])
+        return bool(rows)
+
+    def _transfer(
+        self, call: Callable[[ChangeSegment], None], rows: Sequence[ChangeSegment]
+    ) -> dict[ChangeSegment, BackendError]:
+        failures: dict[ChangeSegment, BackendError] = {}
+
+        def attempt(row: ChangeSegment) -> None:
+            try:
+                # Each further call would wait as long for an unreachable server.
+                for error in list(failures.values()):
+                    if error.code not in {*DAMAGED_COPY_CODES, LOG_DAMAGED}:
+                        raise error
+                call(row)
+            except BackendError as error:
+                failures[row] = error
+
+        if rows:
+            with ThreadPoolExecutor(_THREADS) as threads:
+                list(threads.map(attempt, rows))
+        return failures
+
+    def _upload(self, row: ChangeSegment) -> None:
+        content = self._folder(row).read_bytes(row.segment)
+        self._files.save_segment(row.cluster_uuid, row.name, content)
+
+    def _remove(self, row: ChangeSegment) -> None:
+        self._files.remove_segment(row.cluster_uuid, row.name)
+
+    def _download(self, row: ChangeSegment) -> None:
+        folder = self._folder(row)
+        chunks = self._files.read_segment(row.cluster_uuid, row.name)
+        with folder.staging(chunks) as staged:
+            row.activity = folder.measure(row.segment, staged).as_json()
+            row.size = folder.publish(staged, row.segment)
+
+    def _folder(self, row: ChangeSegment) -> ChangeLogFolder:
+        return ChangeLogFolder(self._root, row.cluster_uuid)
+
+    def _remember(self, ids: Sequence[int]) -> None:
+        copies = [_Copy(changesegment_id=pk, place=self._destination) for pk in ids]
+        with suppress(IntegrityError):  # a row was deleted; the next sync repeats this
+            _Copy.objects.bulk_create(copies, ignore_conflicts=True)
+
+    def _forget(self, ids: Sequence[int]) -> None:
+        self._destination.segments.remove(*ids)

@@ -1,0 +1,1 @@
+"""Continuous backup: record, verify, copy and expire change logs."""

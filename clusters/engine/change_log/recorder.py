@@ -1,0 +1,105 @@
+"""The threads of a worker's recorder process."""
+
+import threading
+import time
+from collections.abc import Callable, Hashable
+from contextlib import closing, suppress
+from functools import partial
+
+from django.db import connection
+
+from clusters.core.errors import BackendError
+from clusters.engine import epochs
+from clusters.engine.backups.destination_sync import open_destination
+from clusters.engine.backups.interruption import Interrupted
+from clusters.engine.backups.segment_copies import (
+    SegmentCopier,
+)
+from clusters.engine.change_log.leases import claim_clusters
+from clusters.engine.change_log.recording import Recording
+from clusters.engine.change_log.upkeep import LogUpkeep
+from clusters.engine.health.threads import logged_errors
+from clusters.engine.lease.owner import current_owner
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.models import ChangeRecorder, ChangeSegment, Place
+from clusters.models.panel_state import may_make_changes
+
+UPKEEP_SECONDS = 20.0
+_TICK_SECONDS = 2.0
+# How long a destination is used before its marker and its epoch are read again.
+_REOPEN_SECONDS = 10.0
+_STOP_SECONDS = 8.0
+_SUBJECT = "Continuous backup"
+
+
+class Recorder:
+    """Runs a thread for each cluster, one for each destination, and one for upkeep."""
+
+    def __init__(self, catalog: SnapshotCatalog, stop: threading.Event) -> None:
+        self._catalog, self._stop, self._owner = catalog, stop, current_owner()
+        self._threads: dict[Hashable, threading.Thread] = {}
+        self._wake = threading.Event()
+
+    def run(self, worker: str, reservation: str) -> None:
+        """Record until `stop` is set, or no cluster is left."""
+        upkeep_due = time.monotonic() + UPKEEP_SECONDS / 2
+        while not self._stop.is_set():
+            with logged_errors(_SUBJECT):
+                if not (rows := claim_clusters(self._owner, worker, reservation)):
+                    break
+                for row in rows:
+                    recording = Recording(
+                        row, self._catalog, self._stop, self._wake.set
+                    )
+                    self._ensure(row.pk, recording.run)
+                self._start_uploads()
+                if time.monotonic() > upkeep_due:
+                    upkeep_due = time.monotonic() + UPKEEP_SECONDS
+                    self._ensure("upkeep", self._keep_up)
+            self._stop.wait(_TICK_SECONDS / 4)
+            self._wake.wait(_TICK_SECONDS)
+            self._wake.clear()
+        self._stop.set()
+        deadline = time.monotonic() + _STOP_SECONDS
+        for thread in self._threads.values():
+            thread.join(deadline - time.monotonic())
+        ChangeRecorder.objects.filter(owner=self._owner).update(busy_until=None)
+
+    def _ensure(self, key: Hashable, work: Callable[[], None]) -> None:
+        if key not in self._threads or not self._threads[key].is_alive():
+            thread = threading.Thread(target=_run, args=[work], daemon=True)
+            self._threads[key] = thread
+            thread.start()
+
+    def _start_uploads(self) -> None:
+        # The first sync sets a destination up.
+        for destination in Place.objects.exclude(listed_at=None):
+            if ChangeSegment.pending_uploads(destination).exists():
+                self._ensure(destination.pk, partial(self._upload, destination))
+
+    def _upload(self, destination: Place) -> None:
+        """The destination's own sync repeats a failed upload, and reports the cause."""
+        with suppress(BackendError):
+            files = open_destination(destination)
+            epochs.read_destination_epoch(destination, files)
+            copier = SegmentCopier(destination, files, self._catalog.folder.root)
+            deadline = time.monotonic() + _REOPEN_SECONDS
+            while time.monotonic() < deadline and may_make_changes():
+                if not copier.update() and self._stop.wait(_TICK_SECONDS / 2):
+                    break
+        self._wake.set()
+
+    def _keep_up(self) -> None:
+        for row in ChangeRecorder.objects.filter(owner=self._owner):
+            if may_make_changes():
+                with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
+                    LogUpkeep(row, self._catalog, self._pace).run()
+
+    def _pace(self) -> None:
+        if self._stop.is_set():
+            raise Interrupted
+
+
+def _run(work: Callable[[], None]) -> None:
+    with closing(connection), logged_errors(_SUBJECT):
+        work()

@@ -1,0 +1,149 @@
+"""Merge a change log's small segments, and check it against each following snapshot."""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import pairwise
+
+from django.db import transaction
+from django.db.models import Max
+from django.utils import timezone
+
+from clusters.backups.change_log import Activity, ChangeLogFolder, DamagedSegmentError
+from clusters.backups.rewind import CompactedError, compute_hash
+from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups.change_log import PERIOD_SECONDS
+from clusters.core.backups.restore_window import BaseSnapshot, Run
+from clusters.core.errors import BackendError
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.models import ChangeRecorder, ChangeSegment
+from clusters.models.change_log import (
+    discard_damaged,
+    load_bases,
+    load_window,
+    mark_damaged,
+)
+
+# A larger file would delay the uploads of new changes.
+_MAX_MERGED_BYTES = 8 << 20
+_MAX_MEASURED = 50
+
+
+class LogUpkeep:
+    """The periodic work on one cluster's log, by the process that records it."""
+
+    def __init__(
+        self, row: ChangeRecorder, catalog: SnapshotCatalog, pace: Callable[[], None]
+    ) -> None:
+        self._row, self._snapshots, self._pace = row, catalog.folder, pace
+        self._cluster = str(row.pk)
+        self._folder = ChangeLogFolder(catalog.folder.root, self._cluster)
+        self._local = ChangeSegment.usable(self._cluster).filter(is_here=True)
+
+    def run(self) -> None:
+        try:
+            for row in self._local.filter(activity=None)[:_MAX_MEASURED]:
+                activity = self._folder.measure(row.segment).as_json()
+                self._local.filter(pk=row.pk).update(activity=activity)
+            self._merge_ended_periods()
+            for run in load_window(self._cluster).runs:
+                self._verify(run)
+        except DamagedSegmentError as error:
+            discard_damaged(self._cluster, error.segment)
+        self._require_base()
+
+    def _merge_ended_periods(self) -> None:
+        now = timezone.now().timestamp()
+        ended = self._local.filter(until__lt=now - now % PERIOD_SECONDS)
+        rows = ended.filter(is_foreign=False).only("name", "size")
+        for group in _group(sorted(rows, key=lambda row: row.segment)):
+            if len(group) > 1:
+                self._pace()
+                self._merge(group)
+
+    def _merge(self, group: Sequence[ChangeSegment]) -> None:
+        parts, last = [row.segment for row in group], group[-1].segment
+        merged = replace(parts[0], last=last.last, until=last.until)
+        rows, activity = ChangeSegment.of(self._cluster, parts), Activity()
+        for counts in rows.values_list("activity", flat=True):
+            for count in counts or ():
+                activity.add(*count)
+        chunks = map(self._folder.read_bytes, parts)
+        with self._folder.staging(chunks) as staged, transaction.atomic():
+            ChangeSegment.add(
+                self._cluster,
+                merged,
+                size=self._folder.publish(staged, merged),
+                activity=activity.as_json(),
+                **rows.aggregate(verified_revision=Max("verified_revision")),
+            )
+            rows.exclude(name=merged.name).update(deleted_at=timezone.now())
+
+    def _verify(self, run: Run) -> None:
+        rows = ChangeSegment.objects.filter(
+            cluster_uuid=self._cluster, name__startswith=run.log, is_damaged=False
+        )
+        verified = rows.aggregate(last=Max("verified_revision"))["last"] or 0
+        for base, following in pairwise(run.bases):
+            if following.revision > max(verified, base.revision):
+                # The snapshots' own test restores report their problems.
+                with suppress(CompactedError, _NotComparableError):
+                    self._compare(run, base, following)
+
+    def _compare(self, run: Run, base: BaseSnapshot, following: BaseSnapshot) -> None:
+        source, expected = map(self._snapshots.manifest, (base.key, following.key))
+        segments = run.select(base.revision, following.revision)
+        rows = ChangeSegment.of(self._cluster, segments)
+        is_local = not rows.filter(is_here=False).exists()
+        if not (is_local and source and expected and expected.is_consistent):
+            return
+        try:
+            with open_intact(self._snapshots, source) as data:
+                found = compute_hash(
+                    data,
+                    expected.revision,
+                    expected.compact_revision,
+                    self._pace,
+                    partial(self._folder.read_events, segments),
+                )
+        except DamagedSegmentError:
+            raise
+        except BackendError as error:
+            raise _NotComparableError from error
+        if found == expected.hash_kv:
+            rows.update(verified_revision=expected.revision)
+        elif source.is_consistent:
+            mark_damaged(self._cluster, segments)
+
+    def _require_base(self) -> None:
+        """Ask for a snapshot if none precedes the newest changes, as after damage."""
+        runs, log = load_window(self._cluster).runs, self._row.log
+        if not runs or runs[-1].log != log:
+            return
+        bases = (base for base in load_bases(self._cluster) if base.log == log)
+        if all(base.revision < runs[-1].start for base in bases):
+            self._row.request_base()
+
+
+class _NotComparableError(Exception):
+    """The base snapshot is damaged or unreadable."""
+
+
+def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:
+    """Yield consecutive segments of one period; one without exact times comes first."""
+    group: list[ChangeSegment] = []
+    size = 0
+    for row in rows:
+        one, last = row.segment, group[-1].segment if group else None
+        size += row.size
+        if last and not (
+            (last.log, last.last + 1) == (one.log, one.first)
+            and last.until // PERIOD_SECONDS == one.until // PERIOD_SECONDS
+            and one.since == one.timed_from
+            and size <= _MAX_MERGED_BYTES
+        ):
+            yield group
+            group, size = [], row.size
+        group.append(row)
+    yield group

@@ -1,0 +1,132 @@
+"""Index the local segments, and delete those outside the window or over the cap."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
+
+from django.db.models import Q, QuerySet, Sum
+from django.utils import timezone
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS, SEGMENT_FOLDER
+from clusters.core.backups.restore_window import select_before, select_first_bases
+from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
+    Operation,
+    Place,
+    SnapshotSchedule,
+)
+from clusters.models.change_log import load_bases
+from clusters.models.operation import ACTIVE_STATES, OperationKind
+from clusters.models.snapshot_capacity import get_capped_clusters
+
+# A page may still be reading a segment that was just merged.
+READ_GRACE = timedelta(minutes=1)
+# A destination that was not listed in this time may have unknown base snapshots.
+_LISTED_WITHIN = timedelta(hours=1)
+# A log below this share of the cap is not worth another snapshot.
+_MIN_SHARE = 0.05
+_HOUR = 3600
+
+
+def index_segments(root: Path) -> None:
+    """Match the index to the folder. Rows are read first, as for snapshots."""
+    rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "is_here")
+    known = {(uuid, name): is_here for uuid, name, is_here in rows}
+    clusters = (path.parent.name for path in root.glob(f"*/{SEGMENT_FOLDER}"))
+    found = {(c, n) for c in clusters for n in ChangeLogFolder(root, c).list_names()}
+    for uuid, name in (key for key in known.keys() - found if known[key]):
+        gone = ChangeSegment.objects.filter(cluster_uuid=uuid, name=name)
+        gone.update(is_here=False)
+    for uuid, name in found - known.keys():
+        with suppress(FileNotFoundError):
+            size = (ChangeLogFolder(root, uuid).path / name).stat().st_size
+            ChangeSegment.add_names([(uuid, name)], size=size)
+    if known:
+        ChangeSegment.objects.filter(is_here=False, places=None).delete()
+
+
+def removable_segments() -> QuerySet[ChangeSegment]:
+    """Select the deleted segments that nothing reads anymore."""
+    kinds = (OperationKind.REWIND, OperationKind.RECOVER)
+    active = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=kinds)
+    sources = active.values_list("request__snapshot", flat=True)
+    reading = {str(key).partition("/")[0] for key in sources}
+    rows = ChangeSegment.objects.filter(deleted_at__lt=timezone.now() - READ_GRACE)
+    return rows.exclude(cluster_uuid__in=reading)
+
+
+def measure_logs(**filters: str) -> int:
+    """Return the bytes that count toward the disk cap."""
+    rows = ChangeSegment.objects.filter(is_here=True, is_foreign=False, deleted_at=None)
+    return int(rows.filter(**filters).aggregate(total=Sum("size"))["total"] or 0)
+
+
+class LogRetention:
+    """One pass over the change logs that this panel recorded."""
+
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._own = ChangeSegment.objects.filter(deleted_at=None, is_foreign=False)
+        clusters = set(self._own.values_list("cluster_uuid", flat=True).distinct())
+        self._bases = {cluster: load_bases(cluster) for cluster in clusters}
+        # As for snapshots, a cluster without a current schedule loses nothing.
+        self._trimmed = clusters & get_capped_clusters() if clusters else set()
+
+    @property
+    def base_keys(self) -> set[str]:
+        return set().union(*map(select_first_bases, self._bases.values()))
+
+    def expire(self) -> None:
+        """Delete what precedes the last base snapshot before each cluster's window."""
+        schedules = SnapshotSchedule.objects.all() if self._bases else ()
+        by_cluster = {str(row.pk): row for row in schedules}
+        unlisted = Q(listed_at=None) | Q(listed_at__lt=timezone.now() - _LISTED_WITHIN)
+        for cluster, bases in self._bases.items():
+            row = by_cluster.get(cluster)
+            hours = row.window_hours if row else DEFAULT_WINDOW_HOURS
+            cutoff = timezone.now().timestamp() - hours * _HOUR
+            rows = self._own.filter(cluster_uuid=cluster)
+            has_ended = not (row and row.continuous) and cluster in self._trimmed
+            if has_ended and not rows.filter(until__gte=cutoff).exists():
+                self._bases[cluster] = []
+                rows.update(deleted_at=timezone.now())
+            elif not (bases or Place.objects.filter(unlisted).exists()):
+                rows.filter(until__lt=cutoff).update(deleted_at=timezone.now())
+            elif cluster in self._trimmed and bases and bases[0].at <= cutoff:
+                self._begin_at(cluster, sum(base.at <= cutoff for base in bases) - 1)
+        for old in removable_segments().filter(is_here=True):
+            ChangeLogFolder(self._root, old.cluster_uuid).remove(old.name)
+
+    def shorten(self, room: int, max_bytes: int) -> Iterator[str]:
+        """Shorten the largest windows to fit in `room`, and yield their clusters.
+
+        The changes after a cluster's last base snapshot always stay.
+        """
+        sizes = {cluster: measure_logs(cluster_uuid=cluster) for cluster in self._bases}
+        candidates = set(self._trimmed)
+        while candidates and sum(sizes.values()) > max(room, 0):
+            cluster = max(candidates, key=sizes.__getitem__)
+            if len(self._bases[cluster]) > 1:
+                self._begin_at(cluster, 1)
+                sizes[cluster] = measure_logs(cluster_uuid=cluster)
+                yield cluster
+                continue
+            candidates.remove(cluster)
+            recorders = ChangeRecorder.of(cluster).filter(
+                schedule__cluster__observation__facts__db_size__lt=sizes[cluster],
+            )
+            for recorder in (
+                recorders if sizes[cluster] > _MIN_SHARE * max_bytes else ()
+            ):
+                recorder.request_base()
+
+    def _begin_at(self, cluster: str, index: int) -> None:
+        rows, bases = self._own.filter(cluster_uuid=cluster), self._bases[cluster]
+        older = rows.filter(Q(name__lt=bases[index].log) | Q(until__lt=bases[index].at))
+        segments = sorted(row.segment for row in older.only("name"))
+        expired = ChangeSegment.of(cluster, select_before(segments, bases[index]))
+        expired.update(deleted_at=timezone.now())
+        self._bases[cluster] = bases[index:]

@@ -1,0 +1,113 @@
+"""A watch of all keys for the change log, and the other reads that its recorder makes.
+
+It never asks for fragments: see `watch.py`.
+"""
+
+import threading
+import time
+import zlib
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from clusters.core.errors import BackendError
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.encoding import NUL
+from clusters.core.text import say
+from clusters.etcd.compat import etcdrpc, grpc
+from clusters.etcd.keyspace.session import KeySession
+
+_CALL_SECONDS = 3.0
+# The stream ends if its consumer falls this far behind.
+_MAX_WAITING_BYTES = 128 << 20
+
+
+class ChangeStream:
+    """Receives messages in a thread, which notes their time by the monotonic clock.
+
+    `error` is set once no further message will arrive. Close it after use.
+    """
+
+    def __init__(self, session: KeySession, revision: int) -> None:
+        self.error: BackendError | None = None
+        self._session = session
+        self._messages: deque[tuple[float, bytes]] = deque()
+        self._taken_bytes = 0
+        self._other_entries, self._version = -1, ""
+        self._is_closed = threading.Event()
+        self._call = session.watch(self._requests(revision), None, is_parsed=False)
+        threading.Thread(target=self._receive, name="watch", daemon=True).start()
+
+    def take(self) -> Iterator[tuple[float, bytes]]:
+        """Yield each WatchResponse that has arrived by now, with its time."""
+        for _ in range(len(self._messages)):
+            item = self._messages.popleft()
+            self._taken_bytes += len(item[1])
+            yield item
+
+    def read_revision(self) -> int:
+        """Return the cluster's revision. Unlike an open watch, this checks the user."""
+        request = etcdrpc.RangeRequest(key=NUL, count_only=True)
+        return int(self._call_member("KV", "Range", request).header.revision)
+
+    def read_lease(self, lease_id: int) -> bytes:
+        """Return the LeaseTimeToLiveResponse, or nothing if the lease has ended."""
+        request = etcdrpc.LeaseTimeToLiveRequest(ID=lease_id)
+        found = self._call_member("Lease", "LeaseTimeToLive", request)
+        return bytes(found.SerializeToString()) if found.grantedTTL > 0 else b""
+
+    def read_users(self) -> int | None:
+        """Return a checksum of the users' state; None if it is unchanged or unknown.
+
+        etcd answers through a Raft entry. It is therefore asked only if there were
+        entries that made no revision, so an idle cluster stays idle.
+        """
+        with suppress(BackendError):  # the user may not be root
+            if self._count_other_entries() != self._other_entries:
+                try:
+                    return zlib.crc32(b"".join(self._describe_users()))
+                finally:
+                    self._other_entries = self._count_other_entries()
+        return None
+
+    def close(self) -> None:
+        self._is_closed.set()
+        self._call.cancel()
+
+    def _count_other_entries(self) -> int:
+        status = self._call_member("Maintenance", "Status", etcdrpc.StatusRequest())
+        self._version = status.version
+        return int(status.raftIndex - status.header.revision)
+
+    def _describe_users(self) -> Iterator[bytes]:
+        """etcd 3.4 has no AuthStatus, so only the names are compared."""
+        is_old = self._version.startswith("3.4.")
+        for method in ("UserList", "RoleList") if is_old else ("AuthStatus",):
+            request = getattr(etcdrpc, f"Auth{method.removeprefix('Auth')}Request")()
+            answer = self._call_member("Auth", method, request)
+            answer.ClearField("header")
+            yield b"-" + answer.SerializeToString()
+
+    def _call_member(self, service: str, method: str, request: Any) -> Any:
+        return self._session.call(service, method, request, _CALL_SECONDS)
+
+    def _requests(self, revision: int) -> Iterator[Any]:
+        create = {"key": NUL, "range_end": NUL, "start_revision": revision}
+        yield etcdrpc.WatchRequest(create_request=create)
+        self._is_closed.wait()  # a gRPC proxy ends a watch whose requests have ended
+
+    def _receive(self) -> None:
+        received, add, clock = 0, self._messages.append, time.monotonic
+        failure: BackendError = errors.unavailable_error(say("the watch has ended"))
+        try:
+            for message in self._call:
+                add((clock(), message))
+                received += len(message)
+                if received - self._taken_bytes > _MAX_WAITING_BYTES:
+                    break
+        except grpc.RpcError as error:
+            details = str(error.details() or "")
+            failure = self._session.translate(details, error.code().name)
+        finally:
+            self.error = failure

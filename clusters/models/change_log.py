@@ -1,0 +1,220 @@
+"""The recorders of change logs, and the database index of their segments."""
+
+import uuid
+from collections.abc import Collection, Iterable
+from datetime import timedelta
+from typing import ClassVar, Self, cast
+
+from django.db import models, transaction
+from django.db.models.functions import Now
+from django.utils import timezone
+
+from clusters.core.backups.change_log import LOG_DOWNLOADING, GapReason, Segment
+from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
+from clusters.core.errors import ConflictError
+from clusters.core.text import Text, say
+from clusters.models.destination import Place
+from clusters.models.snapshot import Snapshot
+from clusters.models.snapshot_schedule import SnapshotSchedule
+
+
+class ChangeRecorder(models.Model):
+    """The state of recording one cluster; it exists while continuous backup is on.
+
+    The `log` ends at `revision`, whose changes have the checksum `tail`, and it was
+    complete at `confirmed_at`. One process leases the cluster until `busy_until`.
+    """
+
+    schedule = models.OneToOneField(
+        SnapshotSchedule, primary_key=True, on_delete=models.CASCADE
+    )
+    owner = models.CharField(max_length=100, blank=True)
+    # The worker that started the owner, and so needs no further process.
+    worker = models.CharField(max_length=100, blank=True)
+    busy_until = models.DateTimeField(null=True)
+    log = models.CharField(max_length=60, blank=True)
+    revision = models.BigIntegerField(default=0)
+    tail = models.BigIntegerField(default=0)
+    confirmed_at = models.FloatField(default=0)
+    # Changes with the cluster's users and roles.
+    users = models.BigIntegerField(default=0)
+    # Raised to ask for another base snapshot.
+    base_number = models.PositiveIntegerField(default=0)
+    # Why recording has stopped, and the advice.
+    reason = models.JSONField(default=dict)
+    advice = models.JSONField(default=dict)
+    gap_at = models.DateTimeField(null=True)
+    gap_reason = models.CharField(max_length=20, blank=True)
+    created_at = models.DateTimeField(auto_now_add=True)
+
+    class Meta:
+        default_permissions = ()
+
+    def __str__(self) -> str:
+        return self.log
+
+    @property
+    def base_tag(self) -> str:
+        """Return the `change_log` in the manifest of a base snapshot taken now."""
+        return f"{self.log}/{self.base_number}"
+
+    def has_current_base(self) -> bool:
+        own = Snapshot.taken.filter(cluster_uuid=str(self.pk), deleted_at=None)
+        return own.filter(manifest__change_log=self.base_tag).exists()
+
+    def request_base(self) -> None:
+        """Ask for a new base snapshot, unless one is outstanding."""
+        if self.has_current_base():
+            rows = ChangeRecorder.objects.filter(pk=self.pk)
+            rows.update(base_number=models.F("base_number") + 1)
+
+    @classmethod
+    def of(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+        try:
+            return cls.objects.filter(pk=uuid.UUID(cluster_uuid))
+        except ValueError:  # manifests and folders may have any name
+            return cls.objects.none()
+
+    @classmethod
+    def hold(
+        cls, rows: models.QuerySet[Self], lasts: timedelta, **state: object
+    ) -> bool:
+        """Acquire or renew leases, and store their state; False if no row matches."""
+        return bool(rows.update(busy_until=Now() + lasts, **state))
+
+
+class ChangeSegment(models.Model):
+    """The index row of a segment. The files are the source of truth.
+
+    A row with `deleted_at` is hidden, and is removed with its files.
+    """
+
+    cluster_uuid = models.CharField(max_length=36)
+    name = models.CharField(max_length=160)
+    until = models.FloatField()
+    size = models.BigIntegerField(default=0)
+    # Lists of a time, its puts and its deletes; null until the file has been read.
+    activity = models.JSONField(null=True)
+    # The log up to this revision has the HashKV of a snapshot.
+    verified_revision = models.BigIntegerField(default=0)
+    is_damaged = models.BooleanField(default=False)
+    is_here = models.BooleanField(default=True)
+    wanted_here = models.BooleanField(default=False)
+    # Found at a destination, for a cluster that this panel does not record.
+    is_foreign = models.BooleanField(default=False)
+    places = models.ManyToManyField(Place, related_name="segments")
+    deleted_at = models.DateTimeField(null=True)
+
+    class Meta:
+        default_permissions = ()
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["cluster_uuid", "name"], name="one_segment_of_a_name"
+            )
+        ]
+        indexes: ClassVar = [models.Index(fields=["until"], name="segment_time")]
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def segment(self) -> Segment:
+        return cast("Segment", Segment.parse(self.name))
+
+    @classmethod
+    def add(cls, cluster_uuid: str, segment: Segment, **fields: object) -> None:
+        """Index a new local file, which the folder's listing may have found first."""
+        fields |= {"until": segment.until, "is_here": True, "wanted_here": False}
+        cls.objects.update_or_create(
+            fields, cluster_uuid=cluster_uuid, name=segment.name
+        )
+
+    @classmethod
+    def add_names(cls, names: Iterable[tuple[str, str]], **fields: object) -> None:
+        rows = [ChangeSegment(cluster_uuid=c, name=name, **fields) for c, name in names]
+        for row in rows:
+            row.until = row.segment.until
+        ChangeSegment.objects.bulk_create(rows, ignore_conflicts=True)
+
+    @classmethod
+    def usable(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+        rows = cls.objects.filter(cluster_uuid=cluster_uuid)
+        return rows.filter(deleted_at=None, is_damaged=False)
+
+    @classmethod
+    def pending_uploads(cls, destination: Place) -> models.QuerySet[Self]:
+        rows = cls.objects.filter(is_here=True, is_damaged=False, deleted_at=None)
+        return (
+            rows.filter(is_foreign=False).exclude(places=destination).order_by("until")
+        )
+
+    @classmethod
+    def of(
+        cls, cluster_uuid: str, segments: Iterable[Segment]
+    ) -> models.QuerySet[Self]:
+        names = [segment.name for segment in segments]
+        return cls.objects.filter(cluster_uuid=cluster_uuid, name__in=names)
+
+
+def load_window(cluster_uuid: str) -> RestoreWindow:
+    # The recorder first: its confirmed time must not be later than the segments.
+    recorders = ChangeRecorder.of(cluster_uuid).values_list("log", "confirmed_at")
+    current = recorders.first() or ("", 0)
+    names = ChangeSegment.usable(cluster_uuid).values_list("name", flat=True)
+    segments = list(filter(None, map(Segment.parse, names)))
+    return RestoreWindow(
+        segments, load_bases(cluster_uuid) if segments else (), *current
+    )
+
+
+def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
+    """Return the base snapshots, oldest first, except those that failed their test."""
+    rows = Snapshot.taken.filter(
+        cluster_uuid=cluster_uuid, deleted_at=None, manifest__has_key="change_log"
+    )
+    return sorted(
+        BaseSnapshot(
+            row.manifest["change_log"].partition("/")[0],
+            row.revision,
+            row.taken_at.timestamp(),
+            row.key,
+            row.manifest["compact_revision"],
+            row.manifest["change_log"].partition("/")[2],
+        )
+        for row in rows
+        if row.proven_at or not row.manifest.get("proof")
+    )
+
+
+def require_local(cluster_uuid: str, segments: Collection[Segment]) -> None:
+    """Request the segments that are only at destinations, and raise ConflictError."""
+    remote = ChangeSegment.of(cluster_uuid, segments).filter(is_here=False)
+    if not remote.exists():
+        return
+    remote.update(wanted_here=True)
+    places = list(Place.objects.filter(segments__in=remote))
+    text = say("The change log is being copied to the panel's disk.")
+    if places and all(place.code for place in places):
+        text = say(
+            "The change log is at the destination {place}: {why}",
+            place=places[0].name,
+            why=Text.from_json(places[0].reason),
+        )
+    raise ConflictError(
+        text, code=LOG_DOWNLOADING, advice=say("Try again in a moment.")
+    )
+
+
+def discard_damaged(cluster_uuid: str, segment: Segment) -> None:
+    """Let a copy replace a damaged file; without one, the log has a gap."""
+    copied = ChangeSegment.of(cluster_uuid, [segment]).exclude(places=None)
+    if not copied.update(is_here=False, wanted_here=True):
+        mark_damaged(cluster_uuid, [segment])
+
+
+@transaction.atomic
+def mark_damaged(cluster_uuid: str, segments: Iterable[Segment]) -> None:
+    ChangeSegment.of(cluster_uuid, segments).update(is_damaged=True, wanted_here=False)
+    ChangeRecorder.of(cluster_uuid).update(
+        gap_at=timezone.now(), gap_reason=GapReason.DAMAGED
+    )

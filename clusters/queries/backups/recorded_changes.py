@@ -1,0 +1,163 @@
+"""Read the files of a change log: the changes under a prefix, and earlier values."""
+
+import time
+from collections import deque
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import lru_cache, partial
+from itertools import groupby, islice
+from pathlib import Path
+from typing import Any
+
+from django.conf import settings  # noqa: TID251 (where the files are that are read)
+
+from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.change_log import Segment, get_etcd_id
+from clusters.core.backups.manifest import FOLDER
+from clusters.core.backups.restore_window import Run
+from clusters.core.errors import ConflictError
+from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.results import KeyValue
+from clusters.models import Cluster, Snapshot
+from clusters.models.change_log import discard_damaged, load_window, require_local
+from clusters.models.folder_identity import require_folder
+from clusters.queries.backups.restore_window import to_datetime
+
+PAGE_SIZE = 100
+# A page ends early after this time, and continues on the next.
+_SEARCH_SECONDS = 5.0
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Change:
+    """The matching changes of one revision; `key` is that of the first.
+
+    Unless `is_timed`, they were made before `at`. `base` is the ID of the snapshot from
+    which the previous revision can be written, if there is one.
+    """
+
+    revision: int
+    at: datetime
+    is_timed: bool
+    key: str
+    puts: int
+    deletes: int
+    base: str
+    cursor: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ChangeFilter:
+    """With `since`, the oldest changes come first. Times are Unix timestamps."""
+
+    prefix: bytes = b""
+    is_exact: bool = False
+    only_deletes: bool = False
+    since: float = 0
+    until: float = float("inf")
+    cursor: str = ""
+
+
+def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change], str]:
+    """Return one page, and the cursor of the next."""
+    deadline, order = time.monotonic() + _SEARCH_SECONDS, 1 if wanted.since else -1
+    found: list[Change] = []
+    segments = [
+        (run, one)
+        for run in load_window(cluster_uuid).runs
+        for one in run.select(run.start, run.last)
+        if one.until >= wanted.since and one.since < wanted.until
+    ]
+    for run, segment in segments[::order]:
+        end = _to_cursor(run.log, segment.last if wanted.since else segment.first)
+        if not _is_after_cursor(wanted, end):
+            continue
+        changes = _scan(cluster_uuid, run, segment, wanted)
+        page = islice(changes, PAGE_SIZE) if wanted.since else deque(changes, PAGE_SIZE)
+        found += list(page)[::order]
+        if len(found) >= PAGE_SIZE or (found and wanted.is_exact):
+            return found[:PAGE_SIZE], found[:PAGE_SIZE][-1].cursor
+        if time.monotonic() > deadline:
+            return found, end
+    return found, ""
+
+
+def read_recorded_value(cluster: Cluster, key: bytes, revision: int) -> KeyValue | None:
+    """Return the key at a revision; None if that is not recorded, or lacks the key."""
+    from clusters.backups.rewind import find_key
+    from clusters.backups.snapshot_files import open_intact
+
+    uuid, snapshots = str(cluster.pk), SnapshotFolder(_get_root())
+    runs = (
+        r for r in load_window(uuid).runs[::-1] if get_etcd_id(r.log) == cluster.etcd_id
+    )
+    for run in runs:
+        base = run.find_base(revision)
+        if base and (manifest := snapshots.manifest(base.key)):
+            changes = partial(read_events, uuid, run.select(base.revision, revision))
+            with open_intact(snapshots, manifest) as data:
+                return find_key(data, key, revision, changes)
+    return None
+
+
+def read_events(
+    cluster_uuid: str, segments: Sequence[Segment], ttls: dict[int, int] | None = None
+) -> Iterator[tuple[float, int, Any]]:
+    """Raise ConflictError while a file is being downloaded, or if it is damaged."""
+    require_local(cluster_uuid, segments)
+    folder = ChangeLogFolder(_get_root(), cluster_uuid)
+    require_folder(_get_root(), writing=False)
+    try:
+        yield from folder.read_events(segments, ttls)
+    except DamagedSegmentError as error:
+        discard_damaged(cluster_uuid, error.segment)
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
+
+
+def _scan(
+    cluster_uuid: str, run: Run, segment: Segment, wanted: ChangeFilter
+) -> Iterator[Change]:
+    matching = (
+        (at, event)
+        for at, _, event in read_events(cluster_uuid, [segment])
+        if (event.type or not wanted.only_deletes)
+        and wanted.since <= at < wanted.until
+        and (key := event.kv.key).startswith(wanted.prefix)
+        and (key == wanted.prefix or not wanted.is_exact)
+    )
+    for revision, group in groupby(matching, lambda pair: pair[1].kv.mod_revision):
+        if not _is_after_cursor(wanted, cursor := _to_cursor(run.log, revision)):
+            continue
+        (at, first), *others = group
+        deletes = first.type + sum(event.type for _, event in others)
+        base = run.find_base(revision - 1)
+        yield Change(
+            revision=revision,
+            at=to_datetime(at),
+            is_timed=at > segment.timed_from or segment.since == segment.timed_from,
+            key=key_to_text(first.kv.key),
+            puts=1 + len(others) - deletes,
+            deletes=deletes,
+            base=_to_id(base.key) if base else "",
+            cursor=cursor,
+        )
+
+
+@lru_cache(maxsize=16)
+def _to_id(key: str) -> str:
+    return str(Snapshot.id_of(key))
+
+
+def _to_cursor(log: str, revision: int) -> str:
+    return f"{log[:13]}-{revision:019}"
+
+
+def _is_after_cursor(wanted: ChangeFilter, cursor: str) -> bool:
+    is_after = cursor > wanted.cursor if wanted.since else cursor < wanted.cursor
+    return is_after or not wanted.cursor
+
+
+def _get_root() -> Path:
+    return Path(settings.PANEL_HOME) / FOLDER

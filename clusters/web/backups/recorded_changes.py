@@ -1,0 +1,94 @@
+"""The timeline of a cluster's change log, and the page that lists its changes."""
+
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import render
+from django.utils import timezone
+from django.views.decorators.cache import never_cache
+from django.views.decorators.http import require_safe
+
+from clusters import queries
+from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.submission import AccessLevel
+from clusters.core.errors import ConflictError, SpecError
+from clusters.core.keyspace.parameters import parse_prefix
+from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
+from clusters.queries.backups.restore_window import (
+    MASS_DELETES,
+    change_timeline,
+    restore_window,
+)
+from clusters.queries.past_times import parse_past_time
+from clusters.web.backups.restore import form_error_context
+from clusters.web.responses import error_status, get_actor, handle_panel_errors
+
+# In the units of the chart's viewBox, for each of puts and deletes.
+_HEIGHT = 40
+_MIN_SECONDS, _MAX_SECONDS = 300, 31 * 86_400
+
+
+def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str, Any]:
+    """Show the whole window by default. Puts and deletes each have their own scale."""
+    window, now = restore_window(name), timezone.now().timestamp()
+    if not window.ranges:
+        return {"window": window}
+    since = since or min(window.ranges[0].start.timestamp(), now - _MIN_SECONDS)
+    until = until or now
+    bars = change_timeline(
+        queries.cluster_uuid(name), max(since, until - _MAX_SECONDS), until
+    )
+    puts = max((1, *(bar.puts for bar in bars)))
+    deletes = max((MASS_DELETES, *(bar.deletes for bar in bars)))
+    gaps = [(gap.start.timestamp(), gap.end.timestamp()) for gap in window.gaps]
+    columns = [
+        {
+            "bar": bar,
+            "up": -(-bar.puts * _HEIGHT // puts),
+            "down": -(-bar.deletes * _HEIGHT // deletes),
+            "has_gap": any(
+                start < bar.until and bar.since < end for start, end in gaps
+            ),
+        }
+        for bar in bars
+    ]
+    largest = sorted(bars, key=lambda bar: -bar.deletes)[:3]
+    mass = [bar for bar in largest if bar.is_mass_delete]
+    return {"window": window, "columns": columns, "mass_deletes": mass}
+
+
+@never_cache
+@require_safe
+@handle_panel_errors
+def changes(request: HttpRequest, name: str) -> HttpResponse:
+    """List the changes by `prefix`, `since`, `until` and `deletes`, without values."""
+    cluster, data = (
+        find_authorized(get_actor(request), name, AccessLevel.VIEW),
+        request.GET,
+    )
+    context: dict[str, Any] = {"name": name}
+    status = 200
+    try:
+        since, until = (_parse_time(request, field) for field in ("since", "until"))
+        context |= timeline_context(name, since, until)
+        wanted = ChangeFilter(
+            prefix=parse_prefix(data.get("prefix", "")),
+            only_deletes="deletes" in data,
+            since=since,
+            until=until or float("inf"),
+            cursor=data.get("cursor", ""),
+        )
+        context["changes"], context["next"] = list_changes(str(cluster.pk), wanted)
+    except (SpecError, ConflictError) as error:
+        context |= form_error_context(error, "since", "until")
+        status = error_status(error)
+    return render(request, "snapshots/changes.html", context, status=status)
+
+
+def _parse_time(request: HttpRequest, field: str) -> float:
+    if not (text := request.GET.get(field, "").strip()):
+        return 0
+    zone, is_end = request.GET.get("zone", "UTC"), field == "until"
+    return parse_past_time(
+        field, text, timezone.now(), zone, allows_future=is_end
+    ).timestamp()

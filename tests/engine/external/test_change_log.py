@@ -1,0 +1,435 @@
+"""Continuous backup of a real etcd: recording, gaps, verification and restores."""
+
+import random
+import re
+import shutil
+from datetime import UTC, datetime, timedelta
+from functools import partial
+
+import pytest
+from django.db.models import F
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
+from clusters.backups.change_log import CHANGES, pack_records
+from clusters.backups.rewind import rewind_database
+from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups import restore_window as windows
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
+from clusters.core.errors import ConflictError, SpecError
+from clusters.engine.backups import scheduler
+from clusters.engine.change_log import recording, upkeep
+from clusters.engine.health import full_check
+from clusters.engine.snapshot_catalog import change_logs as retention
+from clusters.etcd.compat import etcdrpc
+from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
+    Cluster,
+    Operation,
+    Place,
+    Snapshot,
+    SnapshotSchedule,
+)
+from clusters.queries.backups import recorded_changes
+from clusters.queries.backups.restore_window import restore_window
+from tests.backups import test_rewind as files
+from tests.engine.backups.test_destination_sync import sync_destinations
+from tests.engine.conftest import ACTOR
+from tests.engine.external import backups, change_logs, key_restore
+from tests.engine.external.change_logs import Log
+from tests.engine.external.rows import store_external
+from tests.external_etcd import running_etcd
+from tests.samples import LINES
+from tests.up.panels import until
+
+broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
+connect, keys = key_restore.connect, key_restore.keys
+short_cycles = change_logs.short_cycles
+
+pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
+
+
+@pytest.fixture
+def log(keys, finish):
+    return Log(finish, keys.cluster)
+
+
+def put(keys, **values):
+    """Return the revision after the puts."""
+    keys.put({name: value.encode() for name, value in values.items()})
+    return current(keys)
+
+
+def current(keys):
+    return keys.client.kvstub.Range(etcdrpc.RangeRequest(key=b"-")).header.revision
+
+
+def compact(keys):
+    keys.client.compact(revision := put(keys, compacted="1"), physical=True)
+    return revision
+
+
+def warnings():
+    return {warning.code for warning in queries.cluster_row("prod").warnings}
+
+
+def refusal(**target):
+    with pytest.raises(SpecError) as refused:
+        preview_past_snapshot(ACTOR, "prod", **target)
+    return refused.value.problems[0]
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("line", LINES)
+def test_fifty_recorded_revisions_equal_the_original(line, tmp_path, finish):
+    chance = random.Random(line)
+    with (
+        running_etcd(tmp_path, line=line, flags=files.FAST) as etcd,
+        (original := files.Member(etcd, tmp_path)).client,
+    ):
+        log = Log(finish, store_external("prod", etcd.settings))
+        original.put(b"k/00", b"in the base")
+        with log.recording():
+            log.take_base()
+            original.grant(9)
+            log.reach(first := original.put(b"leased", b"", 9))
+            last, twice = files.write_mixed(original, chance)
+            log.reach(last)
+            log.take_snapshot()
+        log.keep_up()
+        assert restore_window("prod").verified_revision == last
+        (run,), path = log.window.runs, tmp_path / "written.db"
+        base = log.catalog.folder.manifest(run.bases[0].key)
+        others = [n for n in range(first + 1, last) if n - 1 not in twice]
+        for revision in [*sorted(chance.sample(others, 49)), last]:
+            original.compact(revision - 1)
+            changes = partial(
+                log.folder.read_events, run.select(base.revision, revision)
+            )
+            with (
+                open_intact(log.catalog.folder, base) as data,
+                path.open("w+b") as file,
+            ):
+                written = rewind_database(data, file, revision, lambda: None, changes)
+            found = (files.read_keys(files.with_checksum(path)), written.hash_kv)
+            assert found == original.state(revision), revision
+            if revision < last:
+                expected, snapshot = found, path.replace(tmp_path / "kept.db")
+                restored_revision = revision
+    with files.running(tmp_path / "restored", line, snapshot) as restored:
+        assert restored.state(restored_revision) == expected
+        assert restored.ttl(9) == 900
+
+
+def test_a_mass_delete_is_found_and_undone_after_a_compaction(log, keys, admin_client):
+    with log.recording():
+        log.take_base()
+        keys.put({f"app/{number}": b"old" for number in range(300)})
+        log.reach(before := put(keys, config="last"))
+        until(lambda: log.row.confirmed_at > log.window.runs[0].segments[-1].until)
+        moment = timezone.now()
+        until(lambda: log.row.confirmed_at > moment.timestamp())
+        keys.delete_all()
+        log.reach(compact(keys))
+    assert (
+        preview_past_snapshot(ACTOR, "prod", at=moment.isoformat()).revision == before
+    )
+    tab = admin_client.get("/clusters/prod/backups/").content.decode()
+    link = re.search(r'mass-delete">.*?href="([^"]+)">301 deletes', tab)[1]
+    page = admin_client.get(link.replace("&amp;", "&")).content.decode()
+    (link,) = re.findall(r'href="([^"]+)">Just before this', page)
+    assert link.endswith(f"revision={before}")
+    page = admin_client.get(link.replace("&amp;", "&")).content.decode()
+    assert "The change log is applied to the snapshot" in page
+    keys.snapshot = log.write(revision=before)
+
+    key = {"key": keys.prefix + "config"}
+    page = admin_client.get("/clusters/prod/keys/key/", key).content.decode()
+    assert f"deleted at revision {before + 1}." in page
+    url = f"/clusters/prod/keys/edit/?key={key['key']}"
+    assert admin_client.post(url, {"put_back": before}).status_code == 302
+    assert keys.values() == {"config": b"last", "compacted": b"1"}
+    put(keys, config="newer")
+    assert admin_client.post(url, {"put_back": before}).status_code == 409
+    assert keys.restore().state == "succeeded"
+    assert len(keys.values()) == 302
+
+
+def test_a_deleted_key_is_found_in_the_history_without_a_recorder(keys, admin_client):
+    put(keys, config="first")
+    last = put(keys, config="pool: 99")
+    keys.delete("config")
+    keys.put({str(number): b"" for number in range(12)})
+    key = {"key": keys.prefix + "config"}
+    page = admin_client.get("/clusters/prod/keys/key/", key).content.decode()
+    assert f"deleted at revision {last + 1}." in page
+    assert "pool: 99" in page
+    compact(keys)
+    assert admin_client.get("/clusters/prod/keys/key/", key).status_code == 404
+
+
+def test_changes_are_listed_in_pages_in_both_orders(log, keys, monkeypatch):
+    monkeypatch.setattr(recorded_changes, "PAGE_SIZE", 2)
+    with log.recording():
+        log.take_base()
+        written = [log.reach(put(keys, b="", a1="", a2="")) for _ in range(3)]
+    expected = sorted([*written, *(revision - 1 for revision in written)])
+    for since, order in ((1, 1), (0, -1)):
+        found, cursor = [], ""
+        while cursor or not found:
+            wanted = recorded_changes.ChangeFilter(
+                prefix=keys.key("a"), since=since, cursor=cursor
+            )
+            page, cursor = recorded_changes.list_changes(log.uuid, wanted)
+            found += [change.revision for change in page]
+        assert found == expected[::order]
+
+
+def test_an_outage_loses_times_and_a_compaction_or_backlog_begins_another_log(
+    log, keys, monkeypatch
+):
+    monkeypatch.setattr(windows, "MAX_UNTIMED_SECONDS", 0)
+    with log.recording():
+        log.take_base()
+    moment, missed = timezone.now().isoformat(), put(keys, a="1")
+    with log.recording("second"):
+        log.reach(missed)
+    assert (log.gaps, warnings()) == (["untimed"], set())
+    assert refusal(at=moment).code == "time_in_gap"
+    assert preview_past_snapshot(ACTOR, "prod", revision=missed).source
+
+    put(keys, b="1")
+    compact(keys)
+    with log.recording():
+        log.take_base()
+    assert (log.gaps[-1], warnings()) == ("compacted", {"change_log_gap"})
+
+    monkeypatch.setattr(recording, "MAX_BACKLOG", 2)
+    missed = put(keys, c="1", d="1", e="1") - 1
+    with log.recording():
+        log.take_base()
+    gap = restore_window("prod").gaps[-1]
+    assert (gap.reason, gap.has_revisions) == ("backlog", True)
+    assert log.write(revision=missed).revision == missed
+    ChangeRecorder.objects.update(confirmed_at=F("confirmed_at") - 70)
+    assert "change_log_lag" in warnings()
+
+
+@pytest.mark.parametrize("writes", [1, 2, 3])
+def test_another_history_with_the_same_id_is_never_appended(writes, tmp_path, finish):
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log, (member,) = (
+            Log(finish, store_external("prod", etcd.settings)),
+            etcd.members,
+        )
+        with log.recording():
+            log.take_base()
+            for _ in range(2):
+                etcd.etcdctl("put", "key", "first history")
+            log.reach(3)
+        member.kill()
+        shutil.rmtree(member.folder / "data")
+        member.start()
+        etcd.wait_healthy()
+        for _ in range(writes):
+            etcd.etcdctl("put", "key", "second history")
+        with log.recording():
+            log.take_base()
+    assert log.gaps == ["reset"]
+    assert [run.last for run in log.window.runs] == [3, 1 + writes]
+
+
+def test_a_change_of_users_leads_to_a_snapshot_over_tls_with_a_password(
+    tmp_path, finish
+):
+    with running_etcd(tmp_path, tls=True, flags=files.FAST) as etcd:
+        etcd.enable_auth()
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+            etcd.etcdctl("user", "add", "app:secret")
+            log.take_base()
+            etcd.etcdctl("put", "a", "1")
+            log.reach(2)
+    (run,) = log.window.runs
+    assert run.find_base(2) == run.bases[1]
+
+
+def test_a_recorder_that_lost_its_lease_stores_nothing_more(log, keys):
+    with log.recording() as first:
+        log.take_base()
+        ChangeRecorder.objects.update(owner="another")
+        names = log.folder.list_names()
+        put(keys, a="1")
+        first.join(60)
+        assert not first.is_alive()
+    assert log.folder.list_names() == names
+
+
+def test_recording_pauses_on_a_full_disk_and_then_catches_up(log, keys, monkeypatch):
+    with log.recording():
+        log.take_base()
+        with monkeypatch.context() as patch:
+            patch.setattr(recording, "DISK_NEEDED", 2**62)
+            revision = put(keys, a="1")
+            until(lambda: "nearly full" in restore_window("prod").problem)
+        log.reach(revision)
+    assert (len(log.window.runs), restore_window("prod").problem) == (1, "")
+
+
+@pytest.mark.parametrize("fault", ["torn", "missing", "altered"])
+def test_a_bad_file_becomes_a_gap_and_leads_to_a_snapshot(fault, log, keys):
+    with log.recording():
+        log.take_base()
+        bad = log.reach(put(keys, a="right"))
+        log.reach(put(keys, b="1"))
+        log.take_snapshot()
+        (segment,) = log.window.runs[0].select(bad - 1, bad)
+        path = log.folder.path / segment.name
+        records = [
+            (k, at, m.replace(b"right", b"wrong"))
+            for k, at, m in log.folder.read_records(segment)
+            if k == CHANGES
+        ]
+        path.write_bytes(pack_records(records)[: -3 if fault == "torn" else None])
+        if fault == "missing":
+            path.unlink()
+        log.keep_up()
+        log.reach(last := put(keys, c="1"))
+    assert "change_log_gap" in warnings()
+    assert log.window.find_run(log.row.log, bad - 1).last == bad - 1
+    assert log.gaps == ["damaged"]
+    assert log.write(at="latest").revision == last
+
+
+def test_damage_after_the_last_snapshot_leads_to_another(log, keys):
+    with log.recording():
+        log.take_base()
+        bad = log.reach(put(keys, a="1"))
+        log.reach(put(keys, b="1"))
+        (log.folder.path / log.window.runs[0].select(bad - 1, bad)[0].name).unlink()
+        log.catalog.maintain()
+        log.keep_up()
+        assert scheduler.start_base_snapshot(log.row)
+        log.take_base()
+    assert log.gaps == ["damaged"]
+
+
+def add_destination(folder, **secrets):
+    folder.mkdir(exist_ok=True)
+    actions.add_destination(
+        ACTOR,
+        DestinationRequest(
+            name="nas",
+            where=DestinationAddress(address=str(folder)),
+            secrets=DestinationSecrets(**secrets),
+        ),
+    )
+
+
+def sync():
+    Place.objects.update(listed_at=None, next_try_at=None)
+    sync_destinations()
+
+
+def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destination(
+    log, keys, tmp_path, monkeypatch, admin_client
+):
+    add_destination(tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        last = [log.reach(put(keys, a=str(number))) for number in range(4)][-1]
+    sync()
+    parts = log.folder.list_names()
+    monkeypatch.setattr(upkeep, "PERIOD_SECONDS", timezone.now().timestamp())
+    log.keep_up()
+    assert ChangeSegment.usable(log.uuid).count() < len(parts)
+    sync()
+    remote = tmp_path / "nas" / log.uuid / "changes"
+    assert {file.name for file in remote.iterdir()} > parts
+
+    Cluster.objects.all().delete()
+    for model in (Operation, ChangeSegment, Snapshot):
+        model.objects.all().delete()
+    shutil.rmtree(log.folder.path.parent)
+    sync()
+    base = Snapshot.objects.get()
+    page = admin_client.get(f"/snapshots/{base.pk}/restore/").content.decode()
+    assert f"continues to revision {last}." in page
+    with pytest.raises(ConflictError, match="being copied"):
+        preview_past_snapshot(ACTOR, "prod", revision=last - 1)
+    started = take_past_snapshot(ACTOR, "prod", at="latest")
+    Snapshot.objects.update(wanted_here=True)
+    ChangeSegment.objects.update(wanted_here=True)
+    sync()
+    assert log.finish(started).state == "succeeded"
+    written = Snapshot.objects.get(is_point_in_time=True)
+    assert (written.revision, bool(written.proven_at)) == (last, True)
+    ChangeSegment.objects.update(until=0)
+    Snapshot.objects.update(deleted_at=timezone.now())
+    sync()
+    assert not ChangeSegment.objects.exclude(deleted_at=None).exists()
+
+
+def test_a_damaged_file_is_replaced_from_an_encrypted_destination(log, keys, tmp_path):
+    add_destination(tmp_path / "nas", passphrase="correct horse battery")
+    with log.recording():
+        log.take_base()
+        last = log.reach(put(keys, a="a secret value"))
+    sync()
+    copies = list((tmp_path / "nas").glob("*/changes/*"))
+    assert {file.read_bytes()[:14] for file in copies} == {b"age-encryption"}
+    (segment,) = log.window.runs[0].select(last - 1, last)
+    (log.folder.path / segment.name).write_bytes(b"damage")
+    with pytest.raises(ConflictError, match="missing or damaged"):
+        preview_past_snapshot(ACTOR, "prod", revision=last)
+    sync()
+    assert log.write(revision=last).revision == last
+
+
+def test_the_window_keeps_its_base_and_shortens_at_the_cap(
+    log, keys, monkeypatch, settings
+):
+    monkeypatch.setattr(retention, "READ_GRACE", timedelta())
+    with log.recording():
+        log.take_base()
+        for number in range(3):
+            log.reach(put(keys, a=str(number)))
+            second = int(timezone.now().timestamp())
+            until(lambda: timezone.now().timestamp() > second + 1)  # noqa: B023
+            log.take_snapshot()
+    full_check.observe_cluster(log.cluster)
+    bases = log.window.runs[0].bases
+    actions.change_schedule(ACTOR, "prod", {"hourly": 0, "daily": 0, "weekly": 0})
+    log.catalog.maintain()
+    assert log.window.runs[0].bases == bases
+
+    later = datetime.fromtimestamp(bases[2].at + 24 * 3600, UTC)
+    with monkeypatch.context() as patch:
+        patch.setattr(timezone, "now", lambda: later)
+        SnapshotSchedule.objects.update(is_stale=True)
+        log.catalog.maintain()
+        assert log.window.runs[0].bases == bases
+        SnapshotSchedule.objects.update(is_stale=False)
+        log.catalog.maintain()
+    assert log.window.runs[0].bases == bases[1:]  # its last segment stays
+    ChangeSegment.objects.exclude(deleted_at=None).update(deleted_at=timezone.now())
+    assert "restore_window_shortened" not in warnings()
+
+    log.catalog.max_bytes = 1
+    log.catalog.maintain()
+    (kept,) = log.window.ranges
+    assert (kept.run.start, kept.last) == (bases[2].revision, bases[3].revision)
+    assert "restore_window_shortened" in warnings()
+
+    actions.change_schedule(ACTOR, "prod", {"continuous": False})
+    ChangeSegment.objects.update(until=0)
+    for _ in range(3):
+        log.catalog.maintain()
+    assert (log.folder.list_names(), ChangeSegment.objects.count()) == (set(), 0)
