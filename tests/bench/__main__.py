@@ -14,6 +14,7 @@ from tests.bench import machine
 from tests.bench.figures import (
     alerts,
     backups,
+    change_log,
     connect,
     discovery,
     docker,
@@ -68,6 +69,9 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "metrics": metrics.measure,
     "keys": keys.measure,
     "key-restore": key_restore.measure,
+    "log-writing": change_log.measure_writing,
+    "log-recording": change_log.measure_recording,
+    "log-disaster": change_log.measure_disaster,
     "remote": remote.measure,
     "pages": pages.measure,
     "pages-postgres": postgres_pages.measure,
@@ -77,7 +81,10 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "readers": readers.measure,
     "refusals": readers.measure_refusals,
 }
-GROUPS = {"machines": [name for name in FIGURES if name.startswith("machines-")]}
+GROUPS = {
+    group: [name for name in FIGURES if name.startswith(f"{group}-")]
+    for group in ("machines", "log")
+}
 PAIRS = 11
 
 

@@ -1,11 +1,14 @@
 """The etcd of a running kube-apiserver is connected, backed up and restored."""
 
 import base64
+import time
 
 import pytest
 
-from tests.clients.kubernetes import ETCD_PREFIX, api_server
+from tests.clients.kubernetes import CONFIG_MAPS, ETCD_PREFIX, api_server
 from tests.external_etcd import running_etcd
+from tests.scenarios.backups.test_continuous_backup import window
+from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.external.round_trip import (
     READ_ALL,
@@ -47,3 +50,42 @@ def test_mutual_tls_cluster_under_kubernetes_is_restored_with_equal_keys(
     assert restored == keys_of(original)
     keys = {base64.b64decode(row["key"]).decode() for row in restored}
     assert {f"{ETCD_PREFIX}before-{number}" for number in range(10)} <= keys
+
+
+def test_deleted_config_maps_are_found_on_the_timeline_and_restored(driven, tmp_path):
+    with running_etcd(tmp_path / "etcd") as etcd:
+        flags = [f"--etcd-servers={etcd.urls[0]}", "--etcd-compaction-interval=2s"]
+        with (
+            api_server(tmp_path / "kubernetes", flags) as kubernetes,
+            logged_in(driven) as page,
+        ):
+            connect(driven, "k8s", etcd.body)
+            driven.ask("PUT", "/clusters/k8s/keys/writes/", {"allowed": True})
+            open_page(page, driven, "/clusters/k8s/snapshots/schedule/")
+            page.get_by_label("Continuous backup").check()
+            page.get_by_role("button", name="Save").click()
+            until(lambda: window(driven, "k8s")["ranges"])
+            (obsolete,) = kubernetes.create("obsolete", 1)
+            kubernetes.request("DELETE", f"{CONFIG_MAPS}/{obsolete}")
+            # The timeline counts in periods of 10 s.
+            period = time.time() // 10
+            names = kubernetes.create("app", 200)
+            until(lambda: time.time() // 10 > period and time.time() % 10 < 2)
+            assert kubernetes.request("DELETE", CONFIG_MAPS)[0] == 200
+            names |= kubernetes.create("later", 1)
+            (last,) = kubernetes.listed().values()
+            until(lambda: window(driven, "k8s")["ranges"][-1]["last_revision"] >= last)
+
+            open_page(page, driven, "/clusters/k8s/backups/")
+            page.locator(".mass-delete a").click()
+            page.get_by_role("link", name="Just before this").first.click()
+            page.get_by_role("button", name="Take this snapshot").click()
+            page.get_by_role("link", name="Compare keys…").click()
+            page.get_by_label("Prefix").fill(ETCD_PREFIX)
+            page.get_by_role("button", name="Compare", exact=True).click()
+            restore = page.get_by_role("button", name="Restore 200 missing keys")
+            restore.wait_for()
+            for warning in page.locator("input[name=accept]").all():
+                warning.check()
+            restore.click()
+            until(kubernetes.listed, holds=lambda found: set(found or ()) == names)

@@ -16,7 +16,8 @@ RUNS = {
         host="processes",
         tls=True,
         sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
-        "restore-keys rewind+kill-worker@0 recover:running connect freeze:1",
+        "restore-keys rewind+kill-worker@0 recover:running roll-forward connect "
+        "freeze:1",
     ),
     "recovery and a full quota": Run(
         host="processes",

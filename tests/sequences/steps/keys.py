@@ -9,6 +9,7 @@ from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.notation import Step
 from tests.sequences.steps.backups import snapshot
 from tests.sequences.world import World
+from tests.up.panels import until
 
 
 def edit_key(world: World, _: str) -> None:
@@ -48,14 +49,33 @@ def restore_keys(world: World, _: str) -> None:
     _require_values(world, prefix, {"a": "old", "b": "new", "c": "old"})
 
 
-def rewind(world: World, _: str) -> None:
+def roll_forward(world: World, _: str) -> None:
+    """Do as `rewind`, with a snapshot that is written from the change log."""
+    schedule, count = world.path("snapshots/schedule/"), len(_ranges(world))
+    before = world.rest.get(schedule)["hours"]
+    _send(world, "PATCH", schedule, {"continuous": True, "hours": before or 1})
+    until(lambda: len(_ranges(world)) > count)
+    world.await_idle()
+    rewind(world, "log")
+    _send(world, "PATCH", schedule, {"continuous": False, "hours": before})
+
+
+def _ranges(world: World) -> list[Any]:
+    return list(world.rest.get(world.path("restore-window/"))["ranges"])
+
+
+def rewind(world: World, source: str) -> None:
     """Undo a delete from a point-in-time snapshot, which must equal that revision."""
     prefix = _prefix(world)
     _put(world, f"{prefix}a", "old", 0)
     then = call(world.endpoints()[0], Connection.read)
     _delete(world, prefix)
+    if source == "log":
+        until(lambda: _ranges(world)[-1]["last_revision"] > then.revision)
     world.change("snapshots/", {"revision": then.revision})
     (row,) = (r for r in world.snapshots.new_rows() if r["reason"] == "point_in_time")
+    if source == "log" and "change log" not in row["agreement"]:
+        raise SequenceError(f"the change log was not used: {row['agreement']}")
     found = world.snapshots.read(row)
     if (found.revision, found.keys) != (then.revision, then.keys):
         raise GuaranteeError(8, f"the snapshot differs from revision {then.revision}")
