@@ -9,7 +9,12 @@ from django.db import models, transaction
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.backups.change_log import LOG_DOWNLOADING, GapReason, Segment
+from clusters.core.backups.change_log import (
+    LOG_DOWNLOADING,
+    GapReason,
+    Segment,
+    get_log,
+)
 from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
@@ -36,7 +41,7 @@ class ChangeRecorder(models.Model):
     revision = models.BigIntegerField(default=0)
     tail = models.BigIntegerField(default=0)
     confirmed_at = models.FloatField(default=0)
-    # Changes with the cluster's users and roles.
+    # A checksum of the cluster's users and roles; 0 if unknown.
     users = models.BigIntegerField(default=0)
     # Raised to ask for another base snapshot.
     base_number = models.PositiveIntegerField(default=0)
@@ -158,8 +163,10 @@ class ChangeSegment(models.Model):
 
 def load_window(cluster_uuid: str) -> RestoreWindow:
     # The recorder first: its confirmed time must not be later than the segments.
-    recorders = ChangeRecorder.of(cluster_uuid).values_list("log", "confirmed_at")
-    current = recorders.first() or ("", 0)
+    recorders = ChangeRecorder.of(cluster_uuid).values_list(
+        "log", "revision", "confirmed_at"
+    )
+    current = recorders.first() or ("", 0, 0)
     names = ChangeSegment.usable(cluster_uuid).values_list("name", flat=True)
     segments = list(filter(None, map(Segment.parse, names)))
     return RestoreWindow(
@@ -174,12 +181,11 @@ def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
     )
     return sorted(
         BaseSnapshot(
-            row.manifest["change_log"].partition("/")[0],
+            get_log(row.manifest["change_log"]),
             row.revision,
             row.taken_at.timestamp(),
             row.key,
             row.manifest["compact_revision"],
-            row.manifest["change_log"].partition("/")[2],
         )
         for row in rows
         if row.proven_at or not row.manifest.get("proof")

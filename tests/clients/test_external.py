@@ -1,7 +1,6 @@
 """The etcd of a running kube-apiserver is connected, backed up and restored."""
 
 import base64
-import time
 
 import pytest
 
@@ -67,10 +66,7 @@ def test_deleted_config_maps_are_found_on_the_timeline_and_restored(driven, tmp_
             until(lambda: window(driven, "k8s")["ranges"])
             (obsolete,) = kubernetes.create("obsolete", 1)
             kubernetes.request("DELETE", f"{CONFIG_MAPS}/{obsolete}")
-            # The timeline counts in periods of 10 s.
-            period = time.time() // 10
             names = kubernetes.create("app", 200)
-            until(lambda: time.time() // 10 > period and time.time() % 10 < 2)
             assert kubernetes.request("DELETE", CONFIG_MAPS)[0] == 200
             names |= kubernetes.create("later", 1)
             (last,) = kubernetes.listed().values()
@@ -78,7 +74,8 @@ def test_deleted_config_maps_are_found_on_the_timeline_and_restored(driven, tmp_
 
             open_page(page, driven, "/clusters/k8s/backups/")
             page.locator(".mass-delete a").click()
-            page.get_by_role("link", name="Just before this").first.click()
+            first = page.locator("#changes li", has_text=f"{ETCD_PREFIX}app-").first
+            first.get_by_role("link", name="Just before this").click()
             page.get_by_role("button", name="Take this snapshot").click()
             page.get_by_role("link", name="Compare keys…").click()
             page.get_by_label("Prefix").fill(ETCD_PREFIX)

@@ -36,12 +36,11 @@ def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyVa
             cluster, KeyRequest.VALUE, KeyValue, key=parsed, revision=revision
         )
     except PanelError as error:
-        is_compacted = error.code == REVISION_COMPACTED
-        if not (
-            is_compacted
-            and (recorded := read_recorded_value(cluster, parsed, revision))
-        ):
+        if error.code != REVISION_COMPACTED:
             raise
+        with count_waiting_read():
+            if not (recorded := read_recorded_value(cluster, parsed, revision)):
+                raise
         found = recorded
     details = {"revision": found.mod_revision}
     record(actor, cluster=cluster, target=found.key, new=details)

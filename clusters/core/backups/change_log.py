@@ -56,9 +56,15 @@ GAP_CAUSES = {
 }
 
 
-def name_log(at: float, etcd_id: str, reason: GapReason) -> str:
-    """Return the name of a new log; names sort by time."""
-    return f"{round(at * 1000):013}.{etcd_id}.{reason}"
+def name_log(at: float, etcd_id: str, reason: GapReason, previous: str = "") -> str:
+    """Return a name that sorts after the previous one, even if the clock went back."""
+    start = max(round(at * 1000), int(previous.partition(".")[0] or 0) + 1)
+    return f"{start:013}.{etcd_id}.{reason}"
+
+
+def get_log(tag: str) -> str:
+    """Return the log that a manifest's `change_log` names."""
+    return tag.partition("/")[0]
 
 
 def get_etcd_id(log: str) -> str:

@@ -12,17 +12,13 @@ MAX_UNTIMED_SECONDS = 15
 
 @dataclass(frozen=True, slots=True, order=True)
 class BaseSnapshot:
-    """A snapshot that was taken while `log` was recorded.
-
-    `number` rises whenever the earlier ones stop sufficing, as when users change.
-    """
+    """A snapshot that was taken while `log` was recorded."""
 
     log: str
     revision: int
     at: float
     key: str
     compact_revision: int = 0
-    number: str = "0"
 
 
 @dataclass(slots=True)
@@ -100,33 +96,33 @@ class Gap:
 class RestoreWindow:
     """One cluster's runs and ranges, oldest first.
 
-    The recorder has confirmed that the log `current` was complete at `confirmed_at`.
+    The recorder has confirmed that `log` ended with `revision` at `confirmed_at`.
     """
 
     def __init__(
         self,
         segments: Iterable[Segment],
         bases: Collection[BaseSnapshot],
-        current: str = "",
+        log: str = "",
+        revision: int = 0,
         confirmed_at: float = 0,
     ) -> None:
         self.runs = _join(segments)
-        for run, following in pairwise(self.runs):
-            if following.segments[0].is_empty and following.log != run.log:
-                # A log's first segment has the last confirmed time of the previous one.
-                marker = following.segments[0]
-                is_carried = marker.since < marker.timed_from
-                run.until = max(run.until, marker.since if is_carried else 0)
         for run in self.runs:
             own = (base for base in bases if base.log == run.log)
             run.bases = sorted(b for b in own if run.start <= b.revision <= run.last)
-        if self.runs and self.runs[-1].log == current:
+        if self.runs and (self.runs[-1].log, self.runs[-1].last) == (log, revision):
             self.runs[-1].until = max(self.runs[-1].until, confirmed_at)
         self.ranges = [one for run in self.runs if run.bases for one in _split(run)]
 
     @property
     def gaps(self) -> list[Gap]:
         return [Gap(*pair) for pair in pairwise(self.ranges)]
+
+    @property
+    def base_keys(self) -> set[str]:
+        """Return the snapshots with which the runs begin, which retention must keep."""
+        return {base.key for run in self.runs for base in run.bases[:1]}
 
     def find_run(self, log: str, revision: int) -> Run | None:
         own = (run for run in self.runs if run.log == log)
@@ -137,21 +133,13 @@ class RestoreWindow:
 
 
 def select_before(segments: Sequence[Segment], start: BaseSnapshot) -> list[Segment]:
-    """Return those of the sorted segments that a window from `start` on lacks.
+    """Return those of the sorted segments that precede the base `start`.
 
     The last such segment of its log stays, since it may be the only one.
     """
     own = [one for one in segments if one.log == start.log and one.until < start.at]
     covered = [one for one in own if one.last <= start.revision]
     return [one for one in segments if one.log < start.log] + covered[:-1]
-
-
-def select_first_bases(bases: Sequence[BaseSnapshot]) -> set[str]:
-    """Return the keys of the sorted snapshots that retention must keep.
-
-    These are the first of each log, and those that its recorder asked for.
-    """
-    return set({(base.log, base.number): base.key for base in reversed(bases)}.values())
 
 
 def _join(segments: Iterable[Segment]) -> list[Run]:

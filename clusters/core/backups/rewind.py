@@ -28,7 +28,7 @@ def describe_recorded_source(when: str) -> tuple[Text, Text]:
         "those of that snapshot.",
         when=when,
     ), say(
-        "Keys keep their lease IDs. A lease that ended before its TTL was recorded "
-        "gets a TTL of {seconds} s.",
+        "Keys keep their lease IDs. A lease whose TTL was not recorded by then "
+        "gets {seconds} s.",
         seconds=DEFAULT_LEASE_TTL,
     )

@@ -9,6 +9,7 @@ from django.db import IntegrityError, transaction
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
+from clusters.core.backups.change_log import get_etcd_id
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex
@@ -44,7 +45,7 @@ _RETRY_AFTER_FAILURE = timedelta(hours=1)
 # A user has acknowledged the failure.
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
-_RECORDING_SECONDS = 30
+_RECORDING_SECONDS, _MAX_RECENT_BASES = 30, 3
 _VERIFY_INTERVAL = timedelta(days=1)
 # How long the snapshot after a restore is tried, if it is preempted or fails.
 _RESTORE_FOLLOW_UP = timedelta(days=1)
@@ -71,23 +72,24 @@ def start_due_snapshots() -> int:
 
 
 def start_base_snapshot(recorder: ChangeRecorder) -> bool:
-    """Start the snapshot that a change log needs, if it is being recorded."""
-    now, kind = timezone.now(), OperationKind.SNAPSHOT
+    """Start the snapshot that a change log needs, also one that waits for space."""
+    now, kind, cluster = (
+        timezone.now(),
+        OperationKind.SNAPSHOT,
+        recorder.schedule.cluster,
+    )
+    is_waiting = Text.from_json(recorder.reason) and _is_serving(cluster)
     is_recording = now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
-    if not is_recording or recorder.has_current_base():
+    is_same = recorder.log and get_etcd_id(recorder.log) == cluster.etcd_id
+    if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
         return False
-    cluster = recorder.schedule.cluster
-    latest = cluster.operations.filter(kind=kind).first()
-    # A snapshot from before the request, also a failed one, is no reason to wait.
-    is_attempt = latest and latest.request.get("base_of") == recorder.base_tag
-    if latest and is_attempt and now - latest.created_at < _get_base_delay(latest):
+    recent = cluster.operations.filter(
+        request__is_base=True, created_at__gt=now - _HISTORY_LIFETIME / 2
+    )
+    if recent.count() >= _MAX_RECENT_BASES or recent.filter(state__in=FAILED_STATES):
         return False
     reason = say("The change log needs a base snapshot.")
-    return _start_operation(cluster, kind, {"base_of": recorder.base_tag}, reason)
-
-
-def _get_base_delay(latest: Operation) -> timedelta:
-    return _RETRY_AFTER_PREEMPTION * (5 if latest.state in FAILED_STATES else 1)
+    return _start_operation(cluster, kind, {"is_base": True}, reason)
 
 
 def continue_restore(finished: uuid.UUID) -> bool:

@@ -20,6 +20,7 @@ from clusters.models.change_log import discard_damaged, mark_damaged
 # Segments are small, so a transfer takes about one round trip.
 _THREADS, _BATCH = 8, 64
 
+_BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED)
 _Copy = ChangeSegment.places.through
 
 
@@ -78,12 +79,12 @@ class SegmentCopier:
             fields = {"size": row.size, "activity": row.activity}
             ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
         for row, error in failures.items():
-            if error.code not in {*DAMAGED_COPY_CODES, LOG_DAMAGED}:
-                raise error
-            if error.code == "copy_missing" or row.places.count() > 1:
+            if error.code == "copy_missing":
                 self._forget([row.pk])
-            else:
+            elif error.code in _BAD_FILE_CODES and row.places.count() == 1:
                 mark_damaged(row.cluster_uuid, [row.segment])
+            else:  # another destination may have a good copy
+                raise error
         return bool(rows)
 
     def _transfer(
@@ -95,7 +96,7 @@ class SegmentCopier:
             try:
                 # Each further call would wait as long for an unreachable server.
                 for error in list(failures.values()):
-                    if error.code not in {*DAMAGED_COPY_CODES, LOG_DAMAGED}:
+                    if error.code not in _BAD_FILE_CODES:
                         raise error
                 call(row)
             except BackendError as error:

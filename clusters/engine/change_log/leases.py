@@ -6,7 +6,7 @@ from datetime import timedelta
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
-from clusters.engine import routing
+from clusters.engine import routing, wiring
 from clusters.engine.backups.background_process import start_background_process
 from clusters.engine.lease.owner import is_dead, owner_of
 from clusters.models import ChangeRecorder
@@ -24,7 +24,9 @@ def start_recorder(supervisor: int) -> None:
     held = ChangeRecorder.objects.filter(worker=worker).exclude(_IS_EXPIRED)
     if any(not is_dead(row.owner) for row in held):
         return  # that process takes further clusters by itself
-    if ChangeRecorder.hold(free, LEASE_DURATION, owner=reservation, worker=worker):
+    if wiring.get_snapshot_catalog().is_usable() and ChangeRecorder.hold(
+        free, LEASE_DURATION, owner=reservation, worker=worker
+    ):
         start_background_process(_MODULE, supervisor, reservation)
 
 

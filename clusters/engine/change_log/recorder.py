@@ -25,7 +25,7 @@ from clusters.models import ChangeRecorder, ChangeSegment, Place
 from clusters.models.panel_state import may_make_changes
 
 UPKEEP_SECONDS = 20.0
-_TICK_SECONDS = 2.0
+_TICK_SECONDS = 1.0
 # How long a destination is used before its marker and its epoch are read again.
 _REOPEN_SECONDS = 10.0
 _STOP_SECONDS = 8.0
@@ -38,27 +38,18 @@ class Recorder:
     def __init__(self, catalog: SnapshotCatalog, stop: threading.Event) -> None:
         self._catalog, self._stop, self._owner = catalog, stop, current_owner()
         self._threads: dict[Hashable, threading.Thread] = {}
-        self._wake = threading.Event()
+        self._upkeep_due = time.monotonic() + UPKEEP_SECONDS / 2
 
     def run(self, worker: str, reservation: str) -> None:
-        """Record until `stop` is set, or no cluster is left."""
-        upkeep_due = time.monotonic() + UPKEEP_SECONDS / 2
+        """Record until `stop` is set, no cluster is left, or the folder is another."""
         while not self._stop.is_set():
             with logged_errors(_SUBJECT):
-                if not (rows := claim_clusters(self._owner, worker, reservation)):
+                is_usable = self._catalog.is_usable()
+                rows = is_usable and claim_clusters(self._owner, worker, reservation)
+                if not rows:
                     break
-                for row in rows:
-                    recording = Recording(
-                        row, self._catalog, self._stop, self._wake.set
-                    )
-                    self._ensure(row.pk, recording.run)
-                self._start_uploads()
-                if time.monotonic() > upkeep_due:
-                    upkeep_due = time.monotonic() + UPKEEP_SECONDS
-                    self._ensure("upkeep", self._keep_up)
-            self._stop.wait(_TICK_SECONDS / 4)
-            self._wake.wait(_TICK_SECONDS)
-            self._wake.clear()
+                self._start_threads(rows)
+            self._stop.wait(_TICK_SECONDS)
         self._stop.set()
         deadline = time.monotonic() + _STOP_SECONDS
         for thread in self._threads.values():
@@ -71,29 +62,35 @@ class Recorder:
             self._threads[key] = thread
             thread.start()
 
-    def _start_uploads(self) -> None:
+    def _start_threads(self, rows: list[ChangeRecorder]) -> None:
+        for row in rows:
+            self._ensure(row.pk, Recording(row, self._catalog, self._stop).run)
+        if not may_make_changes():
+            return
         # The first sync sets a destination up.
         for destination in Place.objects.exclude(listed_at=None):
             if ChangeSegment.pending_uploads(destination).exists():
                 self._ensure(destination.pk, partial(self._upload, destination))
+        if time.monotonic() > self._upkeep_due:
+            self._upkeep_due = time.monotonic() + UPKEEP_SECONDS
+            self._ensure("upkeep", partial(self._keep_up, rows))
 
     def _upload(self, destination: Place) -> None:
-        """The destination's own sync repeats a failed upload, and reports the cause."""
-        with suppress(BackendError):
+        deadline = time.monotonic() + _REOPEN_SECONDS
+        try:
             files = open_destination(destination)
             epochs.read_destination_epoch(destination, files)
             copier = SegmentCopier(destination, files, self._catalog.folder.root)
-            deadline = time.monotonic() + _REOPEN_SECONDS
             while time.monotonic() < deadline and may_make_changes():
-                if not copier.update() and self._stop.wait(_TICK_SECONDS / 2):
+                if not copier.update() and self._stop.wait(_TICK_SECONDS):
                     break
-        self._wake.set()
+        except BackendError:  # the destination's own sync reports the cause
+            self._stop.wait(_REOPEN_SECONDS)
 
-    def _keep_up(self) -> None:
-        for row in ChangeRecorder.objects.filter(owner=self._owner):
-            if may_make_changes():
-                with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
-                    LogUpkeep(row, self._catalog, self._pace).run()
+    def _keep_up(self, rows: list[ChangeRecorder]) -> None:
+        for row in rows:
+            with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
+                LogUpkeep(row, self._catalog, self._pace).run()
 
     def _pace(self) -> None:
         if self._stop.is_set():

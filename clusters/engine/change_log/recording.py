@@ -4,7 +4,6 @@ import math
 import threading
 import time
 import zlib
-from collections.abc import Callable
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from typing import Any
@@ -29,6 +28,7 @@ from clusters.core.backups.change_log import (
     get_etcd_id,
     name_log,
 )
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.backups.storage_warnings import FULL, MESSAGES
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace import errors
@@ -41,12 +41,9 @@ from clusters.engine.health.threads import database_slot
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.snapshot_catalog.change_logs import measure_logs
-from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.change_stream import ChangeStream
-from clusters.etcd.keyspace.session import KeySession
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.clock import database_now
-from clusters.models.folder_identity import require_folder
 from clusters.models.panel_state import require_active_panel
 
 SEGMENT_SECONDS = 4.0
@@ -57,7 +54,8 @@ _READ_SECONDS = 0.5
 # The time that the watch has to reach the revision of a read.
 _SYNC_SECONDS, _SYNC_POLL_SECONDS = 2.0, 0.02
 _MAX_SEGMENT_BYTES = 32 << 20
-_MAX_KNOWN_LEASES = 100_000
+_FROZEN_SECONDS = 2.0
+_MAX_LEASES = 100_000
 # A user caused these gaps, so they raise no alert.
 _EXPECTED_GAPS = (GapReason.ENABLED, GapReason.RESTORED)
 
@@ -83,6 +81,27 @@ class _Pending:
     activity: Activity = field(default_factory=Activity)
     size: int = 0
     until: float = 0
+    is_timed: bool = False
+
+    def add(self, at: float, message: bytes, events: Any, leases: set[int]) -> None:
+        """Raise _GapError unless the events continue the log."""
+        last, tails, counts = self.revision, {self.revision: 0}, [0, 0]
+        for event in events:
+            kv = event.kv
+            if not last <= (revision := kv.mod_revision) <= last + 1:
+                raise _GapError(GapReason.COMPACTED)
+            last = revision
+            tails[last] = zlib.crc32(kv.SerializeToString(), tails.get(last, 0))
+            counts[event.type] += last > self.revision
+            leases.add(kv.lease)
+        # A checksum is 0 if the revision's changes were not seen.
+        if self.tail and tails[self.revision] not in {0, self.tail}:
+            raise _GapError(GapReason.RESET)
+        if last > self.revision:
+            self.until, self.size = max(at, self.until), self.size + len(message)
+            self.records.append((CHANGES, self.until, message))
+            self.activity.add(self.until, *counts)
+        self.revision, self.tail = last, tails[last] or self.tail
 
 
 class Recording:
@@ -92,22 +111,17 @@ class Recording:
     """
 
     def __init__(
-        self,
-        row: ChangeRecorder,
-        catalog: SnapshotCatalog,
-        stop: threading.Event,
-        on_stored: Callable[[], None] = lambda: None,
+        self, row: ChangeRecorder, catalog: SnapshotCatalog, stop: threading.Event
     ) -> None:
-        self._row, self._catalog = row, catalog
-        self._stop, self._on_stored = stop, on_stored
+        self._row, self._catalog, self._stop = row, catalog, stop
         self._own = ChangeRecorder.objects.filter(pk=row.pk, owner=row.owner)
         self._folder = ChangeLogFolder(catalog.folder.root, str(row.pk))
         self._pending = _Pending(row.revision, row.tail)
-        self._known_leases = {0}
+        self._known_leases, self._new_leases = {0}, set[int]()
         self._gap: GapReason | None = None
         # Added to the monotonic clock, it gives the database's time, plus an error.
         self._offset = self._error = 0.0
-        self._stored_at = 0.0
+        self._stored_at = self._taken_at = 0.0
 
     def run(self) -> None:
         with suppress(_LeaseLostError, ChangeRecorder.DoesNotExist):
@@ -126,148 +140,141 @@ class Recording:
 
     def _connect_and_record(self) -> None:
         with database_slot():
-            self._row = self._own.select_related("schedule__cluster").get()
+            self._row = row = self._own.select_related("schedule__cluster").get()
             self._read_clock()
             _require_space(self._catalog)
-            cluster = self._row.schedule.cluster
-            connect = prepare_session(cluster)
+            etcd_id = row.schedule.cluster.etcd_id
+            connect = prepare_session(row.schedule.cluster)
         with connect(b"") as session:
-            gap = self._find_gap(session, cluster.etcd_id)
-            self._pending = _Pending(self._row.revision, self._row.tail)
-            if gap:
+            self._pending = _Pending(row.revision, row.tail)
+            if gap := self._find_gap(session.revision - row.revision, etcd_id):
+                self._close_log()
                 self._pending = _Pending(session.revision, 0)
-            # From the last known revision, which shows whether the history is the same.
-            # At the next one, 3.4.23 would omit deletes that were compacted.
-            with closing(ChangeStream(session, self._pending.revision)) as stream:
+            # The last known revision shows whether the history is the same, and 3.4.23
+            # would omit compacted deletes at the next. But it may be too large to read.
+            start = self._pending.revision + (gap == GapReason.BACKLOG)
+            with closing(ChangeStream(session, start)) as stream:
                 if gap:
-                    self._begin_log(stream, cluster.etcd_id, gap)
-                self._record(stream, session)
+                    self._begin_log(stream, etcd_id, gap)
+                self._record(stream)
 
-    def _find_gap(self, session: KeySession, etcd_id: str) -> GapReason | None:
+    def _find_gap(self, missed: int, etcd_id: str) -> GapReason | None:
         if not etcd_id:
             raise errors.unavailable_error(say("its cluster ID is not known yet"))
         if not self._row.log:
             return GapReason.ENABLED
         if get_etcd_id(self._row.log) != etcd_id:
             return GapReason.RESTORED
-        if session.revision < self._row.revision:
+        if not 0 <= missed < MARGIN // 2:
             return GapReason.RESET
-        is_far = session.revision - self._row.revision > MAX_BACKLOG
-        return self._gap or (GapReason.BACKLOG if is_far else None)
+        return self._gap or (GapReason.BACKLOG if missed > MAX_BACKLOG else None)
+
+    def _close_log(self) -> None:
+        if self._row.log:
+            self._store(self._mark_time(self._row.confirmed_at))
 
     def _begin_log(self, stream: ChangeStream, etcd_id: str, gap: GapReason) -> None:
         now, revision = self._now(), self._pending.revision
-        # Later than the previous log, even if the clock was set back.
-        previous = int(self._row.log[:13] or 0) / 1000
-        log = name_log(max(now, previous + 1), etcd_id, gap)
-        since = min(self._row.confirmed_at or now, now)
+        log = name_log(now, etcd_id, gap, self._row.log)
         state: dict[str, Any] = {"log": log, "users": stream.read_users() or 0}
         if gap not in _EXPECTED_GAPS:
             state |= {"gap_at": timezone.now(), "gap_reason": gap}
-        marker = Segment(log, revision + 1, since, revision, now, now)
+        marker = Segment(log, revision + 1, now, revision, now, now)
         self._store(marker, confirmed_at=now, **state)
         self._gap = None
         with database_slot():
             start_base_snapshot(self._own.get())
 
-    def _record(self, stream: ChangeStream, session: KeySession) -> None:
-        was_synced, was_stalled, seconds = False, False, _READ_SECONDS
-        users_due = time.monotonic()
+    def _record(self, stream: ChangeStream) -> None:
+        was_stalled, seconds, users_due = False, _READ_SECONDS, time.monotonic()
         while not self._stop.is_set():
-            began, before = self._now(), self._pending.revision
+            before = self._pending.revision
             try:
-                self._collect(stream, session, seconds, _READ_SECONDS)
-                asked_at, revision = self._now() - self._error, stream.read_revision()
-                self._collect(
-                    stream, session, _SYNC_SECONDS, _SYNC_POLL_SECONDS, revision
-                )
+                asked_at, revision = self._run_cycle(stream, seconds)
             except (BackendError, _GapError):
-                self._flush(began, is_timed=was_synced)
+                self._flush()
                 raise
-            is_synced = self._pending.revision >= revision
-            is_stalled = not is_synced and self._pending.revision == before
-            is_far = revision - self._pending.revision > MAX_BACKLOG
-            self._flush(began, asked_at * is_synced, is_timed=was_synced and is_synced)
-            if is_far or (is_stalled and was_stalled):
+            behind = revision - self._pending.revision
+            is_stalled = behind > 0 and self._pending.revision == before
+            self._pending.is_timed &= behind <= 0
+            self._flush(asked_at if behind <= 0 else 0)
+            if behind > MAX_BACKLOG or (is_stalled and was_stalled):
                 raise errors.unavailable_error(say("the watch has fallen behind"))
             if time.monotonic() >= users_due:
                 users_due = time.monotonic() + USERS_SECONDS
                 self._note_users(stream.read_users())
-            was_synced, was_stalled, seconds = is_synced, is_stalled, SEGMENT_SECONDS
+            self._pending.is_timed = behind <= 0
+            was_stalled, seconds = is_stalled, SEGMENT_SECONDS
 
-    def _collect(
-        self,
-        stream: ChangeStream,
-        session: KeySession,
-        seconds: float,
-        interval: float,
-        revision: float = math.inf,
-    ) -> None:
-        """Take messages for this long, or until the revision or the size limit."""
-        deadline = time.monotonic() + seconds
-        while self._pending.revision < revision:
-            is_stopped, error = self._stop.wait(min(interval, seconds)), stream.error
-            self._take(stream, session)
-            if error and error.code == errors.RESPONSE_TOO_LARGE:
-                raise _GapError(GapReason.BACKLOG)
-            if error:
-                raise error
-            is_full = self._pending.size > _MAX_SEGMENT_BYTES and revision == math.inf
-            if is_stopped or is_full or time.monotonic() >= deadline:
-                return
+    def _run_cycle(self, stream: ChangeStream, seconds: float) -> tuple[float, int]:
+        """Collect changes, then return a time and etcd's revision after it."""
+        pending, deadline = self._pending, time.monotonic() + seconds
+        while time.monotonic() < deadline and pending.size < _MAX_SEGMENT_BYTES:
+            if not self._take(stream, _READ_SECONDS):
+                break
+        asked_at, revision = self._now() - self._error, stream.read_revision()
+        if revision < pending.revision:
+            raise _GapError(GapReason.RESET)
+        deadline = time.monotonic() + _SYNC_SECONDS
+        while pending.revision < revision and time.monotonic() < deadline:
+            if not self._take(stream, _SYNC_POLL_SECONDS):
+                break
+        return asked_at, revision
 
-    def _take(self, stream: ChangeStream, session: KeySession) -> None:
-        pending, leases = self._pending, set[int]()
-        for arrived, message in stream.take():
-            response = etcdrpc.WatchResponse.FromString(message)
+    def _take(self, stream: ChangeStream, pause: float) -> bool:
+        """Wait, and take the messages that have arrived; return False to stop."""
+        pending, is_stopped, error = self._pending, self._stop.wait(pause), stream.error
+        # A frozen process has seen its messages late.
+        pending.is_timed &= time.monotonic() - self._taken_at < _FROZEN_SECONDS
+        for arrived, message, response in stream.take():
             if response.compact_revision:
                 raise _GapError(GapReason.COMPACTED)
-            if response.canceled:
-                raise session.translate(response.cancel_reason)
-            revision, tail, counts = _follow(response.events, pending, leases)
-            if revision > pending.revision:
-                at = max(
-                    math.ceil((arrived + self._offset) * 1000) / 1000, pending.until
-                )
-                pending.records.append((CHANGES, at, message))
-                pending.activity.add(at, *counts)
-                pending.size += len(message)
-                pending.until = at
-            pending.revision, pending.tail = revision, tail
-        self._read_leases(stream, leases - self._known_leases)
+            at = math.ceil((arrived + self._offset) * 1000) / 1000
+            pending.add(at, message, response.events, self._new_leases)
+        if pending.records:
+            self._read_leases(stream)
+        self._taken_at = time.monotonic()
+        if error:
+            is_too_large = error.code == errors.RESPONSE_TOO_LARGE
+            raise _GapError(GapReason.BACKLOG) if is_too_large else error
+        return not is_stopped
 
-    def _read_leases(self, stream: ChangeStream, leases: set[int]) -> None:
-        """Look up as many TTLs as time allows; the others get the default."""
-        if len(self._known_leases) > _MAX_KNOWN_LEASES:
-            self._known_leases = {0}
+    def _read_leases(self, stream: ChangeStream) -> None:
+        """Look up as many TTLs as time allows, and the others later."""
+        leases = self._new_leases = self._new_leases - self._known_leases
+        if len(self._known_leases) + len(leases) > _MAX_LEASES:
+            self._known_leases, self._new_leases = {0}, set()
         deadline = time.monotonic() + _READ_SECONDS
-        with suppress(BackendError):  # the next read of the revision reports it
-            while leases and time.monotonic() < deadline:
-                if found := stream.read_lease(lease := leases.pop()):
-                    self._pending.records.append((LEASE, self._pending.until, found))
-                self._known_leases.add(lease)
+        while leases and time.monotonic() < deadline:
+            if found := stream.read_lease(lease := next(iter(leases))):
+                self._pending.records.append((LEASE, self._pending.until, found))
+            leases.remove(lease)
+            self._known_leases.add(lease)
 
-    def _flush(self, began: float, confirmed_at: float = 0, *, is_timed: bool) -> None:
+    def _flush(self, confirmed_at: float = 0) -> None:
         """Store the pending changes, or else an empty segment once in a period."""
-        row, pending = self._row, self._pending
+        row, pending, offset = self._row, self._pending, self._offset
         with database_slot():
             self._read_clock()
             if pending.records:
                 _require_space(self._catalog)
-        # A frozen process sees its messages late.
-        is_timed &= self._now() - began < SEGMENT_SECONDS + 2 * _SYNC_SECONDS
-        first, segment = row.revision + 1, None
+        if self._offset - self._error > offset + _FROZEN_SECONDS:
+            # After a suspend, the pending times are too early, so they are dropped.
+            raise errors.unavailable_error(say("the watch has fallen behind"))
+        segment = None
         if pending.records:
-            start = pending.records[0][1]
-            since = start if is_timed else min(row.confirmed_at, start)
-            timed_from = start if is_timed else pending.until
-            segment = Segment(
-                row.log, first, since, pending.revision, timed_from, pending.until
-            )
+            since = timed_from = pending.records[0][1]
+            if not pending.is_timed:
+                since, timed_from = min(row.confirmed_at, since), pending.until
+            first, last = row.revision + 1, pending.revision
+            segment = Segment(row.log, first, since, last, timed_from, pending.until)
         elif confirmed_at // PERIOD_SECONDS > self._stored_at // PERIOD_SECONDS:
-            at = confirmed_at
-            segment = Segment(row.log, first, at, row.revision, at, at)
+            segment = self._mark_time(confirmed_at)
         self._store(segment, confirmed_at=confirmed_at or row.confirmed_at)
+
+    def _mark_time(self, at: float) -> Segment:
+        last = self._row.revision
+        return Segment(self._row.log, last + 1, at, last, at, at)
 
     def _store(self, segment: Segment | None, **state: Any) -> None:
         pending = self._pending
@@ -286,8 +293,8 @@ class Recording:
                 fields = {"size": size, "activity": pending.activity.as_json()}
                 ChangeSegment.add(str(self._row.pk), segment, **fields)
             self._stored_at = segment.until
-            self._on_stored()
-        vars(self._row).update(state)
+        for name, value in state.items():
+            setattr(self._row, name, value)
         self._pending = _Pending(pending.revision, pending.tail, until=pending.until)
 
     def _note_users(self, users: int | None) -> None:
@@ -302,8 +309,10 @@ class Recording:
     def _renew(
         self, reason: Text = NOTHING, advice: Text = NOTHING, **state: Any
     ) -> None:
+        """The row may have been recreated, or used by another owner meanwhile."""
+        rows = self._own.filter(log=self._row.log, revision=self._row.revision)
         texts = {"reason": reason.as_json(), "advice": advice.as_json()}
-        if not ChangeRecorder.hold(self._own, LEASE_DURATION, **texts, **state):
+        if not ChangeRecorder.hold(rows, LEASE_DURATION, **texts, **state):
             raise _LeaseLostError
 
     def _read_clock(self) -> None:
@@ -320,7 +329,6 @@ class Recording:
 def _require_space(catalog: SnapshotCatalog) -> None:
     """Raise PanelError unless a segment may be written."""
     require_active_panel()
-    require_folder(catalog.folder.root)
     with translate_os_errors(catalog.folder.root):
         is_full = catalog.folder.free() < DISK_NEEDED
     if is_full:
@@ -332,29 +340,3 @@ def _require_space(catalog: SnapshotCatalog) -> None:
     if measure_logs() > catalog.max_bytes:
         text = say("The change logs alone exceed the snapshot disk cap.")
         raise BackendError(text, code=FULL, advice=MESSAGES[FULL][2])
-
-
-def _follow(
-    events: Any, pending: _Pending, leases: set[int]
-) -> tuple[int, int, list[int]]:
-    """Return the last revision, its checksum, and the numbers of new puts and deletes.
-
-    Raises _GapError unless the events continue the log. Their leases are added.
-    """
-    known = revision = pending.revision
-    tail, counts = 0, [0, 0]
-    for event in events:
-        kv = event.kv
-        if (current := kv.mod_revision) != revision:
-            if revision == known and tail and pending.tail not in {0, tail}:
-                raise _GapError(GapReason.RESET)
-            if current != revision + 1:
-                raise _GapError(GapReason.COMPACTED)
-            revision, tail = current, 0
-        tail = zlib.crc32(kv.SerializeToString(), tail)
-        if revision > known:
-            counts[event.type] += 1
-            leases.add(kv.lease)
-    if revision == known and tail and pending.tail not in {0, tail}:
-        raise _GapError(GapReason.RESET)
-    return revision, tail or pending.tail, counts

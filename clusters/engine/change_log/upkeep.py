@@ -1,7 +1,6 @@
 """Merge a change log's small segments, and check it against each following snapshot."""
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
@@ -28,6 +27,8 @@ from clusters.models.change_log import (
 # A larger file would delay the uploads of new changes.
 _MAX_MERGED_BYTES = 8 << 20
 _MAX_MEASURED = 50
+# The snapshots with which this process has failed to compare a log.
+_incomparable: set[str] = set()
 
 
 class LogUpkeep:
@@ -63,8 +64,10 @@ class LogUpkeep:
                 self._merge(group)
 
     def _merge(self, group: Sequence[ChangeSegment]) -> None:
-        parts, last = [row.segment for row in group], group[-1].segment
-        merged = replace(parts[0], last=last.last, until=last.until)
+        parts = [row.segment for row in group]
+        merged = replace(
+            parts[0], last=parts[-1].last, until=max(p.until for p in parts)
+        )
         rows, activity = ChangeSegment.of(self._cluster, parts), Activity()
         for counts in rows.values_list("activity", flat=True):
             for count in counts or ():
@@ -86,35 +89,32 @@ class LogUpkeep:
         )
         verified = rows.aggregate(last=Max("verified_revision"))["last"] or 0
         for base, following in pairwise(run.bases):
-            if following.revision > max(verified, base.revision):
-                # The snapshots' own test restores report their problems.
-                with suppress(CompactedError, _NotComparableError):
-                    self._compare(run, base, following)
+            is_due = following.revision > max(verified, base.revision)
+            if is_due and following.key not in _incomparable:
+                self._compare(run, base, following)
 
     def _compare(self, run: Run, base: BaseSnapshot, following: BaseSnapshot) -> None:
         source, expected = map(self._snapshots.manifest, (base.key, following.key))
         segments = run.select(base.revision, following.revision)
         rows = ChangeSegment.of(self._cluster, segments)
         is_local = not rows.filter(is_here=False).exists()
-        if not (is_local and source and expected and expected.is_consistent):
+        if not (is_local and source and expected):
             return
+        changes = partial(self._folder.read_events, segments)
         try:
             with open_intact(self._snapshots, source) as data:
-                found = compute_hash(
-                    data,
-                    expected.revision,
-                    expected.compact_revision,
-                    self._pace,
-                    partial(self._folder.read_events, segments),
-                )
+                revisions = (expected.revision, expected.compact_revision)
+                found = compute_hash(data, *revisions, self._pace, changes)
         except DamagedSegmentError:
             raise
-        except BackendError as error:
-            raise _NotComparableError from error
+        except (BackendError, CompactedError):  # its test restore reports a bad base
+            found = None
         if found == expected.hash_kv:
             rows.update(verified_revision=expected.revision)
-        elif source.is_consistent:
+        elif found is not None and source.is_consistent and expected.is_consistent:
             mark_damaged(self._cluster, segments)
+        else:
+            _incomparable.add(following.key)
 
     def _require_base(self) -> None:
         """Ask for a snapshot if none precedes the newest changes, as after damage."""
@@ -124,10 +124,6 @@ class LogUpkeep:
         bases = (base for base in load_bases(self._cluster) if base.log == log)
         if all(base.revision < runs[-1].start for base in bases):
             self._row.request_base()
-
-
-class _NotComparableError(Exception):
-    """The base snapshot is damaged or unreadable."""
 
 
 def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS, SEGMENT_FOLDER
-from clusters.core.backups.restore_window import select_before, select_first_bases
+from clusters.core.backups.restore_window import select_before
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
@@ -18,7 +18,7 @@ from clusters.models import (
     Place,
     SnapshotSchedule,
 )
-from clusters.models.change_log import load_bases
+from clusters.models.change_log import load_bases, load_window
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.snapshot_capacity import get_capped_clusters
 
@@ -26,8 +26,6 @@ from clusters.models.snapshot_capacity import get_capped_clusters
 READ_GRACE = timedelta(minutes=1)
 # A destination that was not listed in this time may have unknown base snapshots.
 _LISTED_WITHIN = timedelta(hours=1)
-# A log below this share of the cap is not worth another snapshot.
-_MIN_SHARE = 0.05
 _HOUR = 3600
 
 
@@ -73,11 +71,11 @@ class LogRetention:
         clusters = set(self._own.values_list("cluster_uuid", flat=True).distinct())
         self._bases = {cluster: load_bases(cluster) for cluster in clusters}
         # As for snapshots, a cluster without a current schedule loses nothing.
-        self._trimmed = clusters & get_capped_clusters() if clusters else set()
+        self._deletable = clusters & get_capped_clusters() if clusters else set()
 
     @property
     def base_keys(self) -> set[str]:
-        return set().union(*map(select_first_bases, self._bases.values()))
+        return {key for one in self._bases for key in load_window(one).base_keys}
 
     def expire(self) -> None:
         """Delete what precedes the last base snapshot before each cluster's window."""
@@ -89,38 +87,37 @@ class LogRetention:
             hours = row.window_hours if row else DEFAULT_WINDOW_HOURS
             cutoff = timezone.now().timestamp() - hours * _HOUR
             rows = self._own.filter(cluster_uuid=cluster)
-            has_ended = not (row and row.continuous) and cluster in self._trimmed
+            has_ended = not (row and row.continuous) and cluster in self._deletable
             if has_ended and not rows.filter(until__gte=cutoff).exists():
                 self._bases[cluster] = []
                 rows.update(deleted_at=timezone.now())
             elif not (bases or Place.objects.filter(unlisted).exists()):
                 rows.filter(until__lt=cutoff).update(deleted_at=timezone.now())
-            elif cluster in self._trimmed and bases and bases[0].at <= cutoff:
+            elif cluster in self._deletable and bases and bases[0].at <= cutoff:
                 self._begin_at(cluster, sum(base.at <= cutoff for base in bases) - 1)
         for old in removable_segments().filter(is_here=True):
             ChangeLogFolder(self._root, old.cluster_uuid).remove(old.name)
 
-    def shorten(self, room: int, max_bytes: int) -> Iterator[str]:
+    def shorten(self, room: int) -> Iterator[str]:
         """Shorten the largest windows to fit in `room`, and yield their clusters.
 
         The changes after a cluster's last base snapshot always stay.
         """
         sizes = {cluster: measure_logs(cluster_uuid=cluster) for cluster in self._bases}
-        candidates = set(self._trimmed)
-        while candidates and sum(sizes.values()) > max(room, 0):
+        candidates = set(self._deletable)
+        while candidates and sum(sizes.values()) > room:
             cluster = max(candidates, key=sizes.__getitem__)
             if len(self._bases[cluster]) > 1:
                 self._begin_at(cluster, 1)
-                sizes[cluster] = measure_logs(cluster_uuid=cluster)
-                yield cluster
+                if (size := measure_logs(cluster_uuid=cluster)) < sizes[cluster]:
+                    yield cluster
+                sizes[cluster] = size
                 continue
             candidates.remove(cluster)
             recorders = ChangeRecorder.of(cluster).filter(
                 schedule__cluster__observation__facts__db_size__lt=sizes[cluster],
             )
-            for recorder in (
-                recorders if sizes[cluster] > _MIN_SHARE * max_bytes else ()
-            ):
+            for recorder in recorders:  # whose snapshot would be smaller
                 recorder.request_base()
 
     def _begin_at(self, cluster: str, index: int) -> None:

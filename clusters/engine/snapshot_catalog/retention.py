@@ -6,7 +6,12 @@ from django.db import transaction
 from django.utils import timezone
 
 from clusters.core.backups.manifest import SnapshotReason
-from clusters.core.backups.retention import select_expired, select_over_cap, total_size
+from clusters.core.backups.retention import (
+    select_expendable,
+    select_expired,
+    select_over_cap,
+    total_size,
+)
 from clusters.core.backups.storage_warnings import CAPPED, FULL, SHORTENED, SUSPENDED
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, measure_logs
 from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
@@ -28,7 +33,7 @@ def apply_retention(
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
-    It shortens the change logs first. Their bases and `undecided` do not expire.
+    Change logs are shortened first. Their bases and `undecided` do not expire.
     """
     now, kept = timezone.now(), {*undecided, *logs.base_keys}
     expired = {
@@ -41,8 +46,11 @@ def apply_retention(
     }
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()
-    room = max_bytes - sum(map(total_size, remaining.values()))
-    shortened = set(logs.shorten(room, max_bytes))
+    shortened = set(
+        logs.shorten(_find_room_for_logs(remaining, max_bytes))
+        if measure_logs()
+        else ()
+    )
     room = max_bytes - measure_logs()
     over = {o.key for o in select_over_cap(remaining, room, now.timestamp(), exempt)}
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
@@ -55,6 +63,16 @@ def apply_retention(
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
     full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
     _record_warnings(full, {CAPPED: capped, SHORTENED: shortened})
+
+
+def _find_room_for_logs(clusters: SnapshotsByCluster, max_bytes: int) -> int:
+    """Logs may displace snapshots that have a copy, and always get a tenth."""
+    now = timezone.now().timestamp()
+    copied = set(PlaceCopy.objects.values_list("snapshot__key", flat=True))
+    spare = (one for own in clusters.values() for one in select_expendable(own, now))
+    used = sum(map(total_size, clusters.values()))
+    used -= total_size(one for one in spare if one.key in copied)
+    return max(max_bytes - used, max_bytes // 10)
 
 
 def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:

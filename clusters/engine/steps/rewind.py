@@ -10,7 +10,13 @@ from typing import IO
 from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.rewind import CompactedError, Rewound, rewind_database
 from clusters.backups.snapshot_files import open_intact
-from clusters.core.backups.change_log import GAP_CAUSES, LOG_DAMAGED, GapReason, Segment
+from clusters.core.backups.change_log import (
+    GAP_CAUSES,
+    LOG_DAMAGED,
+    GapReason,
+    Segment,
+    get_log,
+)
 from clusters.core.backups.manifest import (
     RECORDED_SNAPSHOT,
     Manifest,
@@ -137,7 +143,7 @@ class RewindSnapshot(StepHandler):
 def _find_segments(source: Manifest, revision: int) -> list[Segment] | None:
     if revision <= source.revision:
         return []
-    log = source.change_log.partition("/")[0]
+    log = get_log(source.change_log)
     run = load_window(source.cluster_uuid).find_run(log, revision) if log else None
     is_complete = run and run.start <= source.revision
     return run.select(source.revision, revision) if run and is_complete else None

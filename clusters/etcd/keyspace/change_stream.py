@@ -39,12 +39,15 @@ class ChangeStream:
         self._call = session.watch(self._requests(revision), None, is_parsed=False)
         threading.Thread(target=self._receive, name="watch", daemon=True).start()
 
-    def take(self) -> Iterator[tuple[float, bytes]]:
-        """Yield each WatchResponse that has arrived by now, with its time."""
+    def take(self) -> Iterator[tuple[float, bytes, Any]]:
+        """Yield the time, the bytes and the content of each WatchResponse so far."""
         for _ in range(len(self._messages)):
-            item = self._messages.popleft()
-            self._taken_bytes += len(item[1])
-            yield item
+            arrived, message = self._messages.popleft()
+            self._taken_bytes += len(message)
+            response = etcdrpc.WatchResponse.FromString(message)
+            if response.canceled and not response.compact_revision:
+                raise self._session.translate(response.cancel_reason)
+            yield arrived, message, response
 
     def read_revision(self) -> int:
         """Return the cluster's revision. Unlike an open watch, this checks the user."""
@@ -54,8 +57,10 @@ class ChangeStream:
     def read_lease(self, lease_id: int) -> bytes:
         """Return the LeaseTimeToLiveResponse, or nothing if the lease has ended."""
         request = etcdrpc.LeaseTimeToLiveRequest(ID=lease_id)
-        found = self._call_member("Lease", "LeaseTimeToLive", request)
-        return bytes(found.SerializeToString()) if found.grantedTTL > 0 else b""
+        with suppress(BackendError):  # the next read of the revision reports a failure
+            found = self._call_member("Lease", "LeaseTimeToLive", request)
+            return bytes(found.SerializeToString()) if found.grantedTTL > 0 else b""
+        return b""
 
     def read_users(self) -> int | None:
         """Return a checksum of the users' state; None if it is unchanged or unknown.
@@ -63,12 +68,11 @@ class ChangeStream:
         etcd answers through a Raft entry. It is therefore asked only if there were
         entries that made no revision, so an idle cluster stays idle.
         """
-        with suppress(BackendError):  # the user may not be root
+        with suppress(BackendError):  # snapshots report a user who is not root
             if self._count_other_entries() != self._other_entries:
-                try:
-                    return zlib.crc32(b"".join(self._describe_users()))
-                finally:
-                    self._other_entries = self._count_other_entries()
+                checksum = zlib.crc32(b"".join(self._describe_users()))
+                self._other_entries = self._count_other_entries()
+                return checksum
         return None
 
     def close(self) -> None:

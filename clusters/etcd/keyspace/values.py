@@ -50,25 +50,26 @@ def find_deletion(session: KeySession, key: bytes) -> int:
     deadline = time.monotonic() + PAGE_SECONDS
     absent, step, is_growing = session.revision, 1, True
     while step and time.monotonic() < deadline:
-        try:
-            is_absent = (
-                absent > step
-                and not session.range(
-                    key, revision=absent - step, count_only=True
-                ).count
-            )
-            if absent > step == 1 and not is_absent:
-                return absent
-        except BackendError as error:
-            if error.code != errors.REVISION_COMPACTED:
-                raise
-            is_absent = False
-        if not is_absent:
+        count = _count(session, key, absent - step)
+        if count and step == 1:
+            return absent
+        if count == 0:
+            absent -= step
+            step = max((session.revision - absent) // 10, 1) if is_growing else step
+        else:
             step, is_growing = step // 2, False
-            continue
-        absent -= step
-        step = max((session.revision - absent) // 10, 1) if is_growing else step
     return 0
+
+
+def _count(session: KeySession, key: bytes, revision: int) -> int | None:
+    """Return 1 if the key existed, or None before the start of the history."""
+    try:
+        found = revision > 0 and session.range(key, revision=revision, count_only=True)
+    except BackendError as error:
+        if error.code != errors.REVISION_COMPACTED:
+            raise
+        return None
+    return found.count if found else None
 
 
 def _read(session: KeySession, key: bytes, revision: int) -> tuple[Any, int]:

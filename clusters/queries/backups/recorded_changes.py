@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import lru_cache, partial
+from functools import partial
 from itertools import groupby, islice
 from pathlib import Path
 from typing import Any
@@ -140,18 +140,13 @@ def _scan(
             key=key_to_text(first.kv.key),
             puts=1 + len(others) - deletes,
             deletes=deletes,
-            base=_to_id(base.key) if base else "",
+            base=str(Snapshot.id_of(base.key)) if base else "",
             cursor=cursor,
         )
 
 
-@lru_cache(maxsize=16)
-def _to_id(key: str) -> str:
-    return str(Snapshot.id_of(key))
-
-
 def _to_cursor(log: str, revision: int) -> str:
-    return f"{log[:13]}-{revision:019}"
+    return f"{log}-{revision:019}"
 
 
 def _is_after_cursor(wanted: ChangeFilter, cursor: str) -> bool:

@@ -3,7 +3,7 @@
 import math
 from dataclasses import replace
 
-from clusters.core.backups.change_log import GAP_CAUSES, GapReason
+from clusters.core.backups.change_log import GAP_CAUSES, GapReason, get_log
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow, Run
 from clusters.core.errors import field_error
@@ -67,7 +67,7 @@ def find_latest(run: Run) -> RewindPoint | None:
 
 def find_continuation(snapshot: Snapshot) -> RewindPoint | None:
     """Return the newest recorded revision, if the log continues after the snapshot."""
-    log = snapshot.manifest.get("change_log", "").partition("/")[0]
+    log = get_log(snapshot.manifest.get("change_log", ""))
     run = log and load_window(snapshot.cluster_uuid).find_run(log, snapshot.revision)
     return find_latest(run) if run and run.last > snapshot.revision else None
 

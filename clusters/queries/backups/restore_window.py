@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from clusters.core.backups.change_log import BUCKET_SECONDS, GAP_CAUSES, PERIOD_SECONDS
+from clusters.core.backups.restore_window import Range
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.change_log import load_window
 from clusters.queries.cluster_rows import find_cluster
@@ -16,7 +17,7 @@ _BARS = 72
 MASS_DELETES, _MASS_FACTOR = 20, 5
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
+@dataclass(frozen=True, slots=True)
 class RangeView:
     """A time in which each second can be restored."""
 
@@ -64,6 +65,11 @@ class Bar:
         return to_datetime(self.since)
 
     @property
+    def previous(self) -> datetime:
+        """Return the start of the previous bar, in which a mass delete may begin."""
+        return to_datetime(2 * self.since - self.until)
+
+    @property
     def end(self) -> datetime:
         return to_datetime(self.until)
 
@@ -73,28 +79,14 @@ def to_datetime(timestamp: float) -> datetime:
 
 
 def restore_window(name: str) -> RestoreWindowView:
-    """Times are rounded inward to whole seconds, so each can be requested as shown."""
     cluster = str(find_cluster(name).pk)
-    window, recorder = (
-        load_window(cluster),
-        ChangeRecorder.of(cluster).first(),
-    )
+    window = load_window(cluster)
+    recorder = ChangeRecorder.of(cluster).first()
     rows = list(ChangeSegment.usable(cluster).values_list("size", "verified_revision"))
-    views = {
-        one.since: RangeView(
-            start=to_datetime(min(math.ceil(one.since), one.until)),
-            end=to_datetime(
-                max(math.floor(one.until), min(math.ceil(one.since), one.until))
-            ),
-            first_revision=one.first,
-            last_revision=one.last,
-        )
-        for one in window.ranges
-    }
     gaps = (
         GapView(
-            start=views[gap.before.since].end,
-            end=views[gap.after.since].start,
+            start=_to_view(gap.before).end,
+            end=_to_view(gap.after).start,
             reason=gap.reason.value,
             cause=translate(GAP_CAUSES[gap.reason]),
             has_revisions=gap.has_revisions,
@@ -106,9 +98,16 @@ def restore_window(name: str) -> RestoreWindowView:
         problem=translate_stored(recorder.reason) if recorder else "",
         verified_revision=max((row[1] for row in rows), default=0) or None,
         size=sum(row[0] for row in rows),
-        ranges=tuple(views.values()),
+        ranges=tuple(map(_to_view, window.ranges)),
         gaps=tuple(gaps),
     )
+
+
+def _to_view(one: Range) -> RangeView:
+    """Round inward to whole seconds, so that each time can be requested as shown."""
+    start = min(math.ceil(one.since), one.until)
+    end = max(math.floor(one.until), start)
+    return RangeView(to_datetime(start), to_datetime(end), one.first, one.last)
 
 
 def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:

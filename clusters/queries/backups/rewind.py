@@ -47,12 +47,13 @@ class RewindPreview:
 class RewindTarget:
     """A request that is valid in itself: a time, a revision, or neither for the latest.
 
-    With a `base` snapshot, `cluster` may be None. `is_one_log` if the user chose it.
+    With a `base` snapshot, `cluster` may be None. If the user chose that snapshot,
+    only its change log is used.
     """
 
     cluster: Cluster | None
     base: Snapshot | None
-    is_one_log: bool = False
+    is_base_chosen: bool = False
     at: datetime | None = None
     revision: int = 0
 
@@ -87,7 +88,7 @@ def find_subject(name: str, snapshot: str) -> RewindTarget:
         return RewindTarget(cluster=find_cluster(name), base=None)
     is_own = cluster and str(cluster.pk) == base.cluster_uuid
     return RewindTarget(
-        cluster=cluster if is_own else None, base=base, is_one_log=bool(snapshot)
+        cluster=cluster if is_own else None, base=base, is_base_chosen=bool(snapshot)
     )
 
 
@@ -107,7 +108,7 @@ def find_point(target: RewindTarget) -> RewindPoint:
         times, snapshots, cluster.etcd_id if cluster else "", now, window
     )
     runs = [run for run in reversed(window.runs) if run.bases]
-    if base and target.is_one_log:
+    if base and target.is_base_chosen:
         runs = [run for run in runs if base.manifest["change_log"].startswith(run.log)]
     if target.at:
         at = target.at.timestamp()
@@ -116,11 +117,22 @@ def find_point(target: RewindTarget) -> RewindPoint:
         point = _find_revision(cluster_uuid, target, runs, sources)
     elif runs and (latest := find_latest(runs[0])):
         point = latest
+        _require_newest(point, None if target.is_base_chosen else rows.first())
     else:
         text = say("There is no change log. Give a time or a revision.")
         raise field_error("at", "no_change_log", text)
     is_replaced = point.source and cluster and sources.is_replaced(point.source)
     return replace(point, is_replaced=bool(is_replaced))
+
+
+def _require_newest(point: RewindPoint, newest: Snapshot | None) -> None:
+    if newest and newest.taken_at.timestamp() > point.at + 1:
+        text = say(
+            "The change log ends at {when} UTC. Restore the newer snapshot {id}.",
+            when=format_time(point.at),
+            id=str(newest.pk)[:8],
+        )
+        raise field_error("at", "no_change_log", text)
 
 
 def _find_revision(
@@ -167,7 +179,9 @@ def serialize_point(point: RewindPoint, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
     return point.as_request() | {
         "requested_at": target.at.isoformat() if target.at else "",
-        "base": str(target.base.pk) if target.base and target.is_one_log else "",
+        "base": str(Snapshot.id_of(point.source.key))
+        if target.base and point.source
+        else "",
     }
 
 

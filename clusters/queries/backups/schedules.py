@@ -7,12 +7,11 @@ from datetime import datetime
 from django.utils import timezone
 
 from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS
-from clusters.core.backups.restore_window import select_first_bases
 from clusters.core.backups.retention import RetentionRule, select_expired
 from clusters.core.errors import Problem
 from clusters.core.text import say, say_count
 from clusters.models import Snapshot, SnapshotSchedule
-from clusters.models.change_log import load_bases
+from clusters.models.change_log import load_window
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
 
@@ -101,7 +100,7 @@ def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, .
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     taken = [row.as_taken() for row in snapshots]
     keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
-    bases = select_first_bases(load_bases(str(cluster.pk)))
+    bases = load_window(str(cluster.pk)).base_keys
     return snapshot_rows(snapshots.filter(key__in=set(keys) - bases))
 
 

@@ -33,11 +33,10 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
     window, now = restore_window(name), timezone.now().timestamp()
     if not window.ranges:
         return {"window": window}
-    since = since or min(window.ranges[0].start.timestamp(), now - _MIN_SECONDS)
-    until = until or now
-    bars = change_timeline(
-        queries.cluster_uuid(name), max(since, until - _MAX_SECONDS), until
-    )
+    until = min(max(until or now, since + _MIN_SECONDS / 2, _MAX_SECONDS), now)
+    since = min(since or window.ranges[0].start.timestamp(), until - _MIN_SECONDS)
+    since = max(since, until - _MAX_SECONDS)
+    bars = change_timeline(queries.cluster_uuid(name), since, until)
     puts = max((1, *(bar.puts for bar in bars)))
     deletes = max((MASS_DELETES, *(bar.deletes for bar in bars)))
     gaps = [(gap.start.timestamp(), gap.end.timestamp()) for gap in window.gaps]
@@ -62,10 +61,8 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
 @handle_panel_errors
 def changes(request: HttpRequest, name: str) -> HttpResponse:
     """List the changes by `prefix`, `since`, `until` and `deletes`, without values."""
-    cluster, data = (
-        find_authorized(get_actor(request), name, AccessLevel.VIEW),
-        request.GET,
-    )
+    cluster = find_authorized(get_actor(request), name, AccessLevel.VIEW)
+    data = request.GET
     context: dict[str, Any] = {"name": name}
     status = 200
     try:

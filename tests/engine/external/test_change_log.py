@@ -3,16 +3,19 @@
 import random
 import re
 import shutil
+import threading
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
 import pytest
+from django.db import transaction
 from django.db.models import F
 from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.backups.change_log import CHANGES, pack_records
+from clusters.backups.folder import SnapshotFolder
 from clusters.backups.rewind import rewind_database
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups import restore_window as windows
@@ -24,8 +27,10 @@ from clusters.core.backups.destinations import (
 from clusters.core.errors import ConflictError, SpecError
 from clusters.engine.backups import scheduler
 from clusters.engine.change_log import recording, upkeep
+from clusters.engine.change_log.recorder import Recorder
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog import change_logs as retention
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.etcd.compat import etcdrpc
 from clusters.models import (
     ChangeRecorder,
@@ -433,3 +438,61 @@ def test_the_window_keeps_its_base_and_shortens_at_the_cap(
     for _ in range(3):
         log.catalog.maintain()
     assert (log.folder.list_names(), ChangeSegment.objects.count()) == (set(), 0)
+
+
+def test_the_lost_end_of_a_log_is_not_shown_as_restorable(log, keys):
+    with log.recording():
+        log.take_base()
+        last = log.reach(put(keys, a="1"))
+    (run,) = log.window.runs
+    for lost in (one for one in run.segments if one.last == last):
+        (log.folder.path / lost.name).unlink()
+    log.catalog.maintain()
+    (shown,) = log.window.ranges
+    assert (shown.last, shown.until < lost.until) == (last - 1, True)
+
+
+def test_turning_it_off_and_on_ends_the_running_recording(log):
+    with log.recording() as first:
+        log.take_base()
+        with transaction.atomic():
+            for is_on in (False, True):
+                actions.change_schedule(ACTOR, "prod", {"continuous": is_on})
+            ChangeRecorder.objects.update(owner="first")
+        first.join(60)
+        assert not first.is_alive()
+
+
+def test_a_worker_with_another_snapshot_folder_takes_no_cluster(log, tmp_path):
+    log.catalog.maintain()
+    log.take_snapshot()
+    (other := tmp_path / "other").mkdir()
+    catalog = SnapshotCatalog(SnapshotFolder(other), 2**40)
+    Recorder(catalog, threading.Event()).run("worker", "none")
+    assert (log.row.owner, list(other.iterdir())) == ("", [])
+
+
+def test_bad_input_is_refused_and_changes_nothing(log, admin_client):
+    path = "/api/v1/clusters/prod/snapshots/schedule/"
+    for body in (
+        *({"continous": False}, {"continuous": "no"}, {"window_hours": 0}),
+        *({"window_hours": "31d"}, {"continuous": True, "hours": None}),
+    ):
+        answer = admin_client.patch(path, body, "application/json")
+        assert answer.status_code in {400, 422}, body
+    assert queries.snapshot_schedule("prod").continuous
+    assert refusal(at="latest").code == "no_change_log"
+    with log.recording():
+        log.take_base()
+    for query, status in (
+        ("until=9999-12-31T23:59:59Z", 200),
+        ("until=0001-01-01T00:00:00Z&cursor=%00", 200),
+        ("since=1m+ago&until=2m+ago", 200),
+        ("since=yesterday-ish", 422),
+    ):
+        assert (
+            admin_client.get(f"/clusters/prod/changes/?{query}").status_code == status
+        )
+    assert not admin_client.patch(path, {"hours": None}, "application/json").json()[
+        "continuous"
+    ]
