@@ -16,6 +16,7 @@ from celery.platforms import EX_FAILURE
 from celery.signals import task_postrun, task_prerun, worker_process_init
 
 from clusters.engine import shutdown
+from clusters.engine.backups.background_process import stop_background_processes
 from etcdpanel.celery import app
 
 _POLL_SECONDS = 0.05
@@ -34,6 +35,7 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
         deadline = time.monotonic() + app.conf.worker_soft_shutdown_timeout
         while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < deadline:
             _NEVER.wait(_POLL_SECONDS)
+        stop_background_processes(os.getpid())
 
     def stop(self, in_sighandler: bool = False, exitcode: int | None = None) -> None:  # noqa: FBT001, FBT002 (Celery's signature)
         """Exit after an unrecoverable error, so that the worker can be restarted.

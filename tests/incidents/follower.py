@@ -42,7 +42,12 @@ class Follower:
             if cluster["verdict"]["state"] == "healthy" and not step:
                 break
             # The first check after a fault may not show all of it yet.
-            if step and step == before:
+            # Its text may have a size, which changes while clients write.
+            if (
+                step
+                and before
+                and all(step[n] == before[n] for n in ("offer", "request"))
+            ):
                 if step["offer"] == "no_way_out":
                     return Cure.NO_WAY_OUT
                 step = None if self._act(step) else step

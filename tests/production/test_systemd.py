@@ -14,6 +14,7 @@ from tests.continuous_writer import ContinuousWriter
 from tests.machines.bed import execute
 from tests.production import guide
 from tests.production.server import PROCESSES, RELEASES, WEB_PORTS, install_server
+from tests.scenarios.backups.test_continuous_backup import record, window
 from tests.scenarios.changes import endpoints
 from tests.scenarios.panels import OPERATION_SECONDS
 from tests.up.panels import until
@@ -197,6 +198,7 @@ def test_killed_processes_come_back_and_members_keep_running(server, panel):
     assert len(members) == 3
     old = server.run("pgrep --full 'bin/etcdpanel (web|worker|scheduler)'").split()
     assert len(old) > len(PROCESSES)  # with the children of the workers
+    record(panel, NAME)
 
     server.run(f"systemctl kill --kill-whom main --signal KILL {' '.join(PROCESSES)}")
 
@@ -204,6 +206,14 @@ def test_killed_processes_come_back_and_members_keep_running(server, panel):
     server.await_webs()
     panel.succeeded(panel.submit(f"/clusters/{NAME}/snapshots/", {}))
     assert {server.show(unit, "NRestarts") for unit in PROCESSES} == {"1"}
+    body = {"value": "recorded", "mod_revision": 0}
+    revision = panel.ask("PUT", f"/clusters/{NAME}/keys/value/?key=log", body)[1][
+        "revision"
+    ]
+    until(lambda: window(panel, NAME)["ranges"][-1]["last_revision"] >= revision)
+    panel.succeeded(
+        panel.submit(f"/clusters/{NAME}/snapshots/", {"revision": revision})
+    )
     assert server.member_pids() == members
 
 

@@ -24,23 +24,41 @@ _POLL_SECONDS = 1.0
 _STOP_SECONDS = 10.0
 
 
-def start_background_process(module: str, *arguments: object) -> None:
+def start_background_process(module: str, supervisor: int, *arguments: object) -> None:
     # The process keeps this working directory, because settings may hold relative
     # paths.
     paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
     process = subprocess.Popen(  # noqa: S603 (a module of this package)
-        [sys.executable, "-P", "-m", module, *map(str, arguments)],
+        [sys.executable, "-P", "-m", module, *map(str, (supervisor, *arguments))],
         env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
         stdin=subprocess.DEVNULL,
     )
     threading.Thread(target=process.wait, name="reap", daemon=True).start()
 
 
+def stop_background_processes(supervisor: int) -> None:
+    """Wait for their exit, so that a stopped worker leaves the database unused.
+
+    They need not be descendants, since the pool process that started one is recycled.
+    """
+    own = []
+    for process in psutil.process_iter(["cmdline"]):
+        match process.info["cmdline"]:
+            case [_, "-P", "-m", module, pid, *_] if pid == str(supervisor):
+                own += [process] if module.startswith("clusters.engine.") else []
+    for process in own:
+        with suppress(psutil.Error):
+            process.terminate()
+    psutil.wait_procs(own, _STOP_SECONDS)
+
+
 @contextmanager
 def running_in_background(supervisor: int) -> Iterator[threading.Event]:
-    """Set Django up, and yield an event that is set when `supervisor` has exited."""
+    """Set Django up, and yield an event that is set once the process should exit."""
     stop = threading.Event()
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the worker
+    # In a thread, because the interrupted code may hold the event's lock.
+    signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=stop.set).start())
     threading.Thread(
         target=_exit_with_supervisor, args=(supervisor, stop), daemon=True
     ).start()
@@ -55,11 +73,11 @@ def running_in_background(supervisor: int) -> Iterator[threading.Event]:
 
 
 def _exit_with_supervisor(pid: int, stop: threading.Event) -> None:
-    pause = threading.Event()
     with suppress(psutil.NoSuchProcess):
         supervisor = psutil.Process(pid)
         while supervisor.is_running() and supervisor.status() != psutil.STATUS_ZOMBIE:
-            pause.wait(_POLL_SECONDS)
+            if stop.wait(_POLL_SECONDS):
+                break
     stop.set()
-    pause.wait(_STOP_SECONDS)
+    threading.Event().wait(_STOP_SECONDS)
     os._exit(1)

@@ -20,10 +20,10 @@ def start_sync_process(destination_id: int, supervisor: int) -> None:
 
     reservation = f"starting-{uuid.uuid4()}"
     if destination_sync.acquire_destination(destination_id, reservation) is not None:
-        start_background_process(__name__, destination_id, reservation, supervisor)
+        start_background_process(__name__, supervisor, destination_id, reservation)
 
 
-def main(destination_id: str, reservation: str, supervisor: str) -> None:
+def main(supervisor: str, destination_id: str, reservation: str) -> None:
     with running_in_background(int(supervisor)) as stop:
         from clusters.engine import wiring
         from clusters.engine.backups import destination_sync

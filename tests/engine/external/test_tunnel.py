@@ -13,12 +13,17 @@ from clusters.core.hosts.access import Authentication
 from clusters.engine import wiring
 from clusters.engine.external.examination import examine_cluster
 from clusters.engine.host_clients import HostClients
-from clusters.models import Host
+from clusters.models import Cluster, ExternalCluster, Host
 from clusters.models.encryption import encrypt_fields
+from tests.engine.external import change_logs
+from tests.engine.external.change_logs import Log
+from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
 from tests.host_credentials import FINGERPRINT, PRIVATE_KEY
 from tests.offline import CLOSED
 from tests.ports import free_ports
+
+short_cycles = change_logs.short_cycles
 
 
 class Forwarder(asyncssh.SSHServer):
@@ -96,3 +101,15 @@ def test_failures_behind_a_tunnel_are_named(gateways, tmp_path):
         assert code(f"https://{CLOSED}") == "endpoint_refused"
         assert code(etcd.members[0].peer_url) == "endpoint_is_peer_port"
         assert code(certificate="", key="") == "endpoint_needs_certificate"
+
+
+@pytest.mark.usefixtures("transactional_db", "short_cycles")
+def test_changes_are_recorded_through_a_tunnel(gateways, tmp_path, finish):
+    with running_etcd(tmp_path) as etcd:
+        cluster = store_external("prod", replace(etcd.settings, via="up"))
+        ExternalCluster.objects.update(via=Host.objects.get(name="up"))
+        with (log := Log(finish, Cluster.objects.get(pk=cluster.pk))).recording():
+            log.take_base()
+            etcd.etcdctl("put", "key", "value")
+            log.reach(2)
+    assert [one.last for one in log.window.ranges] == [2]
