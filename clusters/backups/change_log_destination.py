@@ -31,6 +31,8 @@ class ChangeLogDestination(EpochDestination):
         return {(found[1], found[2]) for found in matches if Segment.parse(found[2])}
 
     def save_segment(self, cluster_uuid: str, name: str, content: bytes) -> None:
+        if not self._location.is_bucket:  # its disk may have been unmounted since
+            self.initialize("", is_known=True)
         path = self._locate(cluster_uuid, name)
         chunks = self._encrypt_if_enabled([content])
         if len(content) > _MAX_SINGLE_REQUEST_BYTES:

@@ -8,7 +8,7 @@ import json
 import mmap
 import re
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -60,6 +60,20 @@ def read_contents(path: Path) -> SnapshotContents:
         if meta is None or len(data) < meta.size:
             raise DamagedDatabaseError
         return _contents(Database(data, meta))
+
+
+def read_compaction_mark(path: Path) -> int:
+    """Return the revision at which a snapshot is compacted; 0 if unknown."""
+    with (
+        path.open("rb") as file,
+        map_file(file) as data,
+        suppress(DamagedDatabaseError),
+    ):
+        if meta := newest_meta(data):
+            database = Database(data, meta)
+            entries = _read_bucket(database, database.buckets(), b"meta")
+            return _read_int(entries, b"scheduledCompactRev")
+    return 0
 
 
 def _contents(database: Database) -> SnapshotContents:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from clusters.backups.checksum import Checksum
+from clusters.backups.contents import read_compaction_mark
 from clusters.backups.uploads import UploadStaging
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import Unavailable
@@ -83,6 +84,11 @@ class SnapshotFolder:
             try:
                 size, digest = _write_data(data_part, chunks)
                 manifest = complete(replace(manifest, size=size, sha256=digest))
+                # At a compacted revision, HashKV reports the previous compaction.
+                if (
+                    mark := read_compaction_mark(data_part)
+                ) > manifest.compact_revision:
+                    manifest = replace(manifest, compaction_mark=mark)
                 _write_manifest(manifest_part, manifest)
                 guard()
                 data_part.rename(data)

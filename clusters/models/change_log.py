@@ -15,6 +15,7 @@ from clusters.core.backups.change_log import (
     Segment,
     get_log,
 )
+from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
@@ -185,7 +186,7 @@ def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
             row.revision,
             row.taken_at.timestamp(),
             row.key,
-            row.manifest["compact_revision"],
+            Manifest.from_json(row.manifest).history_start,
         )
         for row in rows
         if row.proven_at or not row.manifest.get("proof")

@@ -248,6 +248,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "image_release_untold": _("the image may contain another version of etcd"),
     "key_in_use": _("these hosts refuse the panel until they have the new key"),
     "member_database": _("the file may lack the newest writes"),
+    "base_snapshot": _("the restore window becomes shorter"),
     "foreign_copy": _("the other panel loses this copy"),
     "snapshots_go": _("these snapshots are deleted"),
     "srv_extra": _("an SRV record points to a name without an address"),

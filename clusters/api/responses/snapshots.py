@@ -136,7 +136,7 @@ class RestoreGapAnswer(Answer):
 class RestoreWindowAnswer(Answer):
     """What a cluster's change log can restore, oldest first."""
 
-    problem = described("Why recording has stopped, if it has.")
+    problem = described("Why the last range has ended, if it has.")
     verified_revision = described("The log last matched a snapshot's HashKV here.")
     ranges = RestoreRangeAnswer(many=True)
     gaps = RestoreGapAnswer(many=True)

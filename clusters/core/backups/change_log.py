@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Self
 
-from clusters.core.text import say
+from clusters.core.text import Text, say
 
 # Within a cluster's snapshot folder, also at a destination.
 SEGMENT_FOLDER = "changes"
@@ -54,6 +54,15 @@ GAP_CAUSES = {
         "The changes were recorded afterwards, so their times are unknown."
     ),
 }
+
+
+def describe_lost_end(last: int, lost_to: int) -> Text:
+    return say(
+        "The change log had reached revision {lost_to}, but files after revision "
+        "{last} are missing or damaged.",
+        last=last,
+        lost_to=lost_to,
+    )
 
 
 def name_log(at: float, etcd_id: str, reason: GapReason, previous: str = "") -> str:

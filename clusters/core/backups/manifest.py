@@ -83,6 +83,7 @@ class Manifest:
     `rewind` is set for a point-in-time snapshot. Its `taken_at` is the time of its
     data, and its `members` are those of the snapshot from which it was written.
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
+    `compaction_mark` is the file's own, if it is later than that of the hash.
     """
 
     cluster: str
@@ -115,6 +116,7 @@ class Manifest:
     external: Mapping[str, Any] = field(default_factory=dict)
     rewind: Mapping[str, int] = field(default_factory=dict)
     change_log: str = ""
+    compaction_mark: int = 0
     format: int = 1
 
     @property
@@ -123,6 +125,11 @@ class Manifest:
         stamp = self.taken_at.replace(":", "-")
         suffix = f"-{self.sequence}" if self.sequence else ""
         return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
+
+    @property
+    def history_start(self) -> int:
+        """Return the first revision to which it can be rewound."""
+        return min(max(self.compact_revision, self.compaction_mark), self.revision)
 
     @property
     def is_verified(self) -> bool:
@@ -140,7 +147,7 @@ class Manifest:
 
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
-        optional = ("external", "rewind", "change_log")
+        optional = ("external", "rewind", "change_log", "compaction_mark")
         return {name: v for name, v in values.items() if v or name not in optional}
 
     @classmethod
@@ -192,6 +199,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
+    "compaction_mark": lambda v: v is None or _is_count(v),
     "change_log": lambda v: v is None or isinstance(v, str),
     "rewind": lambda v: (
         v is None

@@ -18,14 +18,15 @@ class BaseSnapshot:
     revision: int
     at: float
     key: str
-    compact_revision: int = 0
+    history_start: int = 0
 
 
 @dataclass(slots=True)
 class Run:
     """Segments of one log that lack no revision from `start` to `last`.
 
-    Segments may overlap. The cluster still had revision `last` at `until`.
+    Segments may overlap. The cluster still had revision `last` at `until`. If later
+    files are lost, `lost_to` is the last revision that the log is known to have had.
     """
 
     log: str
@@ -34,6 +35,7 @@ class Run:
     until: float
     segments: list[Segment] = field(default_factory=list)
     bases: list[BaseSnapshot] = field(default_factory=list)
+    lost_to: int = 0
 
     def find_base(self, revision: int, at: float = 0) -> BaseSnapshot | None:
         """Return the last snapshot before a revision and time, for its users.
@@ -44,7 +46,7 @@ class Run:
             return None
         earlier = [base for base in self.bases if base.revision <= revision]
         in_time = [base for base in earlier if not at or base.at <= at]
-        others = (base for base in self.bases if base.compact_revision <= revision)
+        others = (base for base in self.bases if base.history_start <= revision)
         return in_time[-1] if in_time else next(others, None)
 
     def select(self, after: int, last: int) -> list[Segment]:
@@ -80,15 +82,20 @@ class Gap:
         earlier, later = self.before.run, self.after.run
         if earlier is later:
             return GapReason.UNTIMED
-        if earlier.log == later.log:
+        if earlier.lost_to:
             return GapReason.DAMAGED
         return get_reason(later.log)
 
     @property
     def has_revisions(self) -> bool:
         """Return whether each revision in it can be restored by its number."""
-        is_continued = self.reason not in {GapReason.RESTORED, GapReason.RESET}
-        history = self.after.run.bases[0].compact_revision
+        cause = (
+            self.reason
+            if self.before.run.log == self.after.run.log
+            else get_reason(self.after.run.log)
+        )
+        is_continued = cause not in {GapReason.RESTORED, GapReason.RESET}
+        history = self.after.run.bases[0].history_start
         is_rewindable = is_continued and history <= self.before.last + 1
         return self.reason == GapReason.UNTIMED or is_rewindable
 
@@ -108,7 +115,10 @@ class RestoreWindow:
         confirmed_at: float = 0,
     ) -> None:
         self.runs = _join(segments)
+        ends = {run.log: run.last for run in self.runs}
+        ends[log] = max(ends.get(log, 0), revision)
         for run in self.runs:
+            run.lost_to = ends[run.log] if ends[run.log] > run.last else 0
             own = (base for base in bases if base.log == run.log)
             run.bases = sorted(b for b in own if run.start <= b.revision <= run.last)
         if self.runs and (self.runs[-1].log, self.runs[-1].last) == (log, revision):
@@ -156,7 +166,7 @@ def _join(segments: Iterable[Segment]) -> list[Run]:
 def _split(run: Run) -> Iterator[Range]:
     """Yield the ranges from the first base on, around changes without times."""
     since, first, base = run.segments[0].timed_from, run.start, run.bases[0]
-    if base.compact_revision > run.start:
+    if base.history_start > run.start:
         since, first = min(base.at + 1, run.until), base.revision
     for one in run.segments[1:]:
         is_untimed = one.timed_from - one.since > MAX_UNTIMED_SECONDS

@@ -37,10 +37,12 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.scheduler import start_base_snapshot
 from clusters.engine.change_log.leases import LEASE_DURATION
+from clusters.engine.external.advice import CHANGE_CREDENTIALS
 from clusters.engine.health.threads import database_slot
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.snapshot_catalog.change_logs import measure_logs
+from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.keyspace.change_stream import ChangeStream
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.clock import database_now
@@ -136,7 +138,11 @@ class Recording:
             self._gap = gap.reason
         except PanelError as error:
             with database_slot():
-                self._renew(error.text, error.advice)
+                is_login = error.code in {CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED}
+                is_external = is_login and not self._row.schedule.cluster.is_managed
+                self._renew(
+                    error.text, CHANGE_CREDENTIALS if is_external else error.advice
+                )
 
     def _connect_and_record(self) -> None:
         with database_slot():

@@ -220,6 +220,7 @@ def _build_manifest(
             "uncertain_seconds": observed.uncertain_seconds,
         },
         change_log="",
+        compaction_mark=0,
         pinned=False,
         proof={},
         sequence=0,

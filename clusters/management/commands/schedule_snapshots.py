@@ -69,7 +69,7 @@ class Command(PanelCommand):
             if getattr(args, name) is not None
         }
         if args.window_hours == NEVER:
-            changes["window_hours"] = 0  # refused with the valid range
+            changes |= {"window_hours": None, "continuous": False}
         if args.every is not None:
             changes["hours"] = None if args.every == NEVER else args.every
         if changes:
@@ -84,7 +84,8 @@ class Command(PanelCommand):
 
 def _describe_schedule(found: ScheduleView) -> str:
     if found.hours is None:
-        return _("Snapshots are taken only on request, and none is deleted.")
+        text = _("Snapshots are taken only on request, and none is deleted.")
+        return f"{text} {_('Continuous backup is off.')}"
     text = _(
         "A snapshot is taken every %(hours)s h. Retention: %(hourly)s hourly, "
         "%(daily)s daily and %(weekly)s weekly."

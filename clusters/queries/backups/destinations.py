@@ -11,6 +11,7 @@ from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
+from clusters.models.change_log import load_window
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate_stored
 
@@ -100,14 +101,28 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     """Return the warnings to accept before deleting a snapshot and its copies."""
     shared = Place.objects.filter(copies__snapshot=snapshot_id, copies__is_foreign=True)
     names = ", ".join(shared.values_list("name", flat=True))
+    row = Snapshot.objects.get(pk=snapshot_id)
+    base = say("Part of the change log cannot be restored without this snapshot.")
+    is_base = row.key in load_window(row.cluster_uuid).base_keys
+    advisory = Problem(
+        field="accept",
+        code="base_snapshot",
+        text=base,
+        can_accept=True,
+        is_advisory=True,
+    )
+    found = (advisory,) if is_base else ()
     if not names:
-        return ()
+        return found
     text = say(
         "Another panel copied this snapshot to {names} and may rely on it. Deleting "
         "the snapshot also deletes that copy.",
         names=names,
     )
-    return (Problem(field="accept", code="foreign_copy", text=text, can_accept=True),)
+    return (
+        Problem(field="accept", code="foreign_copy", text=text, can_accept=True),
+        *found,
+    )
 
 
 def find_destination(name: str) -> Place:

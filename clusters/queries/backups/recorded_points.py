@@ -3,7 +3,12 @@
 import math
 from dataclasses import replace
 
-from clusters.core.backups.change_log import GAP_CAUSES, GapReason, get_log
+from clusters.core.backups.change_log import (
+    GAP_CAUSES,
+    GapReason,
+    describe_lost_end,
+    get_log,
+)
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow, Run
 from clusters.core.errors import field_error
@@ -26,8 +31,8 @@ def find_recorded_time(
     for gap in window.gaps:
         if gap.before.until < at < gap.after.since and gap.reason != GapReason.ENABLED:
             text = say(
-                "The change log has a gap at that time. {cause} Choose {start}Z "
-                "(revision {before}), {end}Z or a revision.",
+                "The change log has a gap at that time. {cause} Choose {start}Z, "
+                "{end}Z or a revision; the last one before the gap is {before}.",
                 cause=GAP_CAUSES[gap.reason],
                 start=format_time(gap.before.until),
                 before=gap.before.last,
@@ -62,7 +67,10 @@ def find_recorded_revision(uuid: str, run: Run, revision: int) -> RewindPoint | 
 
 
 def find_latest(run: Run) -> RewindPoint | None:
-    return _build_point(run, run.last, run.until)
+    point = _build_point(run, run.last, run.until)
+    if point and run.lost_to:
+        return replace(point, timing=describe_lost_end(run.last, run.lost_to))
+    return point
 
 
 def find_continuation(snapshot: Snapshot) -> RewindPoint | None:

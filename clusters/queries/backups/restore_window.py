@@ -5,7 +5,12 @@ import statistics
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from clusters.core.backups.change_log import BUCKET_SECONDS, GAP_CAUSES, PERIOD_SECONDS
+from clusters.core.backups.change_log import (
+    BUCKET_SECONDS,
+    GAP_CAUSES,
+    PERIOD_SECONDS,
+    describe_lost_end,
+)
 from clusters.core.backups.restore_window import Range
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.change_log import load_window
@@ -40,7 +45,7 @@ class GapView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RestoreWindowView:
-    """`problem` says why recording has stopped, if the recorder knows."""
+    """`problem` says why the last range has ended, if that is known."""
 
     continuous: bool
     problem: str
@@ -93,9 +98,14 @@ def restore_window(name: str) -> RestoreWindowView:
         )
         for gap in window.gaps
     )
+    problem = translate_stored(recorder.reason) if recorder else ""
+    for run in (one.run for one in window.ranges[-1:] if one.run.lost_to):
+        problem = (
+            f"{translate(describe_lost_end(run.last, run.lost_to))} {problem}".strip()
+        )
     return RestoreWindowView(
         continuous=recorder is not None,
-        problem=translate_stored(recorder.reason) if recorder else "",
+        problem=problem,
         verified_revision=max((row[1] for row in rows), default=0) or None,
         size=sum(row[0] for row in rows),
         ranges=tuple(map(_to_view, window.ranges)),

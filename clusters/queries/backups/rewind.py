@@ -119,7 +119,10 @@ def find_point(target: RewindTarget) -> RewindPoint:
         point = latest
         _require_newest(point, None if target.is_base_chosen else rows.first())
     else:
-        text = say("There is no change log. Give a time or a revision.")
+        text = say(
+            "There is no change log with a base snapshot yet. Give a time or a "
+            "revision."
+        )
         raise field_error("at", "no_change_log", text)
     is_replaced = point.source and cluster and sources.is_replaced(point.source)
     return replace(point, is_replaced=bool(is_replaced))

@@ -139,22 +139,23 @@ class RewindSources:
     ) -> Manifest | None:
         own = self._by_lineage.get(lineage, ())
         bases = {b.key for r in self._window.runs if (b := r.find_base(revision))}
-        having = (m for m in own if m.compact_revision <= revision <= m.revision)
+        having = (m for m in own if m.history_start <= revision <= m.revision)
         return next((m for m in own if m.key in bases), next(having, None))
 
     def _may_be_live(self, lineage: tuple[str, float], revision: int) -> bool:
         """Return whether the cluster has the revision, unless it was just compacted."""
         return lineage == self._current and all(
-            manifest.compact_revision <= revision
-            for manifest in self._by_lineage[lineage]
+            manifest.history_start <= revision for manifest in self._by_lineage[lineage]
         )
 
     def _compacted_error(
         self, field: str, lineage: tuple[str, float], revision: int
     ) -> SpecError:
         own = self._by_lineage.get(lineage, ())
-        earlier = max((m.revision for m in own if m.revision < revision), default=0)
-        later = (m.compact_revision for m in own if m.compact_revision > revision)
+        spans = [(m.history_start, m.revision) for m in own]
+        spans += [(one.first, one.last) for one in self._window.ranges]
+        earlier = max((last for _, last in spans if last < revision), default=0)
+        later = (first for first, _ in spans if first > revision)
         text = describe_compacted(revision, earlier, min(later, default=0))
         return field_error(field, REVISION_COMPACTED, text)
 

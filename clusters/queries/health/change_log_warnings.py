@@ -40,7 +40,9 @@ def change_log_warnings(
         if row.gap_at and now - row.gap_at < _GAP_SHOWN:
             cause = GAP_CAUSES[GapReason(row.gap_reason)]
             what = say("The change log has a new gap. {cause}", cause=cause)
-            do = say("The Backups tab shows it. A new snapshot is taken automatically.")
+            do = say(
+                "See the Backups tab. While the cluster serves, a new snapshot follows."
+            )
             label = say("change log gap")
             yield (
                 row.pk,

@@ -67,6 +67,8 @@ def changes(request: HttpRequest, name: str) -> HttpResponse:
     status = 200
     try:
         since, until = (_parse_time(request, field) for field in ("since", "until"))
+        if until:
+            since, until = min(since, until), max(since, until)
         context |= timeline_context(name, since, until)
         wanted = ChangeFilter(
             prefix=parse_prefix(data.get("prefix", "")),

@@ -50,12 +50,13 @@ from tests.engine.external import backups, change_logs, key_restore
 from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
+from tests.management import conftest as commands
 from tests.samples import LINES
 from tests.up.panels import until
 
 broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
 connect, keys = key_restore.connect, key_restore.keys
-short_cycles = change_logs.short_cycles
+short_cycles, manage = change_logs.short_cycles, commands.manage
 
 pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
 
@@ -197,7 +198,7 @@ def test_changes_are_listed_in_pages_in_both_orders(log, keys, monkeypatch):
 
 
 def test_an_outage_loses_times_and_a_compaction_or_backlog_begins_another_log(
-    log, keys, monkeypatch
+    log, keys, monkeypatch, manage, admin_client
 ):
     monkeypatch.setattr(windows, "MAX_UNTIMED_SECONDS", 0)
     with log.recording():
@@ -213,7 +214,13 @@ def test_an_outage_loses_times_and_a_compaction_or_backlog_begins_another_log(
     compact(keys)
     with log.recording():
         log.take_base()
-    assert (log.gaps[-1], warnings()) == ("compacted", {"change_log_gap"})
+    gap = restore_window("prod").gaps[-1]
+    assert (gap.reason, gap.has_revisions) == ("compacted", False)
+    assert refusal(revision=current(keys) - 1).code == "revision_compacted"
+    assert "has a new gap" in manage("show_cluster", "prod").out
+    base = Snapshot.objects.get(key=log.window.runs[-1].bases[0].key)
+    page = admin_client.get(f"/snapshots/{base.pk}/delete/").content.decode()
+    assert "Shorten the restore window" in page
 
     monkeypatch.setattr(recording, "MAX_BACKLOG", 2)
     missed = put(keys, c="1", d="1", e="1") - 1
@@ -450,6 +457,9 @@ def test_the_lost_end_of_a_log_is_not_shown_as_restorable(log, keys):
     log.catalog.maintain()
     (shown,) = log.window.ranges
     assert (shown.last, shown.until < lost.until) == (last - 1, True)
+    notes = preview_past_snapshot(ACTOR, "prod", at="latest").notes
+    assert notes[0] == restore_window("prod").problem
+    assert f"had reached revision {last}," in notes[0]
 
 
 def test_turning_it_off_and_on_ends_the_running_recording(log):

@@ -34,7 +34,7 @@ export function showLocalTimes(root) {
 export function enterLocalTimes() {
   for (const input of document.querySelectorAll("[data-zone-input]")) {
     input.form.addEventListener("formdata", ({ formData }) => {
-      const typed = new Date(formData.get("at").trim().replace(" ", "T"));
+      const typed = new Date((formData.get("at") ?? formData.get("since")).trim().replace(" ", "T"));
       formData.set(input.name, zoneAt(Number.isNaN(typed.getTime()) ? new Date() : typed));
     });
   }
