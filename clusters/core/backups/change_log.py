@@ -41,6 +41,8 @@ class GapReason(StrEnum):
     UNTIMED = "untimed"
 
 
+# A user caused these, so they raise no alert.
+EXPECTED_GAPS = (GapReason.ENABLED, GapReason.RESTORED)
 GAP_CAUSES = {
     GapReason.ENABLED: say("Continuous backup was off."),
     GapReason.RESTORED: say("The cluster was restored, or replaced by another one."),

@@ -9,7 +9,7 @@ from django.db import IntegrityError, transaction
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
-from clusters.core.backups.change_log import get_etcd_id
+from clusters.core.backups.change_log import EXPECTED_GAPS, get_etcd_id, get_reason
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex
@@ -84,12 +84,14 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
         return False
     recent = cluster.operations.filter(
-        request__is_base=True, created_at__gt=now - _HISTORY_LIFETIME / 2
+        request__has_key="base_of", created_at__gt=now - _HISTORY_LIFETIME / 2
     )
+    if get_reason(recorder.log) in EXPECTED_GAPS:  # only its own attempts count
+        recent = recent.filter(request__base_of=recorder.log)
     if recent.count() >= _MAX_RECENT_BASES or recent.filter(state__in=FAILED_STATES):
         return False
     reason = say("The change log needs a base snapshot.")
-    return _start_operation(cluster, kind, {"is_base": True}, reason)
+    return _start_operation(cluster, kind, {"base_of": recorder.log}, reason)
 
 
 def continue_restore(finished: uuid.UUID) -> bool:

@@ -21,6 +21,7 @@ from clusters.backups.change_log import (
     pack_records,
 )
 from clusters.core.backups.change_log import (
+    EXPECTED_GAPS,
     MAX_BACKLOG,
     PERIOD_SECONDS,
     GapReason,
@@ -58,8 +59,6 @@ _SYNC_SECONDS, _SYNC_POLL_SECONDS = 2.0, 0.02
 _MAX_SEGMENT_BYTES = 32 << 20
 _FROZEN_SECONDS = 2.0
 _MAX_LEASES = 100_000
-# A user caused these gaps, so they raise no alert.
-_EXPECTED_GAPS = (GapReason.ENABLED, GapReason.RESTORED)
 
 
 class _GapError(Exception):
@@ -183,7 +182,7 @@ class Recording:
         now, revision = self._now(), self._pending.revision
         log = name_log(now, etcd_id, gap, self._row.log)
         state: dict[str, Any] = {"log": log, "users": stream.read_users() or 0}
-        if gap not in _EXPECTED_GAPS:
+        if gap not in EXPECTED_GAPS:
             state |= {"gap_at": timezone.now(), "gap_reason": gap}
         marker = Segment(log, revision + 1, now, revision, now, now)
         self._store(marker, confirmed_at=now, **state)
