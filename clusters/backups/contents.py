@@ -179,7 +179,11 @@ def iter_revisions(
             if value == end:  # written by --bump-revision: a revision without a key
                 yield revision, b"", False, value, end
                 continue
-            key, key_end = _read_length_prefixed(data, value + 1)
+            key = value + 2  # most keys have a length that takes one byte
+            if key <= end and (size := data[value + 1]) <= _LOW_SEVEN_BITS:
+                key_end = key + size
+            else:
+                key, key_end = _read_length_prefixed(data, value + 1)
             if data[value] != _KEY_FIELD or key_end > end:
                 raise DamagedDatabaseError
             is_put = len(revision) == _REVISION_BYTES

@@ -12,7 +12,8 @@ import struct
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
-from typing import IO, Any
+from itertools import chain, islice
+from typing import IO, Any, TypeVar
 
 import google_crc32c
 
@@ -26,6 +27,8 @@ from clusters.core.keyspace.results import KeyValue
 Changes = Callable[[dict[int, int]], Iterable[tuple[float, int, Any]]]
 # An entry's name and key, whether it is a put, and where its value is.
 _Change = tuple[bytes, bytes, bool, mmap.mmap | bytes, int, int]
+
+_T = TypeVar("_T")
 
 _NAME = struct.Struct(">qcq")
 _COMPACTION_MARKS = (b"scheduledCompactRev", b"finishedCompactRev")
@@ -187,12 +190,6 @@ class _History:
                 raise DamagedDatabaseError from error
             yield name, value
 
-    def read(self) -> Iterator[_Change]:
-        for number, change in enumerate(self._read_both()):
-            if not number % _PACE_ENTRIES:
-                self._pace()
-            yield change
-
     def _mark_entries(self, uncompacted: bytes) -> tuple[bytearray, bool]:
         """Return each entry's flags, and whether any is live.
 
@@ -218,18 +215,17 @@ class _History:
                     has_live = True
         return flags, has_live
 
-    def _read_both(self) -> Iterator[_Change]:
+    def read(self) -> Iterator[_Change]:
         """Yield the file's entries, then the changes that it does not have yet."""
         after, data, name = (self._revision + 1).to_bytes(8), self.database.data, b""
-        for name, key, is_put, start, end in iter_revisions(
-            self.database, self.buckets[b"key"]
-        ):
+        entries = iter_revisions(self.database, self.buckets[b"key"])
+        for name, key, is_put, start, end in self._paced(entries):
             if name >= after:
                 return
             yield name, key, is_put, data, start, end
         stored = max(int.from_bytes(name[:8]), self.first)
         # Read to the end, where the last file's checksum is verified.
-        for _, position, event in self._changes(self.ttls):
+        for _, position, event in self._paced(self._changes(self.ttls)):
             kv = event.kv
             if stored < (revision := kv.mod_revision) <= self._revision:
                 name, is_put = _NAME.pack(revision, b"_", position), not event.type
@@ -237,6 +233,17 @@ class _History:
                     name, kv = name + b"t", type(kv)(key=kv.key)
                 value = kv.SerializeToString()
                 yield name, kv.key, is_put, value, 0, len(value)
+
+    def _paced(self, items: Iterable[_T]) -> Iterator[_T]:
+        """Call `pace` between batches, at no cost for each item."""
+        remaining = iter(items)
+
+        def batches() -> Iterator[Iterable[_T]]:
+            for first in remaining:
+                self._pace()
+                yield from ((first,), islice(remaining, _PACE_ENTRIES))
+
+        return chain.from_iterable(batches())
 
 
 def _read_bucket(database: Database, bucket: int) -> Iterator[Entry]:

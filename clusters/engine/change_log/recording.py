@@ -120,6 +120,7 @@ class Recording:
         self._pending = _Pending(row.revision, row.tail)
         self._known_leases, self._new_leases = {0}, set[int]()
         self._gap: GapReason | None = None
+        self._is_duplex = False
         # Added to the monotonic clock, it gives the database's time, plus an error.
         self._offset = self._error = 0.0
         self._stored_at = self._taken_at = 0.0
@@ -158,10 +159,12 @@ class Recording:
             # The last known revision shows whether the history is the same, and 3.4.23
             # would omit compacted deletes at the next. But it may be too large to read.
             start = self._pending.revision + (gap == GapReason.BACKLOG)
-            with closing(ChangeStream(session, start)) as stream:
+            # The cheaper kind of watch comes first, and the other if it ends at once.
+            is_duplex, self._is_duplex = self._is_duplex, not self._is_duplex
+            with closing(ChangeStream(session, start, is_duplex=is_duplex)) as stream:
                 if gap:
                     self._begin_log(stream, etcd_id, gap)
-                self._record(stream)
+                self._record(stream, is_duplex=is_duplex)
 
     def _find_gap(self, missed: int, etcd_id: str) -> GapReason | None:
         if not etcd_id:
@@ -190,7 +193,7 @@ class Recording:
         with database_slot():
             start_base_snapshot(self._own.get())
 
-    def _record(self, stream: ChangeStream) -> None:
+    def _record(self, stream: ChangeStream, *, is_duplex: bool) -> None:
         was_stalled, seconds, users_due = False, _READ_SECONDS, time.monotonic()
         while not self._stop.is_set():
             before = self._pending.revision
@@ -210,6 +213,7 @@ class Recording:
                 self._note_users(stream.read_users())
             self._pending.is_timed = behind <= 0
             was_stalled, seconds = is_stalled, SEGMENT_SECONDS
+            self._is_duplex = is_duplex
 
     def _run_cycle(self, stream: ChangeStream, seconds: float) -> tuple[float, int]:
         """Collect changes, then return a time and etcd's revision after it."""

@@ -26,17 +26,21 @@ _MAX_WAITING_BYTES = 128 << 20
 class ChangeStream:
     """Receives messages in a thread, which notes their time by the monotonic clock.
 
-    `error` is set once no further message will arrive. Close it after use.
+    `error` is set once no further message will arrive. Close it after use. A gRPC proxy
+    needs `is_duplex`, since it ends a watch whose requests have ended.
     """
 
-    def __init__(self, session: KeySession, revision: int) -> None:
+    def __init__(self, session: KeySession, revision: int, *, is_duplex: bool) -> None:
         self.error: BackendError | None = None
         self._session = session
         self._messages: deque[tuple[float, bytes]] = deque()
         self._taken_bytes = 0
         self._other_entries, self._version = -1, ""
         self._is_closed = threading.Event()
-        self._call = session.watch(self._requests(revision), None, is_parsed=False)
+        create = {"key": NUL, "range_end": NUL, "start_revision": revision}
+        request = etcdrpc.WatchRequest(create_request=create)
+        requests = self._hold_open(request) if is_duplex else request
+        self._call = session.watch(requests, None, is_parsed=False)
         threading.Thread(target=self._receive, name="watch", daemon=True).start()
 
     def take(self) -> Iterator[tuple[float, bytes, Any]]:
@@ -96,10 +100,9 @@ class ChangeStream:
     def _call_member(self, service: str, method: str, request: Any) -> Any:
         return self._session.call(service, method, request, _CALL_SECONDS)
 
-    def _requests(self, revision: int) -> Iterator[Any]:
-        create = {"key": NUL, "range_end": NUL, "start_revision": revision}
-        yield etcdrpc.WatchRequest(create_request=create)
-        self._is_closed.wait()  # a gRPC proxy ends a watch whose requests have ended
+    def _hold_open(self, request: Any) -> Iterator[Any]:
+        yield request
+        self._is_closed.wait()
 
     def _receive(self) -> None:
         received, add, clock = 0, self._messages.append, time.monotonic

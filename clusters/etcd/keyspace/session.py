@@ -91,12 +91,19 @@ class KeySession(Closing):
         return self._call(getattr(self._stubs[service], method), request, seconds)
 
     def watch(
-        self, requests: Iterable[Any], seconds: float | None, *, is_parsed: bool = True
+        self, requests: Any, seconds: float | None, *, is_parsed: bool = True
     ) -> Any:
-        """Open a watch stream, whose errors the caller passes to `translate`."""
+        """Open a watch stream, whose errors the caller passes to `translate`.
+
+        With one request instead of an iterator, gRPC reads without a helper thread.
+        """
         interceptor = self._client.auth_interceptor
         metadata = (*_REQUIRE_LEADER, *(interceptor.metadata if interceptor else ()))
-        watch = self._client.channel.stream_stream(
+        channel, is_one = (
+            self._client.channel,
+            isinstance(requests, etcdrpc.WatchRequest),
+        )
+        watch = (channel.unary_stream if is_one else channel.stream_stream)(
             "/etcdserverpb.Watch/Watch",
             etcdrpc.WatchRequest.SerializeToString,
             etcdrpc.WatchResponse.FromString if is_parsed else None,

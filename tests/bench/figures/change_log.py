@@ -46,7 +46,7 @@ _FLAGS = (f"--max-txn-ops={_BATCH}", "--unsafe-no-fsync")
 def measure_writing(_count: int) -> list[Outcome]:
     """Replay the revisions into the etcd that has the base, and write the same file."""
     with scratch("change-log") as folder, _etcd(folder) as (etcd, client):
-        keys, snapshots = BASE_MB * 1100, EtcdSnapshots(etcd.urls[0][7:])
+        keys, snapshots = BASE_MB * 970, EtcdSnapshots(etcd.urls[0][7:])
         for first in range(0, keys, _BATCH):
             puts = [{"request_put": _put(n)} for n in range(first, first + _BATCH)]
             last = client.kvstub.Txn(etcdrpc.TxnRequest(success=puts)).header.revision

@@ -43,12 +43,14 @@ from clusters.models import (
 )
 from clusters.queries.backups import recorded_changes
 from clusters.queries.backups.restore_window import restore_window
+from tests import dependencies
 from tests.backups import test_rewind as files
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups, change_logs, key_restore
 from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
+from tests.engine.external.test_routes import grpc_proxy
 from tests.external_etcd import running_etcd
 from tests.management import conftest as commands
 from tests.samples import LINES
@@ -506,3 +508,51 @@ def test_bad_input_is_refused_and_changes_nothing(log, admin_client):
     assert not admin_client.patch(path, {"hours": None}, "application/json").json()[
         "continuous"
     ]
+
+
+def test_changes_are_recorded_through_a_grpc_proxy(tmp_path, finish):
+    with (
+        running_etcd(tmp_path, flags=files.FAST) as etcd,
+        grpc_proxy(etcd, tmp_path) as proxied,
+    ):
+        log = Log(finish, store_external("prod", proxied))
+        with log.recording():
+            log.take_base()
+            for revision in (2, 3):
+                etcd.etcdctl("put", "key", "value")
+                log.reach(revision)
+    assert [(run.start, run.last) for run in log.window.runs] == [(1, 3)]
+
+
+def test_a_log_spans_an_upgrade_and_a_delete_of_100_000_keys(tmp_path, finish):
+    flags = [*files.FAST, "--max-txn-ops=10000"]
+    with (
+        running_etcd(tmp_path, line="3.5", flags=flags) as etcd,
+        (original := files.Member(etcd, tmp_path)).client,
+    ):
+        log, (member,) = (
+            Log(finish, store_external("prod", etcd.settings)),
+            etcd.members,
+        )
+        with log.recording():
+            log.take_base()
+            for batch in range(10):
+                puts = [
+                    {"request_put": {"key": b"k/%d/%d" % (batch, n)}}
+                    for n in range(10_000)
+                ]
+                original.kv.Txn(etcdrpc.TxnRequest(success=puts))
+            original.put(b"kept")
+            log.reach(original.delete(b"k/", b"k0"))
+            member.kill()
+            member.binary = dependencies.etcd_dir("3.6") / "etcd"
+            member.start()
+            etcd.wait_healthy()
+            for _ in range(2):
+                etcd.etcdctl("put", "upgraded", "yes")
+            log.reach(15)
+            log.take_snapshot()
+        log.keep_up()
+    assert (len(log.window.runs), restore_window("prod").verified_revision) == (1, 15)
+    written = log.write(revision=14).manifest
+    assert (written["keys"], written["etcd_version"][:3]) == (2, "3.5")
