@@ -67,18 +67,8 @@ def connection(arguments: Arguments) -> Subject:
 def schedule(arguments: Arguments) -> Subject:
     name = _get_name(arguments)
     row = _find(SnapshotSchedule, cluster__name=name)
-    settings = _read(
-        row,
-        (
-            "hours",
-            "hourly",
-            "daily",
-            "weekly",
-            "is_stale",
-            "continuous",
-            "window_hours",
-        ),
-    )
+    settings = _read(row, ("hours", "hourly", "daily", "weekly", "is_stale"))
+    settings |= _read(row, ("continuous", "window_hours"))
     return Subject(cluster=name, settings=settings)
 
 

@@ -84,10 +84,8 @@ def preview_past_snapshot(
 def retry_rewind(actor: Actor, old: Operation) -> Operation:
     """Ask for the same moment. Its source and test host are chosen again."""
     at, name = old.request["requested_at"], old.cluster_name
-    revision, base = (
-        None if at else old.request["revision"],
-        old.request.get("base", ""),
-    )
+    revision = None if at else old.request["revision"]
+    base = old.request.get("base", "")
     return take_past_snapshot(actor, name, at=at, revision=revision, snapshot=base)
 
 

@@ -119,10 +119,8 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
         "the snapshot also deletes that copy.",
         names=names,
     )
-    return (
-        Problem(field="accept", code="foreign_copy", text=text, can_accept=True),
-        *found,
-    )
+    foreign = Problem(field="accept", code="foreign_copy", text=text, can_accept=True)
+    return foreign, *found
 
 
 def find_destination(name: str) -> Place:

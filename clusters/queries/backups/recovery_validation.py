@@ -61,11 +61,11 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
 def find_recovery_point(cluster: Cluster, snapshot: Snapshot) -> RewindPoint | None:
     """Return the newest recorded revision, unless it has failed its test restore."""
     point = find_continuation(snapshot)
-    failed = cluster.operations.filter(
-        code__in=_DAMAGED_SNAPSHOT,
-        request__point__revision=point.revision if point else 0,
-    )
-    return None if failed.exists() else point
+    # After a restore, the old log has the writes that the user discarded.
+    if point is None or point.etcd_id != cluster.etcd_id:
+        return None
+    failed = cluster.operations.filter(code__in=_DAMAGED_SNAPSHOT)
+    return None if failed.filter(request__point__revision=point.revision) else point
 
 
 def recovery_problems(
@@ -134,9 +134,8 @@ def _snapshot_warning(
         keys=f"{Manifest.from_json(snapshot.manifest).keys:,}",
     )
     if point:
-        source, leases = describe_recorded_source(
-            format_time(snapshot.taken_at.timestamp())
-        )
+        when = format_time(snapshot.taken_at.timestamp())
+        source, leases = describe_recorded_source(when)
         text = say(
             "No member of {name} has reachable data. {timing} {source} {leases}",
             name=name,

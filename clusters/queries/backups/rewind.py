@@ -180,12 +180,9 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
 
 def serialize_point(point: RewindPoint, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
-    return point.as_request() | {
-        "requested_at": target.at.isoformat() if target.at else "",
-        "base": str(Snapshot.id_of(point.source.key))
-        if target.base and point.source
-        else "",
-    }
+    base = Snapshot.id_of(point.source.key) if target.base and point.source else ""
+    at = target.at.isoformat() if target.at else ""
+    return point.as_request() | {"requested_at": at, "base": str(base)}
 
 
 def find_rewound_snapshot(operation_id: uuid.UUID | str) -> SnapshotRow | None:

@@ -33,10 +33,8 @@ def change_log_warnings(
             )
             do = Text.from_json(row.advice) or say("Check the panel's worker.")
             label = say("change log behind")
-            yield (
-                row.pk,
-                HostWarning(code="change_log_lag", label=label, what=what, do=do),
-            )
+            found = HostWarning(code="change_log_lag", label=label, what=what, do=do)
+            yield row.pk, found
         if row.gap_at and now - row.gap_at < _GAP_SHOWN:
             cause = GAP_CAUSES[GapReason(row.gap_reason)]
             what = say("The change log has a new gap. {cause}", cause=cause)
@@ -44,10 +42,8 @@ def change_log_warnings(
                 "See the Backups tab. While the cluster serves, a new snapshot follows."
             )
             label = say("change log gap")
-            yield (
-                row.pk,
-                HostWarning(code="change_log_gap", label=label, what=what, do=do),
-            )
+            found = HostWarning(code="change_log_gap", label=label, what=what, do=do)
+            yield row.pk, found
     for place in Place.objects.filter(created_at__lt=now - timedelta(minutes=5)):
         pending = ChangeSegment.pending_uploads(place).filter(until__lt=late).order_by()
         behind = set(pending.values_list("cluster_uuid", flat=True).distinct())

@@ -42,6 +42,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.queries.backups import recorded_changes
+from clusters.queries.backups.recovery_validation import find_recovery_point
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
 from tests.backups import test_rewind as files
@@ -556,3 +557,13 @@ def test_a_log_spans_an_upgrade_and_a_delete_of_100_000_keys(tmp_path, finish):
     assert (len(log.window.runs), restore_window("prod").verified_revision) == (1, 15)
     written = log.write(revision=14).manifest
     assert (written["keys"], written["etcd_version"][:3]) == (2, "3.5")
+
+
+def test_recovery_never_returns_to_the_log_from_before_a_restore(log, keys):
+    with log.recording():
+        log.take_base()
+        last = log.reach(put(keys, discarded="1"))
+    base = Snapshot.objects.get()
+    assert find_recovery_point(log.cluster, base).revision == last
+    log.cluster.etcd_id = "1234"
+    assert find_recovery_point(log.cluster, base) is None
