@@ -44,7 +44,12 @@ MODULE_ACTIONS = {
     "backups.restore_dry_run": ("preview_restore_in_place",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
     "keyspace.listing": ("list_keys", "count_prefix", "list_leases", "measure_space"),
-    "keyspace.values": ("read_value", "read_history", "diff_revisions"),
+    "keyspace.values": (
+        "read_value",
+        "read_history",
+        "diff_revisions",
+        "find_deletion",
+    ),
     "keyspace.watch": ("watch_keys",),
     "keyspace.writes": (
         *("put_key", "delete_key", "delete_prefix"),
