@@ -292,7 +292,7 @@ STEP_DEFINITIONS = (
     StepDefinition(keys.delete_prefix, needs=HEALTHY, weight=1),
     StepDefinition(keys.restore_keys, "restore_keys", HEALTHY, interruptions=WORKER),
     StepDefinition(
-        keys.roll_forward, "roll-forward", HEALTHY, weight=1, interruptions=WORKER
+        keys.roll_forward, "rewind", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(keys.rewind, "rewind", HEALTHY, weight=1, interruptions=WORKER),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
