@@ -567,3 +567,23 @@ def test_recovery_never_returns_to_the_log_from_before_a_restore(log, keys):
     assert find_recovery_point(log.cluster, base).revision == last
     log.cluster.etcd_id = "1234"
     assert find_recovery_point(log.cluster, base) is None
+
+
+def test_a_destination_that_was_away_gets_every_file_and_late_copies_are_reported(
+    log, keys, tmp_path
+):
+    add_destination(nas := tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        sync()
+        away = nas.rename(tmp_path / "away")
+        log.reach(put(keys, a="1"))
+    ChangeSegment.objects.update(until=F("until") - 3600)
+    Place.objects.update(created_at=timezone.now() - timedelta(hours=2))
+    assert warnings() == {"change_log_copy"}
+    sync()
+    assert (warnings(), nas.exists()) == ({"destination_failing"}, False)
+    away.rename(nas)
+    sync()
+    assert {file.name for file in nas.glob("*/changes/*")} == log.folder.list_names()
+    assert warnings() == set()
