@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from clusters.core.backups.manifest import DataComparison
 from clusters.core.errors import Unavailable
-from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.engine.job import Backends
+from clusters.core.spec import MemberSpec
+from clusters.etcd.connection import Connection
 from clusters.etcd.snapshots import KeyspaceHash
 
 # A follower, or its compaction, may lag briefly.
@@ -16,7 +16,7 @@ _PAUSE_SECONDS = 0.2
 
 
 def fetch_hashes(
-    spec: ClusterSpec, backends: Backends, names: Collection[str], revision: int
+    etcd: Connection, names: Collection[str], revision: int
 ) -> Mapping[str, KeyspaceHash]:
     """Return each member's hash, omitting members that do not respond.
 
@@ -28,9 +28,7 @@ def fetch_hashes(
         if attempt:
             threading.Event().wait(_PAUSE_SECONDS)
         with ThreadPoolExecutor(max_workers=max(len(names), 1)) as threads:
-            results = threads.map(
-                lambda n: _fetch_hash(spec, backends, n, revision), names
-            )
+            results = threads.map(lambda n: _fetch_hash(etcd, n, revision), names)
             answers = dict(zip(names, results, strict=True))
         by_member = {name: hashed for name, hashed in answers.items() if hashed}
         compacted = {hashed.compact_revision for hashed in by_member.values()}
@@ -57,10 +55,8 @@ def compare_hashes(
     return states
 
 
-def _fetch_hash(
-    spec: ClusterSpec, backends: Backends, name: str, revision: int
-) -> KeyspaceHash | None:
+def _fetch_hash(etcd: Connection, name: str, revision: int) -> KeyspaceHash | None:
     try:
-        return backends.etcd(spec).snapshots(name).hashed(revision)
+        return etcd.snapshots(name).hashed(revision)
     except Unavailable:
         return None

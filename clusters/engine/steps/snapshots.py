@@ -196,7 +196,7 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
         # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")
         hashes_future = executor.submit(
-            fetch_hashes, job.spec, job.backends, reachable, initial.revision
+            fetch_hashes, job.etcd, reachable, initial.revision
         )
         job.backends.catalog.save(
             initial,
