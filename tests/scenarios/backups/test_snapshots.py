@@ -40,8 +40,7 @@ def test_downloaded_snapshot_contains_the_written_data(
 ):
     driven = discovery_panel.driven
     folder = driven.panel.home.path / "snapshots"
-    # A new panel writes these two files of its own along with its first snapshots.
-    others = files_in(folder) | {(str(folder), n) for n in ("FOLDER_ID", "SCHEDULES")}
+    others = files_in(folder)
     body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
