@@ -232,7 +232,10 @@ class _Sync:
                 ArchiveSync(destination, files, interrupter, home, may_write),
             )
             segments = self._segments(files)
-            self._repeat(lambda: may_make_changes() and segments.update(), interrupter)
+            self._repeat(
+                lambda: may_make_changes() and segments.update() and may_write(),
+                interrupter,
+            )
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
