@@ -417,7 +417,7 @@ def test_the_window_keeps_its_base_and_shortens_at_the_cap(
         for number in range(3):
             log.reach(put(keys, a=str(number)))
             second = int(timezone.now().timestamp())
-            until(lambda: timezone.now().timestamp() > second + 1)  # noqa: B023
+            until(lambda end=second + 1: timezone.now().timestamp() > end)
             log.take_snapshot()
     full_check.observe_cluster(log.cluster)
     bases = log.window.runs[0].bases
