@@ -49,7 +49,11 @@ django_application: Any = SyncASGIHandler()
 max_body_bytes = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
 value_limits = {"/clusters/[^/]+/keys/(value|new|edit)/": MAX_VALUE_BODY_BYTES}
 bounded: Any = BodyLimitMiddleware(django_application, max_body_bytes, value_limits)
-upload_paths = (reverse("api:snapshots"), reverse("snapshot_upload"))
+upload_paths = (
+    reverse("api:snapshots"),
+    reverse("snapshot_upload"),
+    "(/api/v1)?/clusters/[^/]+/keys/import/",
+)
 streamed: Any = StreamedBodyMiddleware(
     django_application, bounded, upload_paths, max_body_bytes
 )

@@ -5,6 +5,7 @@ and calling the view.
 """
 
 import asyncio
+import re
 from collections.abc import Collection
 from typing import Any
 
@@ -81,21 +82,25 @@ class StreamedRequest(ASGIRequest):
 
 
 class StreamedBodyMiddleware:
-    """Streams the bodies of POSTs to `paths`; other requests go to `fallback`."""
+    """Streams the bodies of POSTs that match `paths`; others go to `fallback`."""
 
     def __init__(
         self, app: App, fallback: App, paths: Collection[str], max_read_bytes: int
     ) -> None:
         self.app = app
         self.fallback = fallback
-        self.paths = paths
+        self.paths = re.compile("|".join(paths))
         self.max_read_bytes = max_read_bytes
 
     async def __call__(
         self, scope: dict[str, Any], receive: Receive, send: Send
     ) -> None:
         is_http = scope["type"] == "http"
-        if not is_http or scope["method"] != "POST" or scope["path"] not in self.paths:
+        if (
+            not is_http
+            or scope["method"] != "POST"
+            or not self.paths.fullmatch(scope["path"])
+        ):
             await self.fallback(scope, receive, send)
             return
         body = StreamedBody(receive, self.max_read_bytes)

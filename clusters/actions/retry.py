@@ -24,6 +24,7 @@ from clusters.actions.submission import (
     run_idempotent,
     start_operation,
 )
+from clusters.core.backups.key_import import file_gone_error
 from clusters.core.errors import ConflictError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
@@ -94,6 +95,9 @@ def _resubmit(
 ) -> Operation:
     _require_not_superseded(old)
     cluster = old.cluster
+    if kind == OperationKind.IMPORT_KEYS:
+        gone = file_gone_error()
+        raise ConflictError(gone.text, code=gone.code, advice=gone.advice)
     # The host of a test restore, and the source of a rewind, are chosen again.
     if cluster is None or "spec" in old.request or kind == OperationKind.REWIND:
         return _request_again(actor, kind, old)

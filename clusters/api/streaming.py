@@ -1,11 +1,13 @@
 """Streaming responses, which count against a limit for as long as they are open."""
 
-from collections.abc import AsyncGenerator, Mapping
+from collections.abc import AsyncGenerator, Hashable, Iterator, Mapping
 from contextlib import aclosing
 from typing import Any, AnyStr
 
+from asgiref.sync import sync_to_async
 from django.http import StreamingHttpResponse
 
+from clusters.connection_limit import serving
 from clusters.core.text import say
 from clusters.limits import Limit, Slot
 
@@ -26,6 +28,20 @@ def stream_response(
     return StreamingHttpResponse(
         _holding(slot, content), content_type=content_type, headers=headers
     )
+
+
+async def iterate_in_thread(
+    chunks: Iterator[AnyStr], client: Hashable
+) -> AsyncGenerator[AnyStr, None]:
+    """Yield chunks asynchronously; Django would buffer a sync iterator in full."""
+
+    @sync_to_async
+    def read() -> AnyStr | None:
+        with serving(client):  # no connection stays open for a slow client
+            return next(chunks, None)
+
+    while (chunk := await read()) is not None:
+        yield chunk
 
 
 async def _holding(

@@ -15,6 +15,7 @@ from typing import Any
 
 from clusters.backups.checksum import Checksum
 from clusters.backups.contents import read_compaction_mark
+from clusters.backups.staged_keys import KeyStaging
 from clusters.backups.uploads import UploadStaging
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import Unavailable
@@ -33,6 +34,7 @@ class SnapshotFolder:
     def __init__(self, root: Path) -> None:
         self._root = root
         self.uploads = UploadStaging(root)
+        self.imports = KeyStaging(root)
 
     @property
     def root(self) -> Path:
@@ -174,7 +176,7 @@ class SnapshotFolder:
                 for path in self._root.iterdir()
                 if path.is_dir() and path.name != "lost+found"
             )
-            # Skip the staging folder for uploads (uploads.py).
+            # Skip the staging folders of uploads and imports.
             yield from (path for path in folders if not path.name.startswith("."))
 
     def _path(self, key: str, suffix: str) -> Path:

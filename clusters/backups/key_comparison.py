@@ -3,8 +3,7 @@
 import time
 from collections import Counter
 
-from clusters.backups.key_pairs import KeyPair, KeyScope, iter_windows
-from clusters.backups.snapshot_keys import SnapshotKeys
+from clusters.backups.key_pairs import KeyPair, KeyScope, KeySource, iter_windows
 from clusters.core.backups.key_comparison import (
     RESTORABLE,
     ComparedKey,
@@ -13,6 +12,7 @@ from clusters.core.backups.key_comparison import (
     ComparisonQuery,
     KeyCounts,
     KeyState,
+    estimate_size,
 )
 from clusters.core.backups.kubernetes_keys import KubernetesTally
 from clusters.core.errors import NotFoundError
@@ -25,11 +25,12 @@ class PartialComparison:
     """Lists up to `query.limit` keys, and counts all if the query has no cursor."""
 
     def __init__(
-        self, snapshot: SnapshotKeys, live: RevisionKeys, query: ComparisonQuery
+        self, snapshot: KeySource, live: RevisionKeys, query: ComparisonQuery
     ) -> None:
         self._snapshot, self._live, self._query = snapshot, live, query
         self._scope = KeyScope.parse(query.prefix, query.keys)
         self._counts: Counter[str] = Counter()
+        self._sizes: Counter[str] = Counter()
         self._keys: list[ComparedKey] = []
         self._kubernetes = KubernetesTally()
 
@@ -64,6 +65,10 @@ class PartialComparison:
             self._counts[state] += 1
         if is_expired := _has_expired_lease(pair, state, self._live):
             self._counts[f"{state}_lease_expired"] += 1
+        if state in RESTORABLE:
+            size = estimate_size(pair.key, pair.stored.value)
+            self._sizes[state] += size
+            self._sizes[f"{state}_lease_expired"] += size * is_expired
         if is_listed := state in self._query.states and self._has_room():
             self._keys.append(_describe(pair, self._live))
         if state in RESTORABLE and (is_listed or not self._query.after):
@@ -80,6 +85,7 @@ class PartialComparison:
             revision=self._live.revision,
             cluster_id=self._live.cluster_id,
             counts=KeyCounts(**self._counts),
+            sizes=KeyCounts(**self._sizes),
             live_count=self._count_live() if needs_count else 0,
             keys=tuple(self._keys),
             resume_at=resume_at,
@@ -93,7 +99,7 @@ class PartialComparison:
 
 
 def compare_values(
-    snapshot: SnapshotKeys, live: RevisionKeys, key: bytes
+    snapshot: KeySource, live: RevisionKeys, key: bytes
 ) -> ComparedValues:
     """Return both values of a key; raise NotFoundError if it exists nowhere."""
     for _step in snapshot.index():

@@ -3,12 +3,21 @@
 import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
-from clusters.backups.snapshot_keys import SnapshotKeys
 from clusters.core.backups.key_comparison import KeyState
 from clusters.core.keyspace.encoding import NUL, key_from_text, prefix_end
 from clusters.etcd.revision_keys import RevisionKeys
+
+
+class KeySource(Protocol):
+    """The keys of a snapshot or of an import; see `SnapshotKeys`."""
+
+    def index(self) -> Iterator[None]: ...
+
+    def read(self, start: bytes, end: bytes | None) -> list[Any]: ...
+
+    def count(self, start: bytes = b"") -> int: ...
 
 
 class KeyPair(NamedTuple):
@@ -54,7 +63,7 @@ class KeyScope:
 
 
 def iter_windows(
-    snapshot: SnapshotKeys,
+    snapshot: KeySource,
     live: RevisionKeys,
     scope: KeyScope,
     start: bytes,
@@ -76,7 +85,7 @@ def iter_windows(
 
 
 def _iter_range(
-    snapshot: SnapshotKeys,
+    snapshot: KeySource,
     live: RevisionKeys,
     bounds: tuple[bytes, bytes],
     wants_added: Callable[[], bool],

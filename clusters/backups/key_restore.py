@@ -1,12 +1,17 @@
 """Write a snapshot's keys to a running cluster, each by compare-and-swap."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TypeVar
 
 from clusters.backups.key_pairs import KeyPair
-from clusters.core.backups.key_comparison import KeyState
 from clusters.core.backups.key_restore import KeyOutcome, KeySelection
 from clusters.core.backups.kubernetes_keys import must_keep_lease
-from clusters.etcd.revision_keys import ConditionalPut, PutResult, RevisionKeys
+from clusters.etcd.revision_keys import (
+    ConditionalDelete,
+    ConditionalPut,
+    PutResult,
+    RevisionKeys,
+)
 
 # etcd's defaults allow 128 operations and 1.5 MiB. A batch that a cluster with lower
 # limits refuses is halved.
@@ -14,6 +19,7 @@ MAX_BATCH_KEYS = 128
 MAX_BATCH_BYTES = 512 * 1024
 
 Outcomes = Iterator[tuple[bytes, KeyOutcome]]
+ChangeT = TypeVar("ChangeT", ConditionalPut, ConditionalDelete)
 
 
 class KeyWriter:
@@ -34,19 +40,14 @@ class KeyWriter:
         for pair in pairs:
             if pair.stored is None and self._selection.keys:
                 yield pair.key, KeyOutcome.NOT_IN_SNAPSHOT
-            elif not self._is_selected(pair.state):
+            elif not self._selection.includes(pair.state):
                 continue
             elif put := self._build_put(pair):
                 puts.append(put)
             else:
                 yield pair.key, KeyOutcome.LEASE_EXPIRED
-        for batch in _split_into_batches(puts):
+        for batch in _split_into_batches(puts, MAX_BATCH_KEYS):
             yield from self._write(batch)
-
-    def _is_selected(self, state: KeyState) -> bool:
-        if state == KeyState.CHANGED:
-            return self._selection.includes_changed
-        return state == KeyState.MISSING
 
     def _can_drop_lease(self, key: bytes) -> bool:
         return self._selection.without_lease and not must_keep_lease(key)
@@ -84,14 +85,33 @@ class KeyWriter:
         return KeyOutcome.RESTORED if is_restored else KeyOutcome.WRITTEN_SINCE
 
 
+def delete_sources(
+    live: RevisionKeys,
+    deletes: Iterable[ConditionalDelete],
+    guard: Callable[[], None],
+    max_keys: int = MAX_BATCH_KEYS // 2,  # each has two comparisons
+) -> Outcomes:
+    """Delete each old key of a rename, unless it or its copy has changed."""
+    for batch in _split_into_batches(deletes, max_keys):
+        guard()
+        if live.delete_all(batch) == PutResult.WRITTEN:
+            yield from ((each.key, KeyOutcome.SOURCE_DELETED) for each in batch)
+        elif len(batch) > 1:
+            yield from delete_sources(live, batch, guard, len(batch) // 2)
+        elif live.read_current_value(batch[0].key) is None:  # by an earlier attempt
+            yield batch[0].key, KeyOutcome.SOURCE_DELETED
+        else:
+            yield batch[0].key, KeyOutcome.SOURCE_CHANGED
+
+
 def _split_into_batches(
-    puts: Iterable[ConditionalPut],
-) -> Iterator[list[ConditionalPut]]:
-    batch: list[ConditionalPut] = []
+    puts: Iterable[ChangeT], max_keys: int
+) -> Iterator[list[ChangeT]]:
+    batch: list[ChangeT] = []
     total = 0
     for put in puts:
         size = 2 * len(put.key) + len(put.value)
-        if batch and (len(batch) == MAX_BATCH_KEYS or total + size > MAX_BATCH_BYTES):
+        if batch and (len(batch) == max_keys or total + size > MAX_BATCH_BYTES):
             yield batch
             batch, total = [], 0
         batch.append(put)

@@ -1,6 +1,7 @@
 """Read a cluster's keys as they were at one revision, and write if they still are."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from enum import Enum, auto
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -9,15 +10,11 @@ from clusters.core.errors import BackendError, ConflictError, PanelError
 from clusters.core.keyspace import errors
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.text import Text, say
+from clusters.etcd.keyspace.scan import Pager
 
 if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
 
-# The size of values is unknown before the first page, and a Range has no byte limit.
-_FIRST_PAGE_KEYS = 16
-_MAX_PAGE_KEYS = 1000
-_PAGE_BYTES = 4 << 20
-_PAGE_GROWTH = 4
 _MAX_KNOWN_LEASES = 10_000
 
 
@@ -28,6 +25,15 @@ class ConditionalPut(NamedTuple):
     value: bytes
     lease: int
     mod_revision: int
+
+
+class ConditionalDelete(NamedTuple):
+    """A delete that requires the key's `mod_revision`, and `value` in `copy`."""
+
+    key: bytes
+    mod_revision: int
+    copy: bytes
+    value: bytes
 
 
 class PutResult(Enum):
@@ -43,47 +49,51 @@ class RevisionKeys:
     """A session's keys at `revision`, or at the current one if that is 0.
 
     `key` is any key that the session may read. A `cluster_id` must be the cluster's.
+    Without `allows_leases`, every lease counts as expired.
     """
 
     def __init__(
         self, session: "KeySession", key: bytes, revision: int, cluster_id: str = ""
     ) -> None:
         self._session = session
-        self._page_keys = _FIRST_PAGE_KEYS
+        self.allows_leases = True
         self.has_lease = lru_cache(_MAX_KNOWN_LEASES)(self._has_lease)
         self.revision = revision or session.revision
-        header = self._range(key or NUL, b"", count_only=True).header
+        self._pager = Pager(session, revision=self.revision)
+        header = self._count(key or NUL, b"").header
         self.cluster_id = f"{header.cluster_id:x}"
         if cluster_id not in {"", self.cluster_id}:
             raise _outdated_error(say("The cluster was restored after the comparison."))
 
     def read(self, start: bytes, end: bytes) -> tuple[list[Any], bool]:
         """Return the first `mvccpb.KeyValue`s of a range, and whether more follow."""
-        try:
-            response = self._range(start, end, limit=self._page_keys)
-        except PanelError as error:
-            is_too_large = error.code == errors.RESPONSE_TOO_LARGE
-            if not is_too_large or self._page_keys == 1:
-                raise
-            self._page_keys = max(self._page_keys // _FIRST_PAGE_KEYS, 1)
-            return self.read(start, end)
-        found = list(response.kvs)
-        if found:
-            fitting = _PAGE_BYTES * len(found) // response.ByteSize()
-            grown = min(self._page_keys * _PAGE_GROWTH, _MAX_PAGE_KEYS)
-            self._page_keys = max(min(fitting, grown), 1)
-        return found, response.more
+        with self._translating_compaction():
+            response = self._pager.read(start, end)
+        return list(response.kvs), response.more
 
     def count(self, start: bytes, end: bytes) -> int:
-        return int(self._range(start, end, count_only=True).count)
+        return int(self._count(start, end).count)
 
     def read_current_value(self, key: bytes) -> bytes | None:
         return next((each.value for each in self._session.range(key).kvs), None)
 
     def put_all(self, puts: Sequence[ConditionalPut]) -> PutResult:
         """Write all keys or none. After Unavailable, either may have happened."""
+        return self._commit(_build_transaction(puts))
+
+    def delete_all(self, deletes: Sequence[ConditionalDelete]) -> PutResult:
+        """Delete all keys or none."""
+        return self._commit(_build_deletion(deletes))
+
+    def get_bytes_in_use(self) -> int:
+        from clusters.etcd.compat import etcdrpc
+
+        status = self._session.call("Maintenance", "Status", etcdrpc.StatusRequest(), 0)
+        return int(status.dbSizeInUse)
+
+    def _commit(self, transaction: Any) -> PutResult:
         try:
-            response = self._session.txn(_build_transaction(puts))
+            response = self._session.txn(transaction)
         except PanelError as error:
             if "requested lease not found" in str(error):
                 return PutResult.NO_LEASE
@@ -94,11 +104,18 @@ class RevisionKeys:
         return PutResult.WRITTEN if response.succeeded else PutResult.CONFLICT
 
     def _has_lease(self, lease: int) -> bool:
-        return bool(self._session.lease(lease).TTL >= 0)
+        return self.allows_leases and self._session.lease(lease).TTL >= 0
 
-    def _range(self, start: bytes, end: bytes, **options: Any) -> Any:
+    def _count(self, start: bytes, end: bytes) -> Any:
+        with self._translating_compaction():
+            return self._session.range(
+                start, end, revision=self.revision, count_only=True
+            )
+
+    @contextmanager
+    def _translating_compaction(self) -> Iterator[None]:
         try:
-            return self._session.range(start, end, revision=self.revision, **options)
+            yield
         except BackendError as error:
             if error.code != errors.REVISION_COMPACTED:
                 raise
@@ -124,4 +141,19 @@ def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:
         )
         put = request.success.add().request_put
         put.key, put.value, put.lease = key, value, lease
+    return request
+
+
+def _build_deletion(deletes: Sequence[ConditionalDelete]) -> Any:
+    from clusters.etcd.compat import etcdrpc
+
+    request, compare = etcdrpc.TxnRequest(), etcdrpc.Compare
+    for key, mod_revision, copy, value in deletes:
+        request.compare.add(
+            key=key, target=compare.MOD, result=compare.EQUAL, mod_revision=mod_revision
+        )
+        request.compare.add(
+            key=copy, target=compare.VALUE, result=compare.EQUAL, value=value
+        )
+        request.success.add().request_delete_range.key = key
     return request

@@ -73,10 +73,10 @@ def after_download(command: PanelCommand, compare: Callable[[], Result]) -> Resu
         command.terminal.wait(_DOWNLOAD_POLL_SECONDS)
 
 
-def key_table(keys: Sequence[ComparedKey]) -> list[str]:
+def key_table(keys: Sequence[ComparedKey], source: str = "") -> list[str]:
     if not keys:
         return []
-    headings = (_("STATE"), _("SNAPSHOT"), _("CLUSTER"), _("KEY"))
+    headings = (_("STATE"), source or _("SNAPSHOT"), _("CLUSTER"), _("KEY"))
     return format_table([headings, *map(_key_row, keys)])
 
 

@@ -80,6 +80,7 @@ class OperationKind(models.TextChoices):
     RESTORE = "restore", _("restore")
     RECOVER = "recover", _("recover")
     RESTORE_KEYS = "restore_keys", _("restore keys")
+    IMPORT_KEYS = "import_keys", _("import keys")
     CONNECT = "connect", _("connect")
     DISCONNECT = "disconnect", _("disconnect")
 
@@ -243,6 +244,14 @@ class Operation(models.Model):
         ):  # a snapshot does not finish a failed change
             later = later.exclude(kind__in=READ_ONLY_KINDS)
         return later.first()
+
+    @classmethod
+    def get_import_files(cls) -> set[str]:
+        """Return the staged files that unfinished imports use."""
+        rows = cls.objects.filter(
+            kind=OperationKind.IMPORT_KEYS, state__in=ACTIVE_STATES
+        )
+        return {request["file"] for request in rows.values_list("request", flat=True)}
 
     @classmethod
     def claimable(cls) -> models.QuerySet[Self]:

@@ -213,6 +213,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "can_return": _("members that still have their data cannot rejoin"),
     "exceeds_quota": _("the restored cluster refuses writes"),
     "keys_of_other_cluster": _("the keys come from another cluster"),
+    "empty_values": _("the values of existing keys are erased"),
+    "invalid_syntax": _("the value is no longer valid JSON or YAML"),
     "kubernetes_keys": _("Kubernetes objects are written without the API server"),
     "encrypted_values": _("Kubernetes may be unable to decrypt these values"),
     "disables_authentication": _("authentication is turned off"),

@@ -69,7 +69,7 @@ class Permissions:
             is_option = option.startswith("--") and option != "--"
             if is_option and any(full.startswith(option) for full in _OUTPUT_OPTIONS):
                 yield Path(value)
-        if self._command == "save-snapshot":
+        if self._command in {"save-snapshot", "export-keys"}:
             yield from map(Path, self._values[1:])
         elif self._command == "export-prometheus":
             yield Path("prometheus")

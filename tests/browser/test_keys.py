@@ -6,7 +6,7 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
-from clusters.etcd.compat import open_client
+from clusters.etcd.compat import etcdrpc, open_client
 from tests import dependencies
 from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
 from tests.browser.test_end_to_end import PanelAddress, log_in, wait_for_success
@@ -145,7 +145,7 @@ def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
 
     shop.tab.page.set_viewport_size({"width": width, "height": 800})
     shop.tab.page.emulate_media(color_scheme=scheme)
-    for path in ("", "space/", "leases/", "delete-prefix/"):
+    for path in ("", "space/", "leases/", "delete-prefix/", "copy/", "import/"):
         check(shop.open(path, prefix=prefix))
     check(shop.open("key/", key=key, compare=first))
     check(shop.open("delete/", key=key))
@@ -176,3 +176,87 @@ def test_keys_that_no_snapshot_has_return_from_a_point_in_time(shop):
     page.get_by_label("Prefix", exact=True).fill("/recent/")
     click(page, "Compare", "button")
     expect(page.get_by_role("link", name="/recent/a", exact=True)).to_be_visible()
+
+
+@pytest.mark.siblings(one_in=1)
+def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_path):
+    route = b'{"uri":"\\/page\\/%d","id":9007199254740993}'
+    values = {b"/apisix/other/%05d" % n: b"x" for n in range(49_300)}
+    values |= {b"/apisix/routes/%d" % n: route % n for n in range(698)}
+    values[b"/apisix/routes/\xff"] = b"\0\xff"
+    values[b"/apisix/routes/698"] = route.replace(b"page\\/%d", b"checkout")
+    puts = [{"request_put": {"key": k, "value": v}} for k, v in values.items()]
+    for start in range(0, len(puts), 128):
+        shop.etcd.kvstub.Txn(etcdrpc.TxnRequest(success=puts[start : start + 128]))
+    other = Shop(shop.api, shop.tab)
+    shop.tab.page.set_viewport_size({"width": 1280, "height": 800})
+    page = shop.open(prefix="/apisix/")
+    expect(page.locator("#key-list tbody")).to_contain_text("49,300 keys")
+
+    page.get_by_label("Value contains").fill("/Checkout")
+    click(page, "Search", "button")
+    expect(page.locator("#search-progress")).to_contain_text("50,000 of 50,000")
+    click(page, "/apisix/routes/698")
+    expect(page.locator("#key-pane")).to_contain_text("checkout")
+    assert Axe().run(page, "main").response["violations"] == []
+    click(page, "Edit")
+    click(page, "Format", "button")
+    expect(page.locator("#editor-changes .cm-changedLine")).to_have_count(4)
+    page.get_by_label("Value", exact=True).press("Control+End")
+    page.keyboard.type(",")
+    click(page, "Save", "button")
+    expect(page.locator("#invalid-syntax")).to_contain_text("line 4")
+    page.get_by_label("Value", exact=True).press("Control+End")
+    page.keyboard.press("Backspace")
+    click(page, "Save", "button")
+    expect(page.get_by_text("The key is saved.")).to_be_visible()
+    edited = b'{\n  "uri": "\\/checkout",\n  "id": 9007199254740993\n}'
+    assert shop.etcd.get("/apisix/routes/698")[0] == edited
+
+    click(page, "routes/")
+    page.locator("#key-export summary").click()
+    with page.expect_download() as download:
+        click(page, "As etcdctl prints it (JSON)")
+    download.value.save_as(tmp_path / "routes.json")
+    other.open()
+    click(page, "Import…")
+    page.get_by_label("File").set_input_files(tmp_path / "routes.json")
+    click(page, "Preview", "button")
+    page.get_by_label("New prefix").fill("/staging/")
+    click(page, "Import keys", "button")  # changed options are shown first
+    expect(page.locator("#import-keys")).to_contain_text("/staging/0")
+    assert Axe().run(page, "main").response["violations"] == []
+    click(page, "Import keys", "button")
+    wait_for_success(page, "Import keys")
+    source = shop.values("/apisix/routes/").items()
+    assert other.values("/") == {b"/staging/" + key[15:]: x for key, x in source}
+    other.etcd.close()
+    shop.api.succeeded(shop.api.delete(other.name))
+
+
+def test_an_expired_login_loses_no_text(shop):
+    shop.etcd.put("/login/a", "# note\na:   no\nb:\n      - 010\n")
+    page = shop.open("edit/", key="/login/a")
+    click(page, "Format", "button")
+    page.context.clear_cookies()
+    click(page, "Save", "button")
+    expect(page.locator("#login-expired")).to_be_visible()
+    shop.tab.page = page.context.new_page()
+    log_in(shop.tab)
+    shop.tab.page.close()
+    shop.tab.page = page
+    click(page, "Save", "button")
+    expect(page.get_by_text("The key is saved.")).to_be_visible()
+    assert shop.values("/login/") == {b"/login/a": b"# note\na: no\nb:\n  - 010\n"}
+
+
+def test_selected_keys_are_deleted(shop):
+    for name in "abc":
+        shop.etcd.put(f"/selected/{name}", name)
+    page = shop.open(prefix="/selected/")
+    page.get_by_label("Select all").check()
+    page.get_by_label("Select /selected/b").uncheck()
+    click(page, "Delete selected keys…", "button")
+    click(page, "Delete 2 keys", "button")
+    expect(page.get_by_text("2 keys are deleted.")).to_be_visible()
+    assert shop.values("/selected/") == {b"/selected/b": b"b"}

@@ -194,7 +194,8 @@ def get_scenario_key(kind):
 def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
     rewinding = {StepKind.SAVE_HISTORY, StepKind.REWIND_SNAPSHOT}
-    if kind in {StepKind.EXAMINE_CLUSTER, StepKind.RESTORE_KEYS, *rewinding}:
+    writing = {StepKind.RESTORE_KEYS, StepKind.IMPORT_KEYS}
+    if kind in {StepKind.EXAMINE_CLUSTER, *writing, *rewinding}:
         return "it needs real etcd: a scenario or a sequence kills its worker"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"

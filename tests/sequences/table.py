@@ -292,6 +292,9 @@ STEP_DEFINITIONS = (
     StepDefinition(keys.delete_prefix, needs=HEALTHY, weight=1),
     StepDefinition(keys.restore_keys, "restore_keys", HEALTHY, interruptions=WORKER),
     StepDefinition(
+        keys.rename_keys, "import_keys", HEALTHY, weight=1, interruptions=WORKER
+    ),
+    StepDefinition(
         keys.roll_forward, "rewind", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(keys.rewind, "rewind", HEALTHY, weight=1, interruptions=WORKER),

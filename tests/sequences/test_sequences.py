@@ -17,7 +17,7 @@ RUNS = {
         tls=True,
         sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
         "restore-keys rewind+kill-worker@0 recover:running roll-forward connect "
-        "freeze:1",
+        "rename-keys freeze:1",
     ),
     "recovery and a full quota": Run(
         host="processes",
@@ -33,7 +33,8 @@ RUNS = {
     "packaged etcd alone": Run(
         host="packaged",
         sequence="snapshot delete-keys snapshot restore:1 undo recover:running "
-        "edit-key delete-prefix restore-keys+kill-worker@0 delete",
+        "edit-key delete-prefix restore-keys+kill-worker@0 "
+        "rename-keys+kill-worker@0 delete",
     ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),

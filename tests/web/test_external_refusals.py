@@ -50,6 +50,7 @@ ALLOWED_COMMANDS = re.compile(
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
     r"|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|restore_commands|client_access)"
+    r"|(export|import|copy)_keys"  # tests/engine/external/test_key_transfer.py
 )
 
 
@@ -134,6 +135,7 @@ def test_only_these_operations_apply_to_external_clusters():
     assert set(select_kinds(lambda rules: rules.on_external != ExternalUse.NEVER)) == {
         *("connect", "disconnect", "delete", "snapshot", "prove", "restore_keys"),
         *("compact", "defragment", "clear_alarms", "free_space", "lead", "rewind"),
+        "import_keys",
     }
 
 

@@ -55,6 +55,7 @@ SAMPLES = {
     "file": "compose.yml",
     "key": "pnl_0123456789a",
     "serial": "1f",
+    "file_id": SAMPLE_UUID.hex,
     "code": "no_offsite_backup",
     "uidb64": "MQ",
     "token": "abc-def",
@@ -144,7 +145,22 @@ MATRIX = {
     "clusters/<slug:name>/keys/download/": {"get": OPERATOR},
     **{
         f"clusters/<slug:name>/keys/{form}/": FORM
-        for form in ("new", "edit", "delete", "delete-prefix", "writes")
+        for form in (
+            "new",
+            "edit",
+            "delete",
+            "delete-prefix",
+            "writes",
+            "import",
+            "copy",
+            "delete-selected",
+            "import/<slug:file_id>",
+        )
+    },
+    "clusters/<slug:name>/keys/pane/": {"get": OPERATOR},
+    "clusters/<slug:name>/keys/search/": {
+        "get": VIEWER,
+        "post": Probe(VIEWER, {"name": "a"}),
     },
     "clusters/<slug:name>/export/<slug:form>/": READ,
     "clusters/<slug:name>/export/<slug:form>/<str:file>": READ,
@@ -372,6 +388,10 @@ MATRIX = {
         "delete": Probe(OPERATOR, query="?prefix=a&count=1&revision=1"),
     },
     "api/v1/clusters/<str:name>/keys/count/": READ,
+    "api/v1/clusters/<str:name>/keys/search/": {"post": Probe(VIEWER, {"name": "a"})},
+    "api/v1/clusters/<str:name>/keys/export/": {"get": OPERATOR},
+    "api/v1/clusters/<str:name>/keys/import/": POST,
+    "api/v1/clusters/<str:name>/keys/copy/": {"post": Probe(OPERATOR, {"prefix": "a"})},
     "api/v1/clusters/<str:name>/keys/leases/": READ,
     "api/v1/clusters/<str:name>/keys/space/": READ,
     "api/v1/clusters/<str:name>/keys/value/": {

@@ -3,6 +3,7 @@
 import time
 import uuid
 from collections import Counter
+from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import asdict, replace
 from typing import Any
@@ -70,7 +71,10 @@ def diff_snapshot_key(
     query = ComparisonQuery(keys=(key,), revision=revision)
     if problems := list(query_problems(query)):
         raise SpecError(problems)
-    values = from_wire(ComparedValues, _ask_worker(COMPARE_VALUES, cluster, row, query))
+    values = from_wire(
+        ComparedValues,
+        _ask_worker(COMPARE_VALUES, cluster, {"snapshot": row.key}, query),
+    )
     details = {"snapshot": str(row.pk), "revision": values.revision}
     record(actor, cluster=cluster, target=key, new=details)
     return build_value_diff(values)
@@ -88,7 +92,21 @@ def find_subjects(
 def run_comparison(
     cluster: Cluster, row: Snapshot, query: ComparisonQuery, seconds: int = _MAX_SECONDS
 ) -> Comparison:
-    """Join the worker's parts, which all read the revision of the first."""
+    return compare_source(cluster, {"snapshot": row.key}, query, seconds)[0]
+
+
+def compare_source(
+    cluster: Cluster,
+    source: Mapping[str, Any],
+    query: ComparisonQuery,
+    seconds: int = _MAX_SECONDS,
+) -> tuple[Comparison, KeyCounts]:
+    """Join the worker's parts, which all read the revision of the first.
+
+    `source` names a `snapshot`, or a staged `file` and its `options`. The second result
+    has the bytes that writing the keys would take.
+    """
+    sizes: Counter[str] = Counter()
     start: bytes | None = key_from_text(query.after) + NUL if query.after else b""
     counts: Counter[str] = Counter()
     keys: list[ComparedKey] = []
@@ -97,9 +115,10 @@ def run_comparison(
     while True:
         # One more key than the page holds shows whether another page follows.
         wanted = replace(query, limit=query.limit + 1 - len(keys))
-        answer = _ask_worker(COMPARE_KEYS, cluster, row, wanted, start)
+        answer = _ask_worker(COMPARE_KEYS, cluster, source, wanted, start)
         part = from_wire(ComparisonPart, answer)
         counts.update(asdict(part.counts))
+        sizes.update(asdict(part.sizes))
         keys += part.keys
         kubernetes.add(*part.kubernetes)
         query, start = replace(query, revision=part.revision), part.resume_at
@@ -113,7 +132,7 @@ def run_comparison(
             )
     counts["added"] = part.live_count - counts["changed"] - counts["unchanged"]
     page = tuple(keys[: query.limit])
-    return Comparison(
+    comparison = Comparison(
         revision=part.revision,
         cluster_id=part.cluster_id,
         counts=None if query.after else KeyCounts(**counts),
@@ -121,29 +140,32 @@ def run_comparison(
         next=page[-1].key if len(keys) > len(page) else None,
         kubernetes=kubernetes.groups,
     )
+    return comparison, KeyCounts(**sizes)
 
 
 def _ask_worker(
     kind: str,
     cluster: Cluster,
-    row: Snapshot,
+    source: Mapping[str, Any],
     query: ComparisonQuery,
     start: bytes | None = b"",
 ) -> Any:
     params = {
         "cluster": str(cluster.pk),
-        "snapshot": row.key,
+        **source,
         "query": to_wire(query),
         "start": to_wire(start),
     }
     # Only some workers can reach the members of a process host.
     host = cluster.members.values_list("host__name", flat=True).first() or ""
+    wanted = Snapshot.objects.filter(key=source.get("snapshot", ""), wanted_here=True)
+    was_wanted = wanted.exists()
     with count_waiting_read(), closing(LiveReader(Installation.mark())) as reader:
         read = reader.start(kind, host, params, uses_host=False)
         reader.wait(FIND_SECONDS + RESULT_SECONDS)
     error = read.error if read.is_done else no_worker_error()
     if error is None:
         return read.result
-    if error.code == SNAPSHOT_DOWNLOADING and not row.wanted_here:
+    if error.code == SNAPSHOT_DOWNLOADING and not was_wanted:
         enqueue_snapshot_maintenance()
     raise error

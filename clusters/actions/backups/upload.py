@@ -34,7 +34,7 @@ from clusters.queries.provisioning.names import free_name, is_taken, name_proble
 UNPACKING = Limit(
     what=say("uploads being unpacked"), per_user=1, total=2, retry_seconds=60
 )
-_UNPACKING_WAIT_SECONDS = 600.0
+UNPACKING_WAIT_SECONDS = 600.0
 _GB = 1024**3
 _DEFAULT_NAME = "uploaded"
 # The panel names downloaded files CLUSTER-TIME-rREVISION.
@@ -74,7 +74,7 @@ class Upload:
         """
         _validate_name(name)
         release_connection()
-        with UNPACKING.acquire(current_client(), wait=_UNPACKING_WAIT_SECONDS):
+        with UNPACKING.acquire(current_client(), wait=UNPACKING_WAIT_SECONDS):
             self._incoming.finish(accept)
         try:
             found = read_contents(self._incoming.path)

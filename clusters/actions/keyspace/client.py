@@ -36,7 +36,7 @@ class KeyspaceClient(Closing):
         self._reader = LiveReader(Installation.mark())
 
     def request(
-        self, kind: KeyRequest, result: type[ResultT], **arguments: bytes | str | int
+        self, kind: KeyRequest, result: type[ResultT], **arguments: object
     ) -> ResultT:
         """Wait for the result. A write is never repeated."""
         params = {name: to_wire(value) for name, value in arguments.items()}
@@ -58,7 +58,7 @@ def request_once(
     cluster: Cluster,
     kind: KeyRequest,
     result: type[ResultT],
-    **arguments: bytes | str | int,
+    **arguments: object,
 ) -> ResultT:
     with count_waiting_read(), KeyspaceClient(cluster) as client:
         return client.request(kind, result, **arguments)

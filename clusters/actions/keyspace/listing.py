@@ -1,16 +1,21 @@
-"""List keys, leases and sizes. These show no values, so viewers may read them.
+"""List keys, leases and sizes. Without previews, viewers may read them.
 
 Keys, prefixes and separators are in the text form of `core.keyspace.encoding`.
+A separator of None is detected.
 """
 
+from clusters.actions.audit import record
 from clusters.actions.keyspace.client import find_authorized, request_once
+from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.cursor import PageCursor, invalid_cursor_error
 from clusters.core.keyspace.leases import LEASE_ID
 from clusters.core.keyspace.limits import MAX_PAGE_SIZE, PAGE_SIZE
-from clusters.core.keyspace.parameters import check_number, parse_prefix
+from clusters.core.keyspace.parameters import ListDetails, check_number, parse_prefix
 from clusters.core.keyspace.results import KeyPage, LeasePage, PrefixCount, SpaceUsage
 from clusters.core.keyspace.wire import KeyRequest
+
+_PREVIEW = "key.preview"
 
 
 def list_keys(
@@ -20,21 +25,42 @@ def list_keys(
     *,
     cursor: str = "",
     limit: int = PAGE_SIZE,
-    separator: str = "/",
+    separator: str | None = "/",
+    details: str = ListDetails.NONE,
 ) -> KeyPage:
-    """Return the keys and folders under a prefix; without a separator, all its keys."""
+    """Return the keys and folders under a prefix; without a separator, all its keys.
+
+    Previews need the Operator role, and are audited.
+    """
+    if details == ListDetails.PREVIEWS:
+        authorize_previews(actor, name, prefix)
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
     start = parse_prefix(prefix)
     PageCursor.parse(cursor, start)
-    return request_once(
+    page = request_once(
         cluster,
         KeyRequest.LIST,
         KeyPage,
         prefix=start,
-        separator=parse_prefix(separator, "separator"),
+        separator=_parse_separator(separator),
         limit=check_number(limit, "limit", low=1, high=MAX_PAGE_SIZE),
         cursor=cursor,
+        # Only if needed, since a worker of an earlier release does not know it.
+        **({} if details == ListDetails.NONE else {"details": details}),
     )
+    if count := sum(entry.preview is not None for entry in page.entries):
+        shown = {"revision": page.revision, "count": count}
+        record(actor, _PREVIEW, cluster=cluster, target=page.prefix, new=shown)
+    return page
+
+
+@action(_PREVIEW, Policy.READ_VALUES, cluster="name", target="prefix")
+def authorize_previews(actor: Actor, name: str, prefix: str) -> None:
+    """Do nothing but enforce the policy, and record a refusal."""
+
+
+def _parse_separator(separator: str | None) -> bytes | None:
+    return None if separator is None else parse_prefix(separator, "separator")
 
 
 def count_prefix(actor: Actor, name: str, prefix: str) -> PrefixCount:
@@ -53,7 +79,7 @@ def list_leases(actor: Actor, name: str, *, cursor: str = "") -> LeasePage:
 
 
 def measure_space(
-    actor: Actor, name: str, prefix: str = "", *, separator: str = "/"
+    actor: Actor, name: str, prefix: str = "", *, separator: str | None = "/"
 ) -> SpaceUsage:
     """Return the largest folders and keys under a prefix; this can take 10 seconds."""
     return request_once(
@@ -61,5 +87,5 @@ def measure_space(
         KeyRequest.SPACE,
         SpaceUsage,
         prefix=parse_prefix(prefix),
-        separator=parse_prefix(separator, "separator"),
+        separator=_parse_separator(separator),
     )

@@ -1,8 +1,11 @@
 """Put and delete keys by compare-and-swap, and allow that on an external cluster."""
 
+from collections.abc import Iterator, Mapping, Sequence
+
 from django.db import transaction
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
@@ -10,49 +13,70 @@ from clusters.actions.keyspace.client import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, NotFoundError, Problem
 from clusters.core.keyspace.encoding import key_to_text
-from clusters.core.keyspace.limits import MAX_DELETED_KEYS
+from clusters.core.keyspace.formats import ValueFormat, detect_syntax, find_syntax_error
+from clusters.core.keyspace.limits import MAX_DELETED_KEYS, MAX_TTL_SECONDS
 from clusters.core.keyspace.parameters import (
     check_number,
     check_value,
     field_error,
     parse_key,
     parse_prefix,
+    parse_selection,
 )
-from clusters.core.keyspace.results import WriteResult
+from clusters.core.keyspace.results import KeyValue, WriteResult
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
 from clusters.models import Cluster, ExternalCluster
 from clusters.models.key_rules import require_keys_writable
 
+INVALID_SYNTAX = "invalid_syntax"
+
 
 @sensitive_variables()
 @action("key.put", Policy.CHANGE_CLUSTER, cluster="name", target="key")
 def put_key(
-    actor: Actor, name: str, key: str, value: bytes, *, mod_revision: int
+    actor: Actor,
+    name: str,
+    key: str,
+    value: bytes,
+    *,
+    mod_revision: int,
+    ttl: int = 0,
+    accept: Sequence[str] = (),
 ) -> WriteResult:
     """Write a value if the key still has `mod_revision`; 0 creates the key.
 
-    Otherwise ConflictError `key_changed` has the current one in `extra`.
+    Otherwise ConflictError `key_changed` has the current one in `extra`. With a `ttl`
+    in seconds, a new key expires.
     """
     cluster = _find_writable(name)
     parsed = parse_key(key)
     check_value(value)
+    check_number(mod_revision, "mod_revision")
+    if check_number(ttl, "ttl", high=MAX_TTL_SECONDS) and mod_revision:
+        text = say("Only a new key can be given a TTL. An edit keeps the key's lease.")
+        raise field_error("ttl", "invalid", text)
+    require_accepted(
+        actor, _syntax_warnings(cluster, parsed, value, mod_revision), accept
+    )
+    lease = {"ttl": ttl} if ttl else {}
     result = request_once(
         cluster,
         KeyRequest.PUT,
         WriteResult,
         key=parsed,
         value=value,
-        mod_revision=check_number(mod_revision, "mod_revision"),
+        mod_revision=mod_revision,
+        **lease,
     )
     _record_write(
         actor,
         cluster,
         parsed,
         old={"revision": mod_revision} if mod_revision else {},
-        new={"revision": result.revision, "size": len(value)},
+        new={"revision": result.revision, "size": len(value), **lease},
     )
     return result
 
@@ -76,6 +100,21 @@ def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> Write
         old={"revision": mod_revision},
         new={"revision": result.revision},
     )
+    return result
+
+
+@action("key.delete", Policy.CHANGE_CLUSTER, cluster="name")
+def delete_selected(actor: Actor, name: str, keys: Mapping[str, int]) -> WriteResult:
+    """Delete all keys if each still has its `mod_revision`, or else none."""
+    cluster = _find_writable(name)
+    parsed = parse_selection(keys)
+    selected = {key_to_text(key): revision for key, revision in parsed.items()}
+    result = request_once(
+        cluster, KeyRequest.DELETE_SELECTED, WriteResult, keys=selected
+    )
+    for key, revision in parsed.items():
+        new = {"revision": result.revision}
+        _record_write(actor, cluster, key, old={"revision": revision}, new=new)
     return result
 
 
@@ -150,6 +189,34 @@ def _find_writable(name: str) -> Cluster:
     cluster = find_cluster(name)
     require_keys_writable(cluster)
     return cluster
+
+
+@sensitive_variables()
+def _syntax_warnings(
+    cluster: Cluster, key: bytes, value: bytes, mod_revision: int
+) -> Iterator[Problem]:
+    """Warn if the value to be replaced is JSON or YAML, and the new one is not."""
+    if not mod_revision or not find_syntax_error(value, ValueFormat.JSON):
+        return
+    try:
+        old = request_once(cluster, KeyRequest.VALUE, KeyValue, key=key, revision=0)
+    except NotFoundError:  # the put reports it
+        return
+    syntax = detect_syntax(old.value)
+    if old.mod_revision == mod_revision and (line := find_syntax_error(value, syntax)):
+        text = say(
+            "The old value is valid {syntax}, but the new one is not: see line {line}. "
+            "Programs that watch this key act on it at once.",
+            syntax=syntax.upper(),
+            line=line,
+        )
+        yield Problem(
+            field="accept",
+            code=INVALID_SYNTAX,
+            text=text,
+            can_accept=True,
+            is_advisory=True,
+        )
 
 
 def _record_write(

@@ -12,14 +12,25 @@ from clusters.api.fields import (
     StrictIntegerField,
     StrictSerializer,
 )
-from clusters.api.requests.base import flag_parameter
+from clusters.api.requests.base import (
+    flag_parameter,
+    optional_flag,
+    optional_list,
+    optional_text,
+)
+from clusters.api.requests.members import DryRunQuery
 from clusters.core.keyspace import limits
+from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.keyspace.formats import ValueFormat
+from clusters.core.keyspace.parameters import ListDetails
 
 # An escaped byte takes four characters.
 _MAX_KEY_LENGTH = 4 * limits.MAX_KEY_BYTES
 _ESCAPES = r"Write any byte as `\xNN`, and a backslash as `\\`."
 _FORMATS = [each.value for each in ValueFormat]
+_KEEP_EXISTING = "Only add keys; change no value."
+_INCLUDE_LEASED = "Also write keys that have a lease. Elsewhere they get none."
+_SKIPS = "From a dry run: keys that were written after it are skipped."
 
 
 def _text(help_text: str, default: str = "") -> StrictCharField:
@@ -58,6 +69,91 @@ class KeysQuery(KeyTreeQuery):
         help_text="Maximum number of results per page.",
     )
     cursor = _text("The position of the page, as in `next`.")
+    details = serializers.ChoiceField(
+        [each.value for each in ListDetails],
+        default=ListDetails.NONE.value,
+        help_text="sizes adds `count` and `size`. previews also adds `preview`, which "
+        "needs the Operator role and is audited.",
+    )
+
+
+class KeySearchBody(KeyPrefixQuery):
+    """What to find. ASCII letters match in either case."""
+
+    name = _text(f"A part of the key. {_ESCAPES}")
+    value = _text("A part of the value. Needs the Operator role.")
+    cursor = _text("From the previous response, to continue.")
+    limit = StrictIntegerField(
+        default=limits.PAGE_SIZE,
+        min_value=1,
+        max_value=limits.MAX_PAGE_SIZE,
+        help_text="Respond after this many matches.",
+    )
+    seconds = StrictIntegerField(
+        default=limits.SEARCH_SECONDS,
+        min_value=0,
+        max_value=limits.SEARCH_SECONDS,
+        help_text="Respond after this time.",
+    )
+
+
+class KeyExportQuery(KeyPrefixQuery):
+    """The keys to export."""
+
+    format = serializers.ChoiceField(
+        [each.value for each in ExportFormat],
+        default=ExportFormat.ETCDCTL.value,
+        help_text="As `etcdctl get -w json` prints it, or a map from keys to values.",
+    )
+
+
+class KeyImportQuery(DryRunQuery):
+    """How to import the file in the body."""
+
+    prefix = _text("Only the file's keys with this prefix.")
+    new_prefix = StrictCharField(
+        required=False,
+        allow_blank=True,
+        max_length=_MAX_KEY_LENGTH,
+        help_text="Replaces `prefix`.",
+    )
+    keep_existing = flag_parameter(_KEEP_EXISTING)
+    include_leased = flag_parameter(_INCLUDE_LEASED)
+    revision = _revision(_SKIPS, default=0)
+    accept = _text("Codes of warnings to accept, joined by commas.")
+
+
+class KeyCopyBody(StrictSerializer):
+    """The keys to copy: give either `prefix` or `key`."""
+
+    prefix = StrictCharField(
+        required=False, allow_blank=True, max_length=_MAX_KEY_LENGTH, help_text=_ESCAPES
+    )
+    key = StrictCharField(
+        required=False, max_length=_MAX_KEY_LENGTH, help_text="Only this key."
+    )
+    new_prefix = StrictCharField(
+        required=False,
+        allow_blank=True,
+        max_length=_MAX_KEY_LENGTH,
+        help_text="Replaces `prefix` or `key`.",
+    )
+    cluster = optional_text(
+        "The cluster to write to. Default: this one.", max_length=40
+    )
+    rename = optional_flag("Then delete the old keys that are copied and unchanged.")
+    keep_existing = optional_flag(_KEEP_EXISTING)
+    include_leased = optional_flag(_INCLUDE_LEASED)
+    revision = StrictIntegerField(
+        default=0, min_value=0, max_value=limits.MAX_REVISION, help_text=_SKIPS
+    )
+    accept = optional_list("Codes of warnings to accept.")
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        if ("prefix" in attrs) == ("key" in attrs):
+            message = gettext("Give either a key or a prefix.")
+            raise serializers.ValidationError({"prefix": [message]})
+        return attrs
 
 
 class DeletePrefixQuery(StrictSerializer):
@@ -137,6 +233,12 @@ class KeyValueBody(StrictSerializer):
         max_value=limits.MAX_REVISION,
         help_text="The key's `mod_revision` when you read it, or 0 to create the key.",
     )
+    ttl = StrictIntegerField(
+        default=0,
+        min_value=0,
+        max_value=limits.MAX_TTL_SECONDS,
+        help_text="The seconds after which a new key expires. 0: never.",
+    )
 
     def validate_value_base64(self, text: str) -> bytes:
         try:
@@ -150,7 +252,11 @@ class KeyValueBody(StrictSerializer):
             message = gettext("Give either value or value_base64.")
             raise serializers.ValidationError({"value": [message]})
         value = attrs["value"].encode() if "value" in attrs else attrs["value_base64"]
-        return {"value": value, "mod_revision": attrs["mod_revision"]}
+        return {
+            "value": value,
+            "mod_revision": attrs["mod_revision"],
+            "ttl": attrs["ttl"],
+        }
 
 
 class KeyWritesBody(StrictSerializer):

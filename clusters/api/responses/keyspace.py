@@ -6,21 +6,26 @@ from rest_framework.serializers import (
     BooleanField,
     CharField,
     DateTimeField,
+    DictField,
     IntegerField,
     ListField,
 )
 
-from clusters.api.responses.base import Answer
+from clusters.api.responses.base import Answer, FoundAnswer
 from clusters.api.responses.derived import derived_from, described
+from clusters.api.responses.snapshot_keys import ComparedKeyAnswer
+from clusters.core.backups.key_import import ImportPreview
 from clusters.core.keyspace.formats import as_text, preview
 from clusters.core.keyspace.kubernetes import KubernetesObject
 from clusters.core.keyspace.results import (
     KeyDiff,
     KeyEntry,
     KeyEvent,
+    KeyMatch,
     KeyPage,
     Lease,
     PrefixCount,
+    SearchPage,
     SpaceRow,
     SpaceUsage,
     WatchBatch,
@@ -55,6 +60,9 @@ class KeyEntryAnswer(Answer):
     key = described("The key, or the prefix of the folder.")
     name = described("The part after the prefix's last separator.")
     lease = described(_LEASE)
+    count = described("With `details`: the keys in the folder.")
+    size = described("With `details`: bytes of the value.")
+    preview = described("With `details=previews`: the start of the value.")
 
 
 @derived_from(KeyPage, exclude=["cursor"])
@@ -65,6 +73,38 @@ class KeyPageAnswer(Answer):
     total = described("All keys with the prefix, including in folders.")
     results = KeyEntryAnswer(many=True, source="entries")
     next = CharField(allow_null=True, help_text=_NEXT)
+
+
+@derived_from(KeyMatch)
+class KeyMatchAnswer(Answer):
+    """A key that matches."""
+
+    size = described("In a search of values: bytes of the value.")
+    preview = described("In a search of values: the text around the match.")
+
+
+@derived_from(SearchPage)
+class KeySearchAnswer(Answer):
+    """The next matches of a search."""
+
+    total = described("All keys with the prefix.")
+    searched = described("The keys searched so far, including by earlier requests.")
+    results = KeyMatchAnswer(many=True)
+    cursor = described("Pass it to continue. Empty once all keys are searched.")
+
+
+@derived_from(ImportPreview, exclude=["problems"])
+class KeyImportPreviewAnswer(Answer):
+    """What an import or a copy would do."""
+
+    prefix = described("What the written keys have in common.")
+    kept = described("Keys with another value, which `keep_existing` leaves.")
+    leased = described("Keys that are skipped because they have a lease.")
+    others = described("Keys with the prefix that only the cluster has. They stay.")
+    keys = ComparedKeyAnswer(many=True, help_text="The first 50 that differ.")
+    errors = DictField(  # type: ignore[assignment]
+        child=FoundAnswer(many=True), help_text="What would refuse the real request."
+    )
 
 
 @derived_from(PrefixCount)

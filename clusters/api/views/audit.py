@@ -1,8 +1,5 @@
 """API views for the audit log."""
 
-from collections.abc import AsyncGenerator, Hashable, Iterator
-
-from asgiref.sync import sync_to_async
 from django.http import StreamingHttpResponse
 from django.urls import URLPattern, path
 from drf_spectacular.types import OpenApiTypes
@@ -17,9 +14,9 @@ from clusters.api.requests.audit import AuditExportQuery, AuditListQuery
 from clusters.api.responses.audit import AuditEntryAnswer
 from clusters.api.responses.base import serialize_many
 from clusters.api.schema import page_serializer
-from clusters.api.streaming import DOWNLOADS, stream_response
+from clusters.api.streaming import DOWNLOADS, iterate_in_thread, stream_response
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
-from clusters.connection_limit import current_client, serving
+from clusters.connection_limit import current_client
 from clusters.queries.audit.entries import audit_list
 from clusters.queries.audit.filters import parse_filter
 
@@ -76,22 +73,10 @@ class AuditExport(ApiView):
         chunks = export_audit_log(self.get_actor(), parse_filter(query), name)
         return stream_response(
             DOWNLOADS.acquire(request.user.pk),
-            _stream(chunks, current_client()),
+            iterate_in_thread(chunks, current_client()),
             content_type=f"{MEDIA_TYPES[name]}; charset=utf-8",
             headers={"Content-Disposition": f'attachment; filename="audit.{name}"'},
         )
-
-
-async def _stream(chunks: Iterator[str], client: Hashable) -> AsyncGenerator[str, None]:
-    """Yield chunks asynchronously; Django would buffer a sync iterator in full."""
-
-    @sync_to_async
-    def read() -> str | None:
-        with serving(client):  # no connection stays open for a slow client
-            return next(chunks, None)
-
-    while (chunk := await read()) is not None:
-        yield chunk
 
 
 def routes() -> list[URLPattern]:

@@ -15,6 +15,8 @@ MAX_PAGE_SIZE = 200
 # The names of keys that are chosen one by one are stored with the operation.
 MAX_CHOSEN_KEYS = 500
 MAX_CHOSEN_BYTES = 256 * 1024
+# In etcd's database: a revision's key and metadata, and the unused part of its page.
+_BYTES_PER_KEY, _PAGE_FILL = 50, 0.8
 
 
 class KeyState(StrEnum):
@@ -116,7 +118,8 @@ class ComparisonPart:
     """The result of a few seconds of comparing, which continues at `resume_at`.
 
     `counts` leave out added keys, which are the rest of `live_count`. Only the part
-    that ends the comparison has that number.
+    that ends the comparison has that number. `sizes` are the bytes that writing the
+    keys would take.
     """
 
     revision: int
@@ -126,6 +129,7 @@ class ComparisonPart:
     keys: tuple[ComparedKey, ...]
     resume_at: bytes | None
     kubernetes: tuple[KubernetesKeys, ...] = ()
+    sizes: KeyCounts = field(default_factory=KeyCounts)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -142,3 +146,8 @@ class ValueDiff:
     lines: tuple[str, ...] = field(repr=False)
     is_truncated: bool
     kubernetes: tuple[KubernetesKeys, ...] = ()
+
+
+def estimate_size(key: bytes, value: bytes) -> int:
+    """Return about how much etcd's database grows by a put."""
+    return int((len(key) + len(value) + _BYTES_PER_KEY) / _PAGE_FILL)

@@ -1,9 +1,9 @@
 """The request and the report of a restore of single keys."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from enum import StrEnum
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from clusters.core.keyspace.encoding import key_from_text, key_to_text
 from clusters.core.text import Text, say, say_count
@@ -30,6 +30,10 @@ class KeySelection:
     def includes_changed(self) -> bool:
         return self.changed or bool(self.keys)
 
+    def includes(self, state: str) -> bool:
+        """Return whether a key in this `KeyState` is selected."""
+        return state == "missing" or (state == "changed" and self.includes_changed)
+
     def as_json(self) -> dict[str, Any]:
         # The database cannot store every character that the text form accepts.
         prefix, *keys = (
@@ -51,9 +55,12 @@ class KeyOutcome(StrEnum):
     LEASE_EXPIRED = "lease_expired"
     TOO_LARGE = "too_large"
     NOT_IN_SNAPSHOT = "not_in_snapshot"
+    # Of the old key, after a rename
+    SOURCE_DELETED = "source_deleted"
+    SOURCE_CHANGED = "source_changed"
 
 
-_SKIP_REASONS = {
+SKIP_REASONS = {
     KeyOutcome.WRITTEN_SINCE: say("written after the comparison"),
     KeyOutcome.LEASE_EXPIRED: say("lease expired"),
     KeyOutcome.TOO_LARGE: say("larger than the cluster's request limit"),
@@ -68,35 +75,42 @@ class RestoreProgress:
     `names` lists the first skipped keys of each outcome.
     """
 
+    # The outcomes that are counted, and those that are listed with a reason
+    totals: ClassVar[tuple[KeyOutcome, ...]] = (KeyOutcome.RESTORED,)
+    reasons: ClassVar[Mapping[KeyOutcome, Text]] = SKIP_REASONS
+
     resume_at: bytes
     counts: Mapping[str, int]
     names: Mapping[str, str]
 
     def advance(
         self, outcomes: Iterable[tuple[bytes, KeyOutcome]], resume_at: bytes
-    ) -> "RestoreProgress":
+    ) -> Self:
         counts, names = dict(self.counts), dict(self.names)
         for key, outcome in outcomes:
             counts[outcome] += 1
-            if outcome in _SKIP_REASONS and counts[outcome] <= MAX_NAMED_KEYS:
+            if outcome in self.reasons and counts[outcome] <= MAX_NAMED_KEYS:
                 name = key_to_text(key)
                 if len(name) > _MAX_NAME_LENGTH:
                     name = name[:_MAX_NAME_LENGTH] + "…"
                 names[outcome] += f", {name}" if names[outcome] else name
-        return RestoreProgress(resume_at=resume_at, counts=counts, names=names)
+        return replace(self, resume_at=resume_at, counts=counts, names=names)
 
     def describe(self) -> Text:
-        text = say_count(
+        first, *rest = (*self.describe_totals(), *self._describe_skipped())
+        for text in rest:
+            first = say("{first} {second}", first=first, second=text)
+        return first
+
+    def describe_totals(self) -> Iterator[Text]:
+        yield say_count(
             self.counts[KeyOutcome.RESTORED],
             "Restored {count} key.",
             "Restored {count} keys.",
         )
-        for skipped in self._describe_skipped():
-            text = say("{first} {second}", first=text, second=skipped)
-        return text
 
     def _describe_skipped(self) -> Iterator[Text]:
-        for outcome, reason in _SKIP_REASONS.items():
+        for outcome, reason in self.reasons.items():
             if count := self.counts[outcome]:
                 more = ", …" if count > MAX_NAMED_KEYS else ""
                 yield say_count(
@@ -115,8 +129,8 @@ class RestoreProgress:
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
         return cls(
             resume_at=bytes.fromhex(stored.get("resume_at", "")),
-            counts={each.value: stored.get(each, 0) for each in KeyOutcome},
-            names={
-                each.value: stored.get(f"{each}_keys", "") for each in _SKIP_REASONS
+            counts={
+                each.value: stored.get(each, 0) for each in (*cls.totals, *cls.reasons)
             },
+            names={each.value: stored.get(f"{each}_keys", "") for each in cls.reasons},
         )

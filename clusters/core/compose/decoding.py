@@ -37,13 +37,16 @@ def decode(content: bytes) -> str:
 
     They are harmless in comments; anywhere else the caller must reject them.
     """
+    encoding, start = detect_encoding(content)
+    return content[start:].decode(encoding, "replace")
+
+
+def detect_encoding(head: bytes) -> tuple[str, int]:
+    """Return a file's encoding, and the length of its byte order mark."""
     for mark, encoding in _BYTE_ORDER_MARKS:
-        if content.startswith(mark):
-            return content[len(mark) :].decode(encoding, "replace")
-    for pattern, encoding in _UNMARKED:
-        if pattern.match(content):
-            return content.decode(encoding, "replace")
-    return content.decode("utf-8", "replace")
+        if head.startswith(mark):
+            return encoding, len(mark)
+    return next((name for start, name in _UNMARKED if start.match(head)), "utf-8"), 0
 
 
 def normalize_text(text: str) -> str:

@@ -1,13 +1,15 @@
-"""The position of a page in a listing of keys."""
+"""The position in a listing of keys, or in a scan of all keys of a range."""
 
 import base64
 import re
+from dataclasses import dataclass
 from typing import NamedTuple, Self
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 
 _CURSOR = re.compile(r"([0-9]{1,18})\.([0-9]{1,18})\.([A-Za-z0-9_-]+)")
+_SCAN = re.compile(r"([0-9]{1,20})\.([0-9]{1,18})\.([0-9]{1,9})\.(.+)")
 
 
 class PageCursor(NamedTuple):
@@ -32,6 +34,36 @@ class PageCursor(NamedTuple):
             if start.startswith(prefix):
                 return cls(int(match[1]), int(match[2]), start)
         raise invalid_cursor_error()
+
+
+@dataclass(frozen=True, slots=True)
+class ScanPosition:
+    """The key to continue at, after `done` of the `total` keys at a revision."""
+
+    start: bytes
+    revision: int = 0
+    cluster_id: int = 0
+    total: int = 0
+    done: int = 0
+    # The length of the prefix that bounds the next Range
+    depth: int = 0
+
+    @property
+    def is_done(self) -> bool:
+        return self.done >= self.total
+
+    def encode(self) -> str:
+        page = PageCursor(self.revision, self.total, self.start).encode()
+        return f"{self.cluster_id}.{self.done}.{self.depth}.{page}"
+
+    @classmethod
+    def parse(cls, text: str, prefix: bytes) -> Self:
+        if not text:
+            return cls(prefix)
+        if not (match := _SCAN.fullmatch(text)):
+            raise invalid_cursor_error()
+        revision, total, start = PageCursor.parse(match[4], prefix)
+        return cls(start, revision, int(match[1]), total, int(match[2]), int(match[3]))
 
 
 def invalid_cursor_error() -> SpecError:

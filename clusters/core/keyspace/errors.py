@@ -50,6 +50,14 @@ def compacted_error() -> BackendError:
     )
 
 
+def scan_outdated_error() -> BackendError:
+    return BackendError(
+        say("The cluster was compacted or restored before all keys were read."),
+        code=REVISION_COMPACTED,
+        advice=say("Start again. If it happens again, use a longer prefix."),
+    )
+
+
 def future_revision_error() -> BackendError:
     return BackendError(
         say("The cluster has not reached this revision."), code=FUTURE_REVISION

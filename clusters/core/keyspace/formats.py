@@ -21,6 +21,7 @@ _MAX_YAML_DEPTH = 32
 # Indenting deeply nested JSON multiplies its size.
 _MAX_JSON_LENGTH = 8 * 1024**2
 _HEX_WIDTH = 16
+_PREVIEW_LENGTH = 200
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 _JSON_TOKEN = re.compile(r'"(?:[^"\\]++|\\.)*+"|\{\s*\}|\[\s*\]|[][{},:]|[^][{},:\s]+')
 _HEX_CHARACTERS = bytes(b if b in range(32, 127) else ord(".") for b in range(256))
@@ -94,6 +95,34 @@ def preview(start: bytes) -> str:
     return text if text and not _CONTROL.search(text) else key_to_text(start)
 
 
+def short_preview(value: bytes) -> str:
+    return preview(value[: 4 * _PREVIEW_LENGTH])[:_PREVIEW_LENGTH]
+
+
+def detect_syntax(value: bytes) -> ValueFormat:
+    """Return JSON or YAML if the value is such a document, and otherwise TEXT."""
+    text = as_text(value) or ""
+    if _parse_json(text) is not None:
+        return ValueFormat.JSON
+    is_yaml = len(text) <= MAX_YAML_BYTES and _is_yaml(text)
+    return ValueFormat.YAML if is_yaml else ValueFormat.TEXT
+
+
+def find_syntax_error(value: bytes, syntax: ValueFormat) -> int:
+    """Return the line at which a value stops being valid, or 0 if it is valid."""
+    import yaml
+
+    try:
+        if syntax == ValueFormat.JSON:
+            json.loads(value.decode(), parse_int=str, parse_constant=_reject_constant)
+        elif syntax == ValueFormat.YAML and len(value) <= MAX_YAML_BYTES:
+            _is_shallow(_depth_changes(yaml.parse(value, Loader=yaml.SafeLoader)))
+    except (yaml.YAMLError, ValueError, OverflowError, RecursionError) as error:
+        mark = getattr(error, "problem_mark", None)
+        return int(mark.line + 1 if mark else getattr(error, "lineno", 1))
+    return 0
+
+
 def hex_dump(value: bytes) -> str:
     offsets = range(0, len(value), _HEX_WIDTH)
     rows = ((offset, value[offset : offset + _HEX_WIDTH]) for offset in offsets)
@@ -161,14 +190,18 @@ def _is_yaml(text: str) -> bool:
     try:
         root = next((e for e in events if isinstance(e, yaml.NodeEvent)), None)
         is_block = isinstance(root, yaml.CollectionStartEvent) and not root.flow_style
-        depth_changes = (
-            isinstance(event, yaml.CollectionStartEvent)
-            - isinstance(event, yaml.CollectionEndEvent)
-            for event in events
-        )
-        return is_block and _is_shallow(chain([1], depth_changes))
+        return is_block and _is_shallow(chain([1], _depth_changes(events)))
     except (yaml.YAMLError, ValueError, OverflowError):
         return False
+
+
+def _depth_changes(events: Iterable[object]) -> Iterable[int]:
+    from yaml import CollectionEndEvent, CollectionStartEvent
+
+    return (
+        isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
+        for event in events
+    )
 
 
 def _is_shallow_json(text: str) -> bool:

@@ -15,4 +15,11 @@ PREVIEW_BYTES = 1024
 MAX_WATCH_EVENTS = 500
 # etcd serves no other write while it compares and deletes a range.
 MAX_DELETED_KEYS = 100_000
+# They are deleted in one transaction, and etcd's default limit is 128 operations.
+MAX_SELECTED_KEYS = 128
+# etcd's limit for a lease
+MAX_TTL_SECONDS = 9_000_000_000
+MAX_SEARCH_BYTES = 1024
+# One request of a search ends after this time, with a cursor.
+SEARCH_SECONDS = 20
 MAX_REVISION = 2**63 - 2

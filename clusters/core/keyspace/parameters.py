@@ -1,15 +1,48 @@
 """Validate the parameters of requests for keys. No message repeats a value."""
 
 import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
 from urllib.parse import parse_qsl
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.keyspace.encoding import key_from_text
-from clusters.core.keyspace.limits import MAX_KEY_BYTES, MAX_REVISION, MAX_VALUE_BYTES
+from clusters.core.keyspace.limits import (
+    MAX_KEY_BYTES,
+    MAX_REVISION,
+    MAX_SELECTED_KEYS,
+    MAX_VALUE_BYTES,
+    PAGE_SIZE,
+    SEARCH_SECONDS,
+)
 from clusters.core.text import Text, say
 
-_KEY_PARAMETERS = frozenset({"key", "prefix", "separator", "after"})
+_KEY_PARAMETERS = frozenset({"key", "prefix", "new_prefix", "separator", "after"})
 _UNDECODED_BYTE = re.compile(r"[\udc80-\udcff]")
+
+
+class ListDetails(StrEnum):
+    """What a listing adds: counts and sizes, or these and the start of each value."""
+
+    NONE = "none"
+    SIZES = "sizes"
+    PREVIEWS = "previews"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True, repr=False)
+class KeySearch:
+    """The keys with `prefix` that contain `name`, and whose values contain `value`.
+
+    `name` is in the text form of keys, and `value` is literal.
+    """
+
+    prefix: str = ""
+    name: str = ""
+    value: str = ""
+    cursor: str = ""
+    limit: int = PAGE_SIZE
+    seconds: int = SEARCH_SECONDS
 
 
 def check_query_encoding(query_string: str) -> None:
@@ -35,6 +68,14 @@ def parse_key(text: str) -> bytes:
     if not text:
         raise field_error("key", "key_empty", say("A key cannot be empty."))
     return parse_prefix(text, "key")
+
+
+def parse_selection(keys: Mapping[str, int]) -> dict[bytes, int]:
+    """Validate keys with their `mod_revision`."""
+    if not 1 <= len(keys) <= MAX_SELECTED_KEYS:
+        text = say("Select from 1 to {count} keys.", count=MAX_SELECTED_KEYS)
+        raise field_error("keys", "out_of_range", text)
+    return {parse_key(key): check_number(n, "keys", low=1) for key, n in keys.items()}
 
 
 def check_value(value: bytes) -> None:

@@ -12,7 +12,8 @@ class KeyEntry:
     """A key or a folder in a listing.
 
     A folder's `key` is its prefix, and it has no revisions. `name` is the part of `key`
-    after the last separator of the listed prefix.
+    after the last separator of the listed prefix. A folder's `count`, and a key's
+    `size` and `preview`, are None unless they were requested and read in time.
     """
 
     key: str
@@ -22,6 +23,9 @@ class KeyEntry:
     mod_revision: int = 0
     version: int = 0
     lease: str = ""
+    count: int | None = None
+    size: int | None = None
+    preview: str | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,6 +40,37 @@ class KeyPage:
     total: int
     entries: tuple[KeyEntry, ...]
     cursor: str = ""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeyMatch:
+    """A key that a search found. Only a search of values has `size` and `preview`."""
+
+    key: str
+    mod_revision: int
+    size: int | None = None
+    preview: str | None = field(default=None, repr=False)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SearchPage:
+    """The next matches, after `searched` of `total` keys; `cursor` continues."""
+
+    revision: int
+    total: int
+    searched: int
+    results: tuple[KeyMatch, ...]
+    cursor: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ExportPart:
+    """The next text of an export of `total` keys; `cursor` is empty at the end."""
+
+    revision: int
+    total: int
+    text: str = field(repr=False)
+    cursor: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -19,14 +19,17 @@ class KeyRequest(StrEnum):
     LEASES = "keys.leases"
     SPACE = "keys.space"
     COUNT = "keys.count"
+    SEARCH = "keys.search"
+    EXPORT = "keys.export"
     WATCH = "keys.watch"
     PUT = "keys.put"
     DELETE = "keys.delete"
+    DELETE_SELECTED = "keys.delete_selected"
     DELETE_PREFIX = "keys.delete_prefix"
 
     @property
     def is_write(self) -> bool:
-        return self in {self.PUT, self.DELETE, self.DELETE_PREFIX}
+        return self in {self.PUT, self.DELETE, self.DELETE_SELECTED, self.DELETE_PREFIX}
 
 
 def to_wire(value: Any) -> Any:

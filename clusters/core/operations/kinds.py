@@ -51,7 +51,7 @@ from clusters.core.plan.restore import (
     with_revision_choice,
     with_snapshot,
 )
-from clusters.core.plan.restore_keys import plan_key_restore
+from clusters.core.plan.restore_keys import plan_key_import, plan_key_restore
 from clusters.core.plan.restore_rollback import (
     plan_restore_rollback,
     restore_rollback_target,
@@ -605,6 +605,16 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore keys of {name}", name=name),
         watch_label=say("Watch the keys being restored"),
+        pauses_health_checks=False,
+        on_external=ExternalUse.KEY_WRITES,
+        is_disruptive=False,
+    ),
+    "import_keys": OperationRules(
+        planner=plan_key_import,
+        deadline_minutes=65,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Import keys into {name}", name=name),
+        watch_label=say("Watch the import"),
         pauses_health_checks=False,
         on_external=ExternalUse.KEY_WRITES,
         is_disruptive=False,

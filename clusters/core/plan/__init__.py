@@ -80,6 +80,7 @@ class StepKind(StrEnum):
     SAVE_HISTORY = "save_history"
     REWIND_SNAPSHOT = "rewind_snapshot"
     RESTORE_KEYS = "restore_keys"
+    IMPORT_KEYS = "import_keys"
     EXAMINE_CLUSTER = "examine_cluster"
 
 

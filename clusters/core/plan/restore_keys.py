@@ -1,4 +1,4 @@
-"""The plan that restores single keys while the cluster serves."""
+"""The plans that restore or import keys while the cluster serves."""
 
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
@@ -9,3 +9,8 @@ from clusters.core.text import say
 def plan_key_restore(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
     cause = say("the keys differ from the snapshot")
     return (Step(kind=StepKind.RESTORE_KEYS, target=spec.name, cause=cause),)
+
+
+def plan_key_import(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
+    cause = say("the keys differ from the file")
+    return (Step(kind=StepKind.IMPORT_KEYS, target=spec.name, cause=cause),)

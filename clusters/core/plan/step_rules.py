@@ -178,6 +178,9 @@ STEPS: dict[str, StepRules] = {
     StepKind.RESTORE_KEYS: StepRules(
         say("Restore keys of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
+    StepKind.IMPORT_KEYS: StepRules(
+        say("Import keys into {name}"), _MEMBERS, timeout_seconds=_COPY
+    ),
     StepKind.COMMIT_DATA: StepRules(say("Record the restored data of {name}"), FINAL),
     StepKind.COMMIT_OPTIONS: StepRules(say("Save the new options of {name}"), FINAL),
     StepKind.PREPARE_DOWNGRADE: StepRules(

@@ -1,18 +1,22 @@
-"""The live reads that compare a snapshot with a running cluster."""
+"""The live reads that compare a snapshot or an import with a running cluster."""
 
 import time
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from clusters.backups.key_comparison import PartialComparison, compare_values
-from clusters.backups.key_pairs import KeyScope
+from clusters.backups.key_pairs import KeyScope, KeySource
 from clusters.backups.snapshot_key_cache import SnapshotKeyCache
+from clusters.backups.staged_keys import StagedKeys
 from clusters.core.backups.key_comparison import (
     COMPARE_KEYS,
     SNAPSHOT_DOWNLOADING,
     ComparisonQuery,
 )
+from clusters.core.backups.key_import import ImportOptions
 from clusters.core.backups.manifest import USE_A_COPY
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.keyspace.wire import from_wire, to_wire
@@ -35,17 +39,27 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
         raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
     with refusals_as_conflicts():
         connect = prepare_session(cluster)
-        path, sha256 = _find_file(params["snapshot"])
-    query = from_wire(ComparisonQuery, params["query"])
-    scope = KeyScope.parse(query.prefix, query.keys)
+        query = from_wire(ComparisonQuery, params["query"])
+        scope = KeyScope.parse(query.prefix, query.keys)
+        options = from_wire(ImportOptions, params.get("options", {}))
+        open_source: Callable[[], AbstractContextManager[KeySource]]
+        if "file" in params:
+            staging = wiring.get_snapshot_catalog().folder.imports
+            open_source = partial(staging.open, params["file"], options)
+        else:
+            path, sha256 = _find_file(params["snapshot"])
+            open_source = partial(_indexes.open, path, sha256, scope.prefix)
 
     def read() -> Any:
         with (
             refusals_as_conflicts(),
             connect(scope.first) as session,
-            _indexes.open(path, sha256, scope.prefix) as snapshot,
+            open_source() as snapshot,
         ):
             live = RevisionKeys(session, scope.first, query.revision)
+            if isinstance(snapshot, StagedKeys):
+                ids = snapshot.cluster_id, live.cluster_id
+                live.allows_leases = options.keeps_leases(*ids)
             if kind != COMPARE_KEYS:
                 return to_wire(compare_values(snapshot, live, scope.first))
             comparison = PartialComparison(snapshot, live, query)

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from clusters.core.errors import BackendError, ConflictError, NotFoundError, Unavailable
+from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.leases import leases_denied_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.text import say
@@ -15,7 +16,7 @@ from clusters.models.key_rules import require_keys_writable
 if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
 
-_BYTES_PARAMETERS = ("key", "prefix", "separator", "value")
+_BYTES_PARAMETERS = ("key", "prefix", "end", "separator", "value")
 
 
 def prepare_key_request(
@@ -36,7 +37,8 @@ def prepare_key_request(
     }
 
     def call() -> Any:
-        key = arguments.get("key", arguments.get("prefix", b""))
+        selected = key_from_text(next(iter(arguments.get("keys", ())), ""))
+        key = arguments.get("key", arguments.get("prefix", selected))
         with refusals_as_conflicts(), _lease_denials(kind), connect(key) as session:
             return to_wire(_run(kind, session, arguments))
 
@@ -66,7 +68,16 @@ def _lease_denials(kind: KeyRequest) -> Iterator[None]:
 
 
 def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> object:
-    from clusters.etcd.keyspace import leases, space, tree, values, watch, writes
+    from clusters.etcd.keyspace import (
+        export,
+        leases,
+        search,
+        space,
+        tree,
+        values,
+        watch,
+        writes,
+    )
 
     functions: Mapping[KeyRequest, Callable[..., object]] = {
         KeyRequest.LIST: tree.list_keys,
@@ -76,9 +87,12 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.LEASES: leases.list_leases,
         KeyRequest.SPACE: space.measure_space,
         KeyRequest.COUNT: writes.count_prefix,
+        KeyRequest.SEARCH: search.search_keys,
+        KeyRequest.EXPORT: export.export_part,
         KeyRequest.WATCH: watch.watch_keys,
         KeyRequest.PUT: writes.put_key,
         KeyRequest.DELETE: writes.delete_key,
+        KeyRequest.DELETE_SELECTED: writes.delete_selected,
         KeyRequest.DELETE_PREFIX: writes.delete_prefix,
     }
     return functions[kind](session, **arguments)

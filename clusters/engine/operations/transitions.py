@@ -9,6 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from django.db import transaction
 from django.db.models import F, Q
 from django.db.models.functions import Now
 
@@ -286,6 +287,7 @@ def _build_end_entry(
         deliveries.update(due_at=Now(), version=F("version") + 1)
         if row.kind == OperationKind.CONNECT and state != OperationState.SUCCEEDED:
             Cluster.objects.filter(operations=row).delete()  # with its credentials
+        _discard_import_file(row)
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
     line = log_lines.operation_ended(row, state, reason)
@@ -294,8 +296,14 @@ def _build_end_entry(
     )
 
 
+def _discard_import_file(row: Operation) -> None:
+    if row.kind == OperationKind.IMPORT_KEYS:
+        staging = wiring.get_snapshot_catalog().folder.imports
+        transaction.on_commit(partial(staging.discard, row.request["file"]))
+
+
 def _describe_key_restore(row: Operation) -> Text:
-    steps = row.steps.filter(kind=StepKind.RESTORE_KEYS)
+    steps = row.steps.filter(kind__in=(StepKind.RESTORE_KEYS, StepKind.IMPORT_KEYS))
     return Text.from_json(steps.values_list("message", flat=True).first())
 
 

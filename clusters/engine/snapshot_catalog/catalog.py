@@ -151,6 +151,7 @@ class SnapshotCatalog:
         if not self.is_usable(writing=False):
             return
         self.folder.uploads.clean_up()
+        self.folder.imports.expire(Operation.get_import_files)
         self._remove_partial_files()
         self.index()
         with _logging_failure(SEGMENT_FOLDER):

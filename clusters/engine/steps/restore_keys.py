@@ -5,10 +5,10 @@ import threading
 import time
 from collections.abc import Mapping
 from contextlib import closing
-from typing import Any
+from typing import Any, ClassVar
 
-from clusters.backups.key_pairs import KeyScope, Window, iter_windows
-from clusters.backups.key_restore import KeyWriter
+from clusters.backups.key_pairs import KeyScope, KeySource, Window, iter_windows
+from clusters.backups.key_restore import KeyWriter, Outcomes
 from clusters.backups.snapshot_keys import SnapshotKeys
 from clusters.core.backups.key_restore import KeyOutcome, KeySelection, RestoreProgress
 from clusters.core.backups.manifest import Manifest
@@ -29,49 +29,17 @@ _RETRY_SECONDS = 0.5
 _PROGRESS, _FINISHED = "progress", "finished"
 
 
-class RestoreKeys(StepHandler):
-    """Write the selected keys, continuing from the step's stored progress."""
-
-    def observe(self, job: Job) -> Manifest | None:
-        return job.backends.catalog.folder.manifest(job.spec.snapshot)
-
-    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
-        return await_download(job) if observed is None else None
-
-    def apply(self, job: Job, observed: Manifest | None) -> None:
-        if observed is None:
-            return
-        steps = StepRecord.objects.filter(
-            operation__pk=job.operation, kind=job.step.kind
-        )
-        request, stored = steps.values_list("operation__request", "progress").get()
-        restore = _KeyRestore(job, request, stored)
-        try:
-            if restore.run(observed):
-                job.scratch[_FINISHED] = "yes"
-        except PanelError as error:
-            text = say("{first} {second}", first=error.text, second=restore.describe())
-            raise BackendError(text, code=error.code, advice=error.advice) from error
-        job.scratch[_PROGRESS] = json.dumps(restore.progress.as_json())
-
-    def verify(self, job: Job, observed: Manifest | None) -> Outcome | None:
-        progress = RestoreProgress.from_json(json.loads(job.scratch[_PROGRESS]))
-        if _FINISHED in job.scratch:
-            return Done(message=progress.describe(), result=progress.counts)
-        return NotYet(why=progress.describe(), retry_in=0, progress=progress.as_json())
-
-
-class _KeyRestore:
+class KeyRestore:
     """One attempt at the step."""
+
+    progress_type: ClassVar = RestoreProgress
 
     def __init__(
         self, job: Job, request: Mapping[str, Any], stored: Mapping[str, Any]
     ) -> None:
         self._job, self._request = job, request
-        self._selection = KeySelection.from_json(request["selection"])
-        self._scope = KeyScope.parse(self._selection.prefix, self._selection.keys)
         self._advanced_at = 0.0
-        self.progress = RestoreProgress.from_json(stored)
+        self.progress = self.progress_type.from_json(stored)
         # Not yet in `progress`, because after an outage the window is written again.
         self._window_outcomes: list[tuple[bytes, KeyOutcome]] = []
 
@@ -80,39 +48,46 @@ class _KeyRestore:
         progress = self.progress
         return progress.advance(self._window_outcomes, progress.resume_at).describe()
 
-    def run(self, manifest: Manifest) -> bool:
-        """Return True once all keys are done, and False if asked to stop."""
-        path = self._job.backends.catalog.folder.data(manifest.key)
-        with closing(SnapshotKeys(path, manifest.sha256, self._scope.prefix)) as keys:
+    def run(self) -> bool:
+        """Return True once all keys are done, and False if they are to be continued."""
+        folder = self._job.backends.catalog.folder
+        if (manifest := folder.manifest(self._job.spec.snapshot)) is None:
+            return False
+        selection = KeySelection.from_json(self._request["selection"])
+        scope = KeyScope.parse(selection.prefix, selection.keys)
+        path = folder.data(manifest.key)
+        with closing(SnapshotKeys(path, manifest.sha256, scope.prefix)) as keys:
             if any(self._must_stop() for _step in keys.index()):
                 return False
-            return self._write_with_retries(keys)
+            return self._write_with_retries(keys, scope, selection)
 
-    def _write_with_retries(self, keys: SnapshotKeys) -> bool:
+    def _write_with_retries(
+        self, keys: KeySource, scope: KeyScope, selection: KeySelection
+    ) -> bool:
         self._advanced_at = time.monotonic()
         while not self._must_stop():
             try:
-                return self._write(keys)
+                return self._write(keys, scope, selection)
             except Unavailable:
                 if time.monotonic() - self._advanced_at > MAX_OUTAGE_SECONDS:
                     raise
                 threading.Event().wait(_RETRY_SECONDS)
         return False
 
-    def _write(self, keys: SnapshotKeys) -> bool:
+    def _write(self, keys: KeySource, scope: KeyScope, selection: KeySelection) -> bool:
         job, request = self._job, self._request
         connect = prepare_session(Cluster.objects.get(name=job.spec.name))
-        with connect(self._scope.first) as session:
+        with connect(scope.first) as session:
             live = RevisionKeys(
-                session, self._scope.first, request["revision"], request["cluster_id"]
+                session, scope.first, request["revision"], request["cluster_id"]
             )
-            writer = KeyWriter(live, self._selection, job.guard)
+            writer = KeyWriter(live, selection, job.guard)
             start = self.progress.resume_at
             # Chosen keys are few, so only a prefix gets a progress bar.
-            total = 0 if self._scope.keys else keys.count()
+            total = 0 if scope.keys else keys.count()
             current = total and total - keys.count(start)
-            for window in iter_windows(keys, live, self._scope, start):
-                self._restore_window(writer, window)
+            for window in iter_windows(keys, live, scope, start):
+                self._record(self._restore(live, writer, window), window.end)
                 current += sum(pair.stored is not None for pair in window.pairs)
                 job.progress(
                     self.progress.as_json() | {"current": current, "total": total}
@@ -122,12 +97,54 @@ class _KeyRestore:
                     return False
         return True
 
-    def _restore_window(self, writer: KeyWriter, window: Window) -> None:
+    def _restore(
+        self, live: RevisionKeys, writer: KeyWriter, window: Window
+    ) -> Outcomes:
+        return writer.restore(window.pairs)
+
+    def _record(self, outcomes: Outcomes, end: bytes) -> None:
         self._window_outcomes.clear()
-        for outcome in writer.restore(window.pairs):
+        for outcome in outcomes:
             self._window_outcomes.append(outcome)
-        self.progress = self.progress.advance(self._window_outcomes, window.end)
+        self.progress = self.progress.advance(self._window_outcomes, end)
         self._window_outcomes.clear()
 
     def _must_stop(self) -> bool:
         return self._job.stop() or shutdown.is_stop_requested()
+
+
+class WriteKeys(StepHandler):
+    """Write keys, continuing from the step's stored progress."""
+
+    attempt: ClassVar[type[KeyRestore]] = KeyRestore
+
+    def apply(self, job: Job, observed: Any) -> None:
+        steps = StepRecord.objects.filter(
+            operation__pk=job.operation, kind=job.step.kind
+        )
+        request, stored = steps.values_list("operation__request", "progress").get()
+        restore = self.attempt(job, request, stored)
+        try:
+            if restore.run():
+                job.scratch[_FINISHED] = "yes"
+        except PanelError as error:
+            text = say("{first} {second}", first=error.text, second=restore.describe())
+            raise BackendError(text, code=error.code, advice=error.advice) from error
+        job.scratch[_PROGRESS] = json.dumps(restore.progress.as_json())
+
+    def verify(self, job: Job, observed: Any) -> Outcome | None:
+        stored = json.loads(job.scratch[_PROGRESS])
+        progress = self.attempt.progress_type.from_json(stored)
+        if _FINISHED in job.scratch:
+            return Done(message=progress.describe(), result=progress.counts)
+        return NotYet(why=progress.describe(), retry_in=0, progress=progress.as_json())
+
+
+class RestoreKeys(WriteKeys):
+    """Write the selected keys of a snapshot, once it is on the panel's disk."""
+
+    def observe(self, job: Job) -> Manifest | None:
+        return job.backends.catalog.folder.manifest(job.spec.snapshot)
+
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        return await_download(job) if observed is None else None

@@ -74,6 +74,14 @@ class KeySession(Closing):
                 raise
             raise errors.unconfirmed_error() from error
 
+    def grant_lease(self, ttl: int) -> int:
+        request = etcdrpc.LeaseGrantRequest(TTL=ttl)
+        return int(self._call(self._client.leasestub.LeaseGrant, request).ID)
+
+    def revoke_lease(self, lease_id: int) -> None:
+        request = etcdrpc.LeaseRevokeRequest(ID=lease_id)
+        self._call(self._client.leasestub.LeaseRevoke, request)
+
     def lease_ids(self) -> list[int]:
         call = self._client.leasestub.LeaseLeases
         return [x.ID for x in self._call(call, etcdrpc.LeaseLeasesRequest()).leases]

@@ -31,7 +31,9 @@ class _Size(NamedTuple):
     is_estimate: bool
 
 
-def measure_space(session: KeySession, prefix: bytes, separator: bytes) -> SpaceUsage:
+def measure_space(
+    session: KeySession, prefix: bytes, separator: bytes | None
+) -> SpaceUsage:
     tree = Tree(session, prefix, separator, session.revision)
     deadline = time.monotonic() + _SECONDS
     sample_deadline = deadline - _SECONDS / 2

@@ -5,6 +5,7 @@ large range is therefore narrowed to the names that begin like the last two, and
 again when it is exhausted.
 """
 
+import re
 import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -14,8 +15,11 @@ from clusters.core.keyspace import errors
 from clusters.core.keyspace.cursor import PageCursor
 from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
 from clusters.core.keyspace.leases import lease_to_text
+from clusters.core.keyspace.limits import PAGE_SIZE
+from clusters.core.keyspace.parameters import ListDetails
 from clusters.core.keyspace.results import KeyEntry, KeyPage
 from clusters.etcd.compat import etcdrpc
+from clusters.etcd.keyspace.details import add_details
 from clusters.etcd.keyspace.session import KeySession
 
 # A page ends early after this time.
@@ -39,15 +43,37 @@ class Child(NamedTuple):
 class Tree:
     """The children of one prefix at one revision.
 
-    `total` is the number of keys from the start of the last `walk` on.
+    `total` is the number of keys from the start of the last `walk` on. Without a
+    `separator`, it is "/" and any other that the keys from `start` on suggest.
     """
 
     def __init__(
-        self, session: KeySession, prefix: bytes, separator: bytes, revision: int
+        self,
+        session: KeySession,
+        prefix: bytes,
+        separator: bytes | None,
+        revision: int,
+        start: bytes = b"",
     ) -> None:
-        self._session, self._revision = session, revision
-        self._prefix, self._separator = prefix, separator
+        self._session, self._revision, self._prefix = session, revision, prefix
         self.total = 0
+        self._use(b"/" if separator is None else separator)
+        if separator is None and b"/" not in prefix:
+            self._use(b"/", self._detect(start or prefix))
+
+    def _use(self, *separators: bytes) -> None:
+        self._separators = [each for each in separators if each]
+        self._pattern = re.compile(b"|".join(map(re.escape, self._separators)))
+
+    def _detect(self, start: bytes) -> bytes:
+        """Return the prefix's separator, or one that halves the keys that have it."""
+        keys = [child.key for child in self.walk(start, PAGE_SIZE) if child.kv]
+        names = [key.removeprefix(self._prefix) for key in keys]
+        for separator in (b":", b"."):
+            folders = [name.split(separator)[0] for name in names if separator in name]
+            if separator in self._prefix or 0 < 2 * len(set(folders)) <= len(folders):
+                return separator
+        return b""
 
     def walk(
         self, start: bytes, limit: int, *, with_leases: bool = False
@@ -88,8 +114,9 @@ class Tree:
 
     def name_of(self, child: Child) -> str:
         """Return the part of the key after the last separator of the prefix."""
-        parent = self._prefix.rpartition(self._separator) if self._separator else ()
-        return key_to_text(child.key[len(b"".join(parent[:2])) :])
+        parents = (self._prefix.rpartition(each)[:2] for each in self._separators)
+        start = max((len(b"".join(parent)) for parent in parents), default=0)
+        return key_to_text(child.key[start:])
 
     def _group(self, kvs: Any) -> Iterator[Child]:
         folder = b""
@@ -97,11 +124,11 @@ class Tree:
             key = kv.key
             if folder and key.startswith(folder):
                 continue
-            index = key.find(self._separator, len(self._prefix))
-            if index < 0 or not self._separator:
+            found = self._pattern.search(key, len(self._prefix))
+            if found is None or not self._separators:
                 yield Child(key, kv)
             else:
-                folder = key[: index + len(self._separator)]
+                folder = key[: found.end()]
                 yield Child(folder, None)
 
     def _add_leases(self, children: list[Child]) -> list[Child]:
@@ -136,23 +163,39 @@ def _common_prefix(first: bytes, second: bytes) -> bytes:
 
 
 def list_keys(
-    session: KeySession, prefix: bytes, separator: bytes, limit: int, cursor: str
+    session: KeySession,
+    prefix: bytes,
+    separator: bytes | None,
+    limit: int,
+    cursor: str,
+    details: str = ListDetails.NONE,
 ) -> KeyPage:
     """Return a page, at the revision of the first page unless that is gone."""
+
+    def read(at: PageCursor) -> KeyPage:
+        page = _read_page(session, prefix, separator, limit, at)
+        if details == ListDetails.NONE:
+            return page
+        return add_details(session, page, previews=details == ListDetails.PREVIEWS)
+
     position = PageCursor.parse(cursor, prefix)
     try:
-        return _read_page(session, prefix, separator, limit, position)
+        return read(position)
     except BackendError as error:
         if error.code not in {errors.REVISION_COMPACTED, errors.FUTURE_REVISION}:
             raise
-    return _read_page(session, prefix, separator, limit, position._replace(revision=0))
+    return read(position._replace(revision=0))
 
 
 def _read_page(
-    session: KeySession, prefix: bytes, separator: bytes, limit: int, at: PageCursor
+    session: KeySession,
+    prefix: bytes,
+    separator: bytes | None,
+    limit: int,
+    at: PageCursor,
 ) -> KeyPage:
     revision = at.revision or session.revision
-    tree = Tree(session, prefix, separator, revision)
+    tree = Tree(session, prefix, separator, revision, at.start)
     deadline = time.monotonic() + PAGE_SECONDS
     children: list[Child] = []
     following = None

@@ -1,9 +1,12 @@
 """Change keys by compare-and-swap, so that a repeated request changes nothing."""
 
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
+from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace import errors
-from clusters.core.keyspace.encoding import key_to_text, prefix_range
+from clusters.core.keyspace.encoding import key_from_text, key_to_text, prefix_range
 from clusters.core.keyspace.results import PrefixCount, WriteResult
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.session import KeySession
@@ -12,16 +15,44 @@ _SAMPLE_KEYS = 10
 
 
 def put_key(
-    session: KeySession, key: bytes, value: bytes, mod_revision: int
+    session: KeySession, key: bytes, value: bytes, mod_revision: int, ttl: int = 0
 ) -> WriteResult:
-    """Write the value if the key has this `mod_revision`, and keep its lease."""
+    """Write the value if the key has this `mod_revision`, and keep its lease.
+
+    With a `ttl`, a new key gets a lease of its own.
+    """
     put = etcdrpc.PutRequest(key=key, value=value, ignore_lease=bool(mod_revision))
-    return _swap(session, key, mod_revision, etcdrpc.RequestOp(request_put=put), value)
+    put.lease = session.grant_lease(ttl) if ttl else 0
+    try:
+        change = etcdrpc.RequestOp(request_put=put)
+        return _swap(session, key, mod_revision, change, value)
+    except (BackendError, ConflictError) as error:
+        if put.lease and error.code != errors.WRITE_UNCONFIRMED:
+            with suppress(BackendError):  # it expires anyway
+                session.revoke_lease(put.lease)
+        raise
 
 
 def delete_key(session: KeySession, key: bytes, mod_revision: int) -> WriteResult:
     delete = etcdrpc.RequestOp(request_delete_range=etcdrpc.DeleteRangeRequest(key=key))
     return _swap(session, key, mod_revision, delete, None)
+
+
+def delete_selected(session: KeySession, keys: Mapping[str, int]) -> WriteResult:
+    """Delete all keys if each has its `mod_revision`, or else none."""
+    request = etcdrpc.TxnRequest()
+    for text, mod_revision in keys.items():
+        key = key_from_text(text)
+        request.compare.append(_has_revision(key, mod_revision))
+        request.success.add().request_delete_range.key = key
+        request.failure.add(request_range={"key": key, "keys_only": True})
+    response = session.txn(request)
+    if not response.succeeded:
+        for wanted, read in zip(request.compare, response.responses, strict=True):
+            found = sum(kv.mod_revision for kv in read.response_range.kvs)
+            if found != wanted.mod_revision:
+                raise errors.key_changed_error(wanted.key, wanted.mod_revision, found)
+    return WriteResult(revision=response.header.revision, count=len(keys))
 
 
 def count_prefix(session: KeySession, prefix: bytes) -> PrefixCount:
@@ -66,15 +97,19 @@ def delete_prefix(
     return WriteResult(revision=response.header.revision, count=deleted)
 
 
-def _swap(
-    session: KeySession, key: bytes, expected: int, change: Any, value: bytes | None
-) -> WriteResult:
-    is_unchanged = etcdrpc.Compare(
+def _has_revision(key: bytes, mod_revision: int) -> Any:
+    return etcdrpc.Compare(
         key=key,
         target=etcdrpc.Compare.MOD,
         result=etcdrpc.Compare.EQUAL,
-        mod_revision=expected,
+        mod_revision=mod_revision,
     )
+
+
+def _swap(
+    session: KeySession, key: bytes, expected: int, change: Any, value: bytes | None
+) -> WriteResult:
+    is_unchanged = _has_revision(key, expected)
     read = etcdrpc.RequestOp(request_range=etcdrpc.RangeRequest(key=key))
     response = session.txn(
         etcdrpc.TxnRequest(compare=[is_unchanged], success=[change], failure=[read])

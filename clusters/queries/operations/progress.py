@@ -15,7 +15,7 @@ from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.compiled import compiled_once
-from clusters.models.operation import FAILED_STATES, OperationState
+from clusters.models.operation import FAILED_STATES, OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress
 from clusters.queries.codes import format_actor
 from clusters.queries.texts import translate, translate_evidence, translate_stored
@@ -272,7 +272,10 @@ def stopped_at_snapshot(operation: Operation) -> bool:
 def _can_retry(operation: Operation) -> bool:
     if not operation.is_over or operation.state == OperationState.SUCCEEDED:
         return False
-    return operation.overtaken_by() is None
+    # An import's file is deleted when it ends.
+    return (
+        operation.kind != OperationKind.IMPORT_KEYS and operation.overtaken_by() is None
+    )
 
 
 def _row(operation: Operation) -> dict[str, Any]:

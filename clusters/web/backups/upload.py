@@ -1,6 +1,6 @@
 """The snapshot upload page, which streams the file straight to storage."""
 
-from typing import Any
+from typing import Any, Protocol
 
 from django.core.files.uploadhandler import FileUploadHandler, SkipFile, StopUpload
 from django.http import HttpRequest, HttpResponse
@@ -23,10 +23,16 @@ from clusters.web.responses import (
 )
 
 
+class Receiver(Protocol):
+    """What takes the chunks of a file."""
+
+    def write(self, chunk: bytes, /) -> None: ...
+
+
 class StreamingUploadHandler(FileUploadHandler):
     """Passes each chunk to the upload, so that the file is written only once."""
 
-    def __init__(self, upload: Upload) -> None:
+    def __init__(self, upload: Receiver) -> None:
         super().__init__()
         self.upload = upload
         self.error: PanelError | None = None
@@ -61,13 +67,15 @@ def upload(request: HttpRequest) -> HttpResponse:
         with actions.upload_snapshot(actor, size=size) as pending:
             handler = StreamingUploadHandler(pending)
             request.upload_handlers = [handler]
-            return _save_upload(request, handler)
+            return _save_upload(request, handler, pending)
     except SpecError as error:
         return _render_form(request, error)
 
 
 @csrf_protect
-def _save_upload(request: HttpRequest, handler: StreamingUploadHandler) -> HttpResponse:
+def _save_upload(
+    request: HttpRequest, handler: StreamingUploadHandler, pending: Upload
+) -> HttpResponse:
     name = text_param(request.POST, "name")
     if handler.error is not None:
         raise handler.error
@@ -75,7 +83,7 @@ def _save_upload(request: HttpRequest, handler: StreamingUploadHandler) -> HttpR
         missing = Problem(field="file", code="file_missing", text=say("Choose a file."))
         raise SpecError([missing])
     accept = request.POST.getlist("accept")
-    row = handler.upload.keep(name=name, file=handler.file_name, accept=accept)
+    row = pending.keep(name=name, file=handler.file_name, accept=accept)
     return redirect("snapshot_restore", snapshot_id=row.pk)
 
 

@@ -1,4 +1,6 @@
-"""Confirm and delete a key, or all keys with a prefix."""
+"""Confirm and delete a key, selected keys, or all keys with a prefix."""
+
+from typing import Any
 
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
@@ -11,13 +13,14 @@ from clusters import queries
 from clusters.actions.keyspace import writes
 from clusters.actions.keyspace.listing import count_prefix
 from clusters.actions.keyspace.values import read_value
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, SpecError
+from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS
+from clusters.core.keyspace.parameters import parse_selection
 from clusters.core.keyspace.results import WriteResult
 from clusters.queries.backups.snapshots import SnapshotRow
 from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.forms import authorize_writes, render_form
-from clusters.web.keyspace.key_page import short_preview
 from clusters.web.keyspace.links import key_url, parent_prefix, prefix_url
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import get_actor
@@ -70,10 +73,7 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
         except ConflictError as error:
             conflict = error
         else:
-            message = ngettext(
-                "{count} key is deleted.", "{count} keys are deleted.", done.count
-            )
-            messages.success(request, message.replace("{count}", f"{done.count:,}"))
+            _report_deleted(request, done)
             return _redirect_to_parent(name, prefix, done)
     if not prefix:  # deleting all keys is not offered here
         return redirect(prefix_url(name))
@@ -87,6 +87,34 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
         "back": prefix_url(name, prefix),
     }
     return render_form(request, name, "keys/delete_prefix.html", context, conflict)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_key_errors
+def delete_selected(request: HttpRequest, name: str) -> HttpResponse:
+    """Confirm and delete the versions that a list showed, each as `REVISION:KEY`."""
+    authorize_writes(request, name)
+    prefix = request.GET.get("prefix", "")
+    if request.method != "POST":
+        return redirect(prefix_url(name, prefix))
+    selected = (each.partition(":") for each in request.POST.getlist("selected"))
+    keys = {key: number_param({"keys": number}, "keys") for number, _, key in selected}
+    context: dict[str, Any] = {"back": prefix_url(name, prefix)}
+    try:
+        parse_selection(keys)
+        if "confirm" in request.POST:
+            done = writes.delete_selected(get_actor(request), name, keys)
+            _report_deleted(request, done)
+            return redirect(context["back"])
+    except (ConflictError, SpecError) as error:
+        return render_form(request, name, "keys/delete_selected.html", context, error)
+    context |= {"selected": list(keys.items()), "snapshot": _latest_snapshot(name)}
+    return render_form(request, name, "keys/delete_selected.html", context)
+
+
+def _report_deleted(request: HttpRequest, done: WriteResult) -> None:
+    text = ngettext("{count} key is deleted.", "{count} keys are deleted.", done.count)
+    messages.success(request, text.replace("{count}", f"{done.count:,}"))
 
 
 def _redirect_to_parent(name: str, deleted: str, done: WriteResult) -> HttpResponse:

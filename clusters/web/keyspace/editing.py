@@ -16,8 +16,12 @@ from clusters.actions.keyspace.values import read_value
 from clusters.actions.keyspace.writes import put_key
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.core.keyspace.diff import diff_values
+from clusters.core.keyspace.formats import as_text, detect_syntax
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
+from clusters.core.keyspace.parameters import field_error
 from clusters.core.keyspace.results import KeyValue
+from clusters.core.quantities import parse_duration
+from clusters.core.text import say
 from clusters.queries.texts import translate
 from clusters.web.keyspace.draft import Draft, Encoding
 from clusters.web.keyspace.errors import handle_key_errors
@@ -93,7 +97,7 @@ def edit(request: HttpRequest, name: str) -> HttpResponse:
     start = read_value(actor, name, key, revision=revision)
     current = read_if_exists(actor, name, key) if revision else start
     form = _Form(key=key, draft=Draft.from_value(start.value), base=_to_base(current))
-    return _render(request, name, form)
+    return _render(request, name, form, stored=current)
 
 
 def _posted_draft(request: HttpRequest) -> Draft:
@@ -116,16 +120,53 @@ def _save(
             # A browser does not keep the file if the form is shown again.
             form = replace(form, draft=Draft.from_value(value))
         expected = form.base.mod_revision
-        put_key(get_actor(request), name, form.key, value, mod_revision=expected)
+        put_key(
+            get_actor(request),
+            name,
+            form.key,
+            value,
+            mod_revision=expected,
+            ttl=_parse_ttl(request.POST.get("ttl", "")),
+            accept=request.POST.getlist("accept"),
+        )
     except PanelError as error:
         if not isinstance(error, ConflictError) or error.code != "key_changed":
-            return _render(request, name, form, error)
+            return _render(
+                request,
+                name,
+                form,
+                error,
+                **_compare(request, name, form, value, error),
+            )
         if not error.extra.get("has_same_value"):
             return _render_conflict(request, name, form, value, error)
         messages.success(request, gettext("The key has this value already."))
     else:
         messages.success(request, gettext("The key is saved."))
     return redirect(key_url(name, form.key))
+
+
+def _parse_ttl(text: str) -> int:
+    seconds = parse_duration(text, 1) if text.strip() else 0
+    if seconds is None:
+        message = say("Enter seconds, or a duration such as 90m or 1h30m.")
+        raise field_error("ttl", "invalid", message)
+    return seconds
+
+
+@sensitive_variables()
+def _compare(
+    request: HttpRequest, name: str, form: _Form, value: bytes, error: PanelError
+) -> dict[str, Any]:
+    """Return the stored value and the user's change to it, for a form with a fault."""
+    if isinstance(error, SpecError) and form.base.mod_revision:
+        with suppress(PanelError):
+            stored = read_value(get_actor(request), name, form.key)
+            return {
+                "stored": stored,
+                "own_diff": diff_values(stored, replace(stored, value=value)),
+            }
+    return {}
 
 
 @sensitive_variables()
@@ -150,7 +191,7 @@ def _render_conflict(
     elif current is None:
         form = replace(form, base=_Base())
     conflict = {"has_conflict": True, "failure": None, "current": current, "diff": diff}
-    return _render(request, name, form, error, **conflict)
+    return _render(request, name, form, error, stored=current, **conflict)
 
 
 def _to_base(stored: KeyValue | None) -> _Base:
@@ -164,20 +205,26 @@ def _render(
     name: str,
     form: _Form,
     error: PanelError | None = None,
+    stored: KeyValue | None = None,
     **more: Any,
 ) -> HttpResponse:
     problems = error.problems if isinstance(error, SpecError) else ()
     too_large = gettext("The panel writes values of at most {size}.")
     back = prefix_url(name, request.GET.get("prefix", ""))
-    context = {
+    context: dict[str, Any] = {
         "key": form.key,
         "draft": form.draft,
         "base": form.base,
         "is_new": form.is_new,
         "back": back if form.is_new else key_url(name, form.key),
         "encodings": _ENCODINGS,
+        "syntax": detect_syntax(stored.value if stored else b"").value,
+        "stored_text": as_text(stored.value) if stored and not form.is_new else None,
+        "ttl": text_param(request.POST, "ttl"),
         "notes": {problem.field: translate(problem.text) for problem in problems},
         "max_bytes": MAX_VALUE_BYTES,
         "too_large": too_large.replace("{size}", filesizeformat(MAX_VALUE_BYTES)),
     }
+    if "accept" in context["notes"]:
+        context["failure"] = None  # shown beside its checkbox
     return render_form(request, name, "keys/edit.html", context | more, error)

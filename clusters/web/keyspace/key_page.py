@@ -4,7 +4,7 @@ import re
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
-from django.shortcuts import redirect
+from django.shortcuts import redirect, render
 from django.utils.dateparse import parse_datetime
 from django.utils.http import content_disposition_header
 from django.utils.translation import gettext_lazy as _
@@ -16,8 +16,10 @@ from clusters.actions.keyspace.values import find_deletion, read_history, read_v
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.keyspace.diff import diff_values
-from clusters.core.keyspace.formats import ValueFormat, format_value, preview
+from clusters.core.keyspace.formats import ValueFormat, format_value, short_preview
+from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.core.keyspace.results import KeyValue
+from clusters.queries.key_access import key_writes_view
 from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.links import breadcrumbs, prefix_url
 from clusters.web.keyspace.parameters import number_param
@@ -32,7 +34,6 @@ _FORMAT_TITLES = {
 }
 _UNSAFE_IN_FILE_NAME = re.compile(r"[^\w.-]+")
 _MAX_FILE_NAME_LENGTH = 60
-_PREVIEW_LENGTH = 200
 
 
 def authorize_values(request: HttpRequest, name: str) -> None:
@@ -90,10 +91,6 @@ def read_if_exists(actor: Actor, name: str, key: str) -> KeyValue | None:
         return None
 
 
-def short_preview(value: bytes) -> str:
-    return preview(value[: 4 * _PREVIEW_LENGTH])[:_PREVIEW_LENGTH]
-
-
 @sensitive_variables()
 def _history(actor: Actor, name: str, key: str, start: int) -> dict[str, Any]:
     try:
@@ -134,3 +131,22 @@ def download(request: HttpRequest, name: str) -> HttpResponse:
         content_type="application/octet-stream",
         headers={"Content-Disposition": disposition},
     )
+
+
+@sensitive_variables()
+@require_safe
+@handle_key_errors
+def pane(request: HttpRequest, name: str) -> HttpResponse:
+    """Return the fragment that shows a current value beside a list."""
+    authorize_values(request, name)
+    if not (key := request.GET.get("key", "")):
+        return redirect(prefix_url(name))
+    check_query_encoding(request.META.get("QUERY_STRING", ""))
+    stored = read_value(get_actor(request), name, key)
+    context = {
+        "name": name,
+        "stored": stored,
+        "value": format_value(stored.value),
+        "can_write": key_writes_view(name).allowed,
+    }
+    return render(request, "keys/_pane.html", context)

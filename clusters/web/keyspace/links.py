@@ -5,9 +5,9 @@ from dataclasses import dataclass
 
 from django.urls import reverse
 
-_SEGMENT = re.compile(r"[^/]*/|[^/]+")
 # Each link repeats its whole prefix, so the size of all grows with their square.
 _MAX_CRUMBS = 20
+SEPARATORS = ("/", ":", ".")
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,15 +18,23 @@ class Crumb:
     prefix: str
 
 
-def breadcrumbs(path: str) -> list[Crumb]:
-    """Split a key or prefix after each slash; the first crumb joins any excess."""
-    ends = [match.end() for match in _SEGMENT.finditer(path)][-_MAX_CRUMBS:]
+def breadcrumbs(path: str, separator: str | None = "/") -> list[Crumb]:
+    """Split a key or prefix after each separator; the first crumb joins any excess.
+
+    A separator of None is the first of SEPARATORS that the path has.
+    """
+    if separator is None:
+        separator = next((each for each in SEPARATORS if each in path), "")
+    found = re.finditer(re.escape(separator), path) if separator else ()
+    ends = sorted({*(match.end() for match in found), len(path)} - {0})[-_MAX_CRUMBS:]
     starts = [0, *ends]
     return [Crumb(path[a:b], path[:b]) for a, b in zip(starts, ends, strict=False)]
 
 
 def parent_prefix(path: str) -> str:
-    return path[: path.rfind("/", 0, len(path) - 1) + 1]
+    """Return the folder above. A dot is too common in names to count as a separator."""
+    separator = "/" if "/" in path else ":"
+    return path[: path.rfind(separator, 0, len(path) - 1) + 1]
 
 
 def prefix_url(name: str, prefix: str = "", **more: str | int) -> str:

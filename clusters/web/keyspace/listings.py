@@ -7,7 +7,8 @@ from django.http import HttpRequest
 from clusters.actions.keyspace.listing import list_keys, list_leases, measure_space
 from clusters.core.keyspace.cursor import PageCursor
 from clusters.core.keyspace.encoding import NUL
-from clusters.core.keyspace.parameters import parse_prefix
+from clusters.core.keyspace.parameters import ListDetails, parse_prefix
+from clusters.queries.key_access import key_writes_view
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import get_actor
 from clusters.web.tags import format_duration
@@ -19,9 +20,19 @@ def browse(request: HttpRequest, name: str) -> dict[str, Any]:
     revision = number_param(request.GET, "revision")
     if revision and not cursor:
         cursor = PageCursor(revision, 0, parse_prefix(prefix) or NUL).encode()
-    page = list_keys(get_actor(request), name, prefix, cursor=cursor)
+    actor = get_actor(request)
+    page = list_keys(
+        actor,
+        name,
+        prefix,
+        cursor=cursor,
+        separator=request.GET.get("separator"),
+        details=ListDetails.SIZES if actor.is_viewer else ListDetails.PREVIEWS,
+    )
     return {
         "page": page,
+        "can_select": not (revision or actor.is_viewer)
+        and key_writes_view(name).allowed,
         "asked_revision": revision,
         "at_revision": revision if revision == page.revision else 0,
         "before_delete": number_param(request.GET, "before"),
@@ -29,8 +40,10 @@ def browse(request: HttpRequest, name: str) -> dict[str, Any]:
 
 
 def space(request: HttpRequest, name: str) -> dict[str, Any]:
-    prefix = request.GET.get("prefix", "")
-    return {"usage": measure_space(get_actor(request), name, prefix)}
+    prefix, separator = request.GET.get("prefix", ""), request.GET.get("separator")
+    return {
+        "usage": measure_space(get_actor(request), name, prefix, separator=separator)
+    }
 
 
 def leases(request: HttpRequest, name: str) -> dict[str, Any]:

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
+from urllib.parse import urlencode
 
 from django.http import HttpRequest
 from django.urls import reverse
@@ -14,7 +15,7 @@ from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.queries import ClusterPage
 from clusters.queries.key_access import key_writes_view
 from clusters.web.keyspace import key_page, listings
-from clusters.web.keyspace.links import breadcrumbs, parent_prefix
+from clusters.web.keyspace.links import SEPARATORS, breadcrumbs, parent_prefix
 from clusters.web.responses import error_context, error_status, get_actor
 
 Context = dict[str, Any]
@@ -58,11 +59,19 @@ class KeysPage:
     def content(self, request: HttpRequest, cluster: ClusterPage) -> Context:
         """Read from etcd. A failure is shown below the tabs, beside the health."""
         key, prefix = request.GET.get("key", ""), request.GET.get("prefix", "")
-        is_viewer = get_actor(request).is_viewer
+        is_viewer, separator = (
+            get_actor(request).is_viewer,
+            request.GET.get("separator"),
+        )
+        kept = {} if separator is None else {"separator": separator}
         context = {
+            "name": cluster.name,
             "key": key,
             "prefix": prefix,
-            "crumbs": breadcrumbs(key or prefix),
+            "crumbs": breadcrumbs(key or prefix, separator),
+            "separator": separator,
+            "separators": SEPARATORS,
+            "kept_query": urlencode(kept),
             "deleted": request.GET.get("deleted", ""),
             "can_write": not is_viewer and key_writes_view(cluster.name).allowed,
         }

@@ -1,6 +1,7 @@
 """Parse the numbers in the requests of the Keys tab."""
 
-from django.http import QueryDict
+from collections.abc import Mapping
+from typing import Any
 
 from clusters.core.keyspace.parameters import field_error
 from clusters.core.text import say
@@ -8,7 +9,7 @@ from clusters.core.text import say
 _MAX_DIGITS = 19
 
 
-def number_param(values: QueryDict, name: str) -> int:
+def number_param(values: Mapping[str, Any], name: str) -> int:
     """Return a revision or a count, or 0 if it is absent.
 
     Raises SpecError for anything else, because 0 would select another revision.

@@ -43,6 +43,10 @@ MODULE_ACTIONS = {
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
+    "keyspace.export": ("export_keys",),
+    "keyspace.imports": ("preview_import", "import_keys"),
+    "keyspace.search": ("search_values",),
+    "keyspace.staging": ("receive_keys", "stage_copy"),
     "keyspace.listing": ("list_keys", "count_prefix", "list_leases", "measure_space"),
     "keyspace.values": (
         "read_value",
@@ -52,7 +56,7 @@ MODULE_ACTIONS = {
     ),
     "keyspace.watch": ("watch_keys",),
     "keyspace.writes": (
-        *("put_key", "delete_key", "delete_prefix"),
+        *("put_key", "delete_key", "delete_selected", "delete_prefix"),
         "set_key_writes_allowed",
     ),
     "takeover": ("take_over",),
@@ -98,6 +102,8 @@ HELPERS = {
     *(module.partition(".")[2] for module in MODULE_ACTIONS),
     *("DEFAULT_DAYS", "DEFAULT_ROLE", "MAX_CLUSTERS"),
     *("KeyWatcher", "find_authorized"),  # both check the role
+    "search_keys",  # checks the role, or calls `search_values`
+    *("IncomingKeys", "discard_file"),  # only for a file that the actor has staged
     # Logging in; tests/web/accounts/ checks who may call them
     *("LOGIN", "admit_identity", "require_local_account", "CodesLockedError"),
     *("enable_second_factor", "verify_second_factor", "disable_second_factor"),

@@ -6,7 +6,8 @@ Range for the listed keys, on an open connection. BENCH_KEYS sets the number of 
 
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import psutil
@@ -31,8 +32,9 @@ _KEYS_PER_TXN = 5000
 _FLAGS = (f"--max-txn-ops={_KEYS_PER_TXN}", "--unsafe-no-fsync")
 
 
-def measure(count: int) -> list[Outcome]:
-    """List the same keys as 100 folders, and by another separator as a flat prefix."""
+@contextmanager
+def large_cluster() -> Iterator[tuple[Panel, PanelApi, Any, Any]]:
+    """Yield a panel with the external cluster `big`, its client and its server."""
     binaries = dependencies.etcd_dir("3")
     with (
         scratch("keys") as folder,
@@ -45,13 +47,19 @@ def measure(count: int) -> list[Outcome]:
         client = open_client("127.0.0.1", int(etcd.urls[0].rpartition(":")[2]), TIMEOUT)
         until(lambda: _serves_keys(api))
         _fill(client)
-        before = _resident_mib(panel)
+        yield panel, api, client, etcd
+        client.close()
+
+
+def measure(count: int) -> list[Outcome]:
+    """List the same keys as 100 folders, and by another separator as a flat prefix."""
+    with large_cluster() as (panel, api, client, _etcd):
+        before = resident_mib(panel)
         outcomes = [
             _compare("flat", count, api, ":", lambda: _list_flat(client)),
             _compare("folders", count, api, "/", lambda: _list_folders(client)),
         ]
-        after = _resident_mib(panel)
-        client.close()
+        after = resident_mib(panel)
     growth = max(after[pid] - before[pid] for pid in before.keys() & after.keys())
     memory = Outcome(
         figure="pages of keys, memory growth",
@@ -132,7 +140,7 @@ def _list_folders(client: Any) -> None:
         start = prefix_end(first.key.rpartition(b"/")[0] + b"/")
 
 
-def _resident_mib(panel: Panel) -> dict[int, float]:
+def resident_mib(panel: Panel) -> dict[int, float]:
     assert panel.process is not None
     processes = psutil.Process(panel.process.pid).children(recursive=True)
     found = (process.as_dict(["pid", "memory_info"]) for process in processes)

@@ -1,4 +1,4 @@
-"""Steps that edit, delete and restore keys through the panel."""
+"""Steps that edit, delete, rename and restore keys through the panel."""
 
 from typing import Any
 from urllib.parse import urlencode
@@ -30,6 +30,23 @@ def delete_prefix(world: World, _: str) -> None:
         _put(world, prefix + name, "1", 0)
     _delete(world, f"{prefix}a/")
     _require_values(world, prefix, {"b": "1"})
+
+
+def rename_keys(world: World, _: str) -> None:
+    """Find keys by value and rename them; a target written since must be kept."""
+    prefix = _prefix(world)
+    for name in "abc":
+        _put(world, f"{prefix}old/{name}", f"value-{name}", 0)
+    wanted = {"prefix": prefix, "value": "E-b"}
+    found = _send(world, "POST", world.path("keys/search/"), wanted)["results"]
+    if [each["key"] for each in found] != [f"{prefix}old/b"]:
+        raise SequenceError(f"the search found {found}")
+    body = {"prefix": f"{prefix}old/", "new_prefix": f"{prefix}new/", "rename": True}
+    seen = _send(world, "POST", world.path("keys/copy/?dry_run=true"), body)["revision"]
+    _put(world, f"{prefix}new/b", "theirs", 0)
+    world.change("keys/copy/", {**body, "revision": seen})
+    kept = {"old/b": "value-b", "new/b": "theirs"}
+    _require_values(world, prefix, {"new/a": "value-a", "new/c": "value-c", **kept})
 
 
 def restore_keys(world: World, _: str) -> None:

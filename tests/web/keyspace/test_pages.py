@@ -7,6 +7,7 @@ from django.apps import apps
 from django.core.files.uploadedfile import SimpleUploadedFile
 
 from clusters.core.keyspace.limits import HISTORY_PAGE_SIZE, PAGE_SIZE
+from clusters.etcd.compat import etcdrpc
 from clusters.models import ExternalCluster, Restriction
 from clusters.models.audit import AuditEntry
 from tests.web.keyspace.conftest import BASE
@@ -295,3 +296,53 @@ def test_an_external_cluster_is_read_only_until_writing_is_allowed(visitor, etcd
     question = follow(visitor, settings, "Make keys read-only…")
     submit(visitor, question, allowed=question.root.id("main").one("button")["value"])
     assert not ExternalCluster.objects.get().allows_key_writes
+
+
+def test_a_value_that_no_longer_parses_is_saved_only_once_accepted(visitor, etcd):
+    for old, new in (('{"pool":60}', '{"pool":60,}'), ("a: 1\nb: 2\n", "a: 1\nb: [")):
+        etcd.put("/a", old)
+        asked = submit(visitor, visitor.get(f"{BASE}edit/?key=/a"), value=new)
+        assert (
+            "but the new one is not" in asked.root.one("div", id="invalid-syntax").text
+        )
+        assert f"+{new.splitlines()[-1]}" in diff_lines(asked.root)
+        assert (typed(asked).replace("\r", ""), etcd.get("/a")[0]) == (
+            new,
+            old.encode(),
+        )
+        submit(visitor, asked, accept="invalid_syntax", encoding="lf")
+        assert etcd.get("/a")[0] == new.encode()
+
+
+def test_a_new_key_can_expire_and_a_refused_one_leaves_no_lease(visitor, etcd):
+    form = visitor.get(f"{BASE}new/")
+    assert "Enter seconds" in submit(visitor, form, key="/a", ttl="soon").html
+    before = len(etcd.leasestub.LeaseLeases(etcdrpc.LeaseLeasesRequest()).leases)
+    for value in "12":
+        submit(visitor, form, key="/a", value=value, ttl="1h30m")
+    assert etcd.get_lease_info(etcd.get("/a")[1].lease_id).grantedTTL == 5400
+    assert (
+        len(etcd.leasestub.LeaseLeases(etcdrpc.LeaseLeasesRequest()).leases)
+        == before + 1
+    )
+
+
+def test_selected_keys_are_deleted_together_or_not_at_all(visitor, etcd):
+    for key in ("/a:1", "/b"):
+        etcd.put(key, "1")
+    for has_changed in (True, False):
+        boxes = visitor.get(f"{BASE}?prefix=/").root.all("input", name="selected")
+        if has_changed:
+            etcd.put("/b", "2")
+        selected = [box["value"] for box in boxes]
+        visitor.post(f"{BASE}delete-selected/", {"selected": selected, "confirm": ""})
+        assert len(list(etcd.get_all())) == (2 if has_changed else 0)
+
+
+def test_a_search_shows_matches_as_text(visitor, etcd):
+    etcd.put(f"/{MARKUP}", "x" * 100 + MARKUP)
+    etcd.put("/other", "y")
+    page = visitor.post(f"{BASE}search/", {"value": MARKUP})
+    assert_inert(page)
+    assert names(page) == [f"/{MARKUP}"]
+    assert page.root.one("td", cls="key-preview").text == "…" + "x" * 40 + MARKUP

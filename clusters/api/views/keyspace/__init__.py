@@ -2,7 +2,7 @@
 
 from django.urls import URLPattern, path
 
-from clusters.api.views.keyspace import listing, permission, values, watch
+from clusters.api.views.keyspace import listing, permission, transfer, values, watch
 
 
 def routes() -> list[URLPattern]:
@@ -11,6 +11,10 @@ def routes() -> list[URLPattern]:
         for rest, name, view in (
             ("", "keys", listing.Keys),
             ("count/", "key_count", listing.KeyCount),
+            ("search/", "key_search", listing.Search),
+            ("export/", "key_export", transfer.Export),
+            ("import/", "key_import", transfer.Import),
+            ("copy/", "key_copy", transfer.Copy),
             ("leases/", "key_leases", listing.KeyLeases),
             ("space/", "key_space", listing.KeySpace),
             ("value/", "key_value", values.Value),

@@ -1,15 +1,20 @@
 """API views for the keys with a prefix, their space, and leases."""
 
+from typing import Any
+
 from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.keyspace import listing
+from clusters.actions.keyspace.search import search_keys
 from clusters.actions.keyspace.writes import delete_prefix
 from clusters.api.base import parse_query
 from clusters.api.requests import keyspace as queries
+from clusters.api.requests.base import NoQuery
 from clusters.api.responses import keyspace as answers
 from clusters.api.views.keyspace.base import KeysApiView, next_url, respond
+from clusters.core.keyspace.parameters import KeySearch
 
 
 class Keys(KeysApiView):
@@ -39,6 +44,28 @@ class Keys(KeysApiView):
         query = parse_query(request, queries.DeletePrefixQuery)
         result = delete_prefix(self.get_actor(), name, **query)
         return respond(answers.KeyWriteAnswer, result)
+
+
+class Search(KeysApiView):
+    """A search. It only reads, but a body keeps the text out of proxy logs."""
+
+    def get_throttles(self) -> list[Any]:
+        return []
+
+    @extend_schema(
+        operation_id="search_keys",
+        summary="Find keys by a part of their name or value",
+        description="All requests of a search read the revision of the first. A search "
+        "of values is recorded in the audit log, without its text.",
+        request=queries.KeySearchBody,
+        responses=answers.KeySearchAnswer,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = queries.KeySearchBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        page = search_keys(self.get_actor(), name, KeySearch(**body.validated_data))
+        return respond(answers.KeySearchAnswer, page)
 
 
 class KeyCount(KeysApiView):

@@ -1,5 +1,7 @@
 // The form that puts a key.
 
+import { enableCodeEditor } from "./code_editor.js";
+
 const form = document.getElementById("key-form");
 const file = document.getElementById("id_file");
 const value = document.getElementById("id_value");
@@ -17,3 +19,24 @@ value?.addEventListener("input", () => requireSize(value, new Blob([value.value]
 form.addEventListener("formdata", ({ formData }) => {
   if (value) formData.set("value", new Blob([file.files.length ? "" : value.value]), "value");
 });
+
+// A form that is sent without a login would lose its text. A new login also has a new CSRF token.
+async function renewToken() {
+  const response = await fetch(form.dataset.loginCheck, { redirect: "manual" });
+  if (response.type === "opaqueredirect" || response.status >= 500) throw new Error("no login");
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const token = page.querySelector("[name=csrfmiddlewaretoken]");
+  if (token) form.elements.csrfmiddlewaretoken.value = token.value;
+}
+
+let hasLogin = false;
+form.addEventListener("submit", async (event) => {
+  if (hasLogin) return;
+  event.preventDefault();
+  hasLogin = await renewToken().then(() => true, () => false);
+  document.getElementById("login-expired").hidden = hasLogin;
+  if (hasLogin) form.requestSubmit();
+  hasLogin = false;
+});
+
+if (value && form.querySelector("select[name=encoding]")) enableCodeEditor(value);

@@ -1,0 +1,62 @@
+"""Export keys with their values, at one revision."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.audit import record
+from clusters.actions.keyspace.client import request_once
+from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
+from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
+from clusters.core.keyspace.export_formats import ExportFormat
+from clusters.core.keyspace.parameters import parse_key, parse_prefix
+from clusters.core.keyspace.results import ExportPart
+from clusters.core.keyspace.wire import KeyRequest
+
+
+class KeyExport(NamedTuple):
+    """An export that has begun. `chunks` reads on, and may raise PanelError."""
+
+    revision: int
+    total: int
+    chunks: Iterator[bytes]
+
+
+@sensitive_variables()
+@action("key.export", Policy.READ_VALUES, cluster="name", target="prefix")
+def export_keys(
+    actor: Actor,
+    name: str,
+    prefix: str = "",
+    file_format: ExportFormat = ExportFormat.ETCDCTL,
+    *,
+    is_key: bool = False,
+) -> KeyExport:
+    """Export the keys with a prefix, or with `is_key` only the key of that name."""
+    cluster = find_cluster(name)
+    start = parse_key(prefix) if is_key else parse_prefix(prefix)
+
+    def read(cursor: str) -> ExportPart:
+        return request_once(
+            cluster,
+            KeyRequest.EXPORT,
+            ExportPart,
+            prefix=start,
+            end=start + NUL if is_key else prefix_end(start),
+            cursor=cursor,
+            file_format=file_format,
+        )
+
+    def stream(part: ExportPart) -> Iterator[bytes]:
+        yield part.text.encode()
+        while part.cursor:
+            part = read(part.cursor)
+            yield part.text.encode()
+
+    first = read("")
+    details = {"revision": first.revision, "count": first.total}
+    record(actor, cluster=cluster, target=key_to_text(start), new=details)
+    return KeyExport(first.revision, first.total, stream(first))

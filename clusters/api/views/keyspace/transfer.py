@@ -1,0 +1,154 @@
+"""API views that export, import, copy and rename keys."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Any
+
+from django.http import StreamingHttpResponse
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.keyspace import staging
+from clusters.actions.keyspace.export import export_keys
+from clusters.actions.keyspace.imports import import_keys, preview_import
+from clusters.actions.submission import Actor
+from clusters.api.base import parse_query
+from clusters.api.errors import group_by_field
+from clusters.api.requests import keyspace as queries
+from clusters.api.requests.members import DryRunQuery
+from clusters.api.responses.keyspace import KeyImportPreviewAnswer
+from clusters.api.streaming import (
+    DOWNLOADS,
+    STREAM_HEADERS,
+    iterate_in_thread,
+    stream_response,
+)
+from clusters.api.views.changes import (
+    ACCEPTED,
+    IDEMPOTENCY_KEY,
+    accepted_response,
+    idempotency_key,
+)
+from clusters.api.views.import_export import FileRenderer, JsonOrFile
+from clusters.api.views.keyspace.base import (
+    FORBIDDEN,
+    NEEDS_OPERATOR,
+    KeysApiView,
+    respond,
+)
+from clusters.api.views.snapshot_upload import PassthroughParser
+from clusters.connection_limit import current_client
+from clusters.core.backups.key_import import ImportOptions
+from clusters.core.errors import PanelError
+from clusters.core.keyspace.export_formats import ExportFormat
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.queries.advisory import report_advisory
+
+_CHUNK_BYTES = 1 << 18
+_STARTED_OR_PREVIEWED = {
+    202: ACCEPTED,
+    200: OpenApiResponse(KeyImportPreviewAnswer, "The result of a dry run."),
+}
+
+
+class Export(KeysApiView):
+    """The keys with a prefix, as a file."""
+
+    renderer_classes = (*KeysApiView.renderer_classes, FileRenderer)
+    content_negotiation_class = JsonOrFile
+
+    @extend_schema(
+        operation_id="export_keys",
+        summary="Download the keys with a prefix, at one revision",
+        description=f"{NEEDS_OPERATOR} A later error aborts the connection.",
+        parameters=[queries.KeyExportQuery],
+        responses={
+            (200, "application/json"): OpenApiTypes.OBJECT,
+            (200, "application/yaml"): OpenApiTypes.STR,
+            **FORBIDDEN,
+        },
+    )
+    def get(self, request: Request, name: str) -> StreamingHttpResponse:
+        query = parse_query(request, queries.KeyExportQuery)
+        chosen = ExportFormat(query["format"])
+        export = export_keys(self.get_actor(), name, query["prefix"], chosen)
+        file_name = f"{name}-keys-r{export.revision}.{chosen.suffix}"
+        return stream_response(
+            DOWNLOADS.acquire(request.user.pk),
+            iterate_in_thread(_marking_failure(export.chunks), current_client()),
+            content_type=f"application/{chosen.suffix}",
+            headers={
+                **STREAM_HEADERS,
+                "Content-Disposition": f'attachment; filename="{file_name}"',
+            },
+        )
+
+
+def _marking_failure(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """End an incomplete file with its cause, in a line that no format accepts."""
+    try:
+        yield from chunks
+    except PanelError as error:
+        yield f"\n@ This export is incomplete. {error}\n".encode()
+        raise
+
+
+class Import(KeysApiView):
+    """The import of a file of keys."""
+
+    parser_classes = (PassthroughParser,)
+
+    @extend_schema(
+        operation_id="import_keys",
+        summary="Import the keys of a file",
+        description="The body is an export of the panel, of etcd-workbench or of "
+        "`etcdctl get -w json`, up to 256 MiB. No key is deleted.",
+        parameters=[queries.KeyImportQuery, IDEMPOTENCY_KEY],
+        request={"application/octet-stream": OpenApiTypes.BINARY},
+        responses=_STARTED_OR_PREVIEWED,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.KeyImportQuery)
+        query["accept"] = query["accept"].split(",")
+        actor = self.get_actor(idempotency_key(request))
+        size = int(request.META.get("CONTENT_LENGTH") or 0)
+        with staging.receive_keys(actor, name, size=size) as incoming:
+            file_id = incoming.stage(iter(partial(request.read, _CHUNK_BYTES), b""))
+        return _start(actor, name, file_id, **query)
+
+
+class Copy(KeysApiView):
+    """A copy of keys, within this cluster or into another."""
+
+    @extend_schema(
+        operation_id="copy_keys",
+        summary="Copy or rename a key, or the keys with a prefix",
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
+        request=queries.KeyCopyBody,
+        responses=_STARTED_OR_PREVIEWED,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        body = queries.KeyCopyBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        given = parse_query(request, DryRunQuery) | body.validated_data
+        actor, key = self.get_actor(idempotency_key(request)), given.pop("key", "")
+        target, prefix = given.pop("cluster") or name, given.setdefault("prefix", key)
+        file_id = staging.stage_copy(actor, name, target, prefix, is_key=bool(key))
+        return _start(actor, target, file_id, **given)
+
+
+def _start(actor: Actor, name: str, file_id: str, **given: Any) -> Response:
+    is_dry_run, revision, accept = map(given.pop, ("dry_run", "revision", "accept"))
+    subjects = (actor, name, file_id, ImportOptions(**given))
+    try:
+        if not is_dry_run:
+            return accepted_response(
+                import_keys(*subjects, revision=revision, accept=accept)
+            )
+        found = preview_import(*subjects, revision)
+    finally:
+        staging.discard_file(actor, name, file_id)
+    errors = unaccepted_problems(report_advisory(found.problems), accept)
+    return respond(KeyImportPreviewAnswer, found, errors=group_by_field(errors))

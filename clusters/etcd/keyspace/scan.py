@@ -1,0 +1,121 @@
+"""Read all keys of a range at one revision, in pages of bounded size.
+
+etcd visits every key of a range to count it, whatever the limit, and delays writes
+meanwhile. Pages that ran to the end would take quadratic time, so each ends with the
+keys that share the first `depth` bytes of its start.
+"""
+
+import os
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from clusters.core.errors import PanelError
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.cursor import ScanPosition
+from clusters.core.keyspace.encoding import NUL, prefix_end
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+# The size of values is unknown before the first page, and a Range has no byte limit.
+_FIRST_PAGE_KEYS = 16
+_MAX_PAGE_KEYS = 1000
+_PAGE_BYTES = 4 << 20
+_PAGE_GROWTH = 4
+# A range is narrowed if it holds more pages than this, and widened after a short page.
+_MAX_COUNTED_PAGES = 16
+_MIN_PAGE_FILL = 1 / 8
+
+
+class Pager:
+    """Makes Range calls whose limit follows the size of the values seen so far."""
+
+    def __init__(self, session: "KeySession", **options: Any) -> None:
+        self._session, self._options = session, options
+        self._limit = _FIRST_PAGE_KEYS
+
+    def read(self, start: bytes, end: bytes) -> Any:
+        """Return etcd's response with the first keys of the range."""
+        try:
+            page = self._session.range(start, end, limit=self._limit, **self._options)
+        except PanelError as error:
+            if error.code != errors.RESPONSE_TOO_LARGE or self._limit == 1:
+                raise
+            self._limit = max(self._limit // _FIRST_PAGE_KEYS, 1)
+            return self.read(start, end)
+        if page.kvs:
+            fitting = _PAGE_BYTES * len(page.kvs) // page.ByteSize()
+            grown = min(self._limit * _PAGE_GROWTH, _MAX_PAGE_KEYS)
+            self._limit = max(min(fitting, grown), 1)
+        return page
+
+
+class Scan:
+    """Continues a scan of the keys before `end`; NUL means all that follow.
+
+    A position without a revision begins one. `header` is that of etcd's responses.
+    """
+
+    def __init__(self, session: "KeySession", end: bytes, at: ScanPosition) -> None:
+        self._session, self._end = session, end
+        start = at.start or NUL
+        found = session.range(start, b"" if at.revision else end, count_only=True)
+        self.header = found.header
+        if not at.revision:
+            revision, cluster_id = found.header.revision, found.header.cluster_id
+            at = ScanPosition(start, revision, cluster_id, total=found.count)
+        if at.cluster_id != found.header.cluster_id:
+            raise errors.scan_outdated_error()
+        self.position = at
+
+    def pages(self, *, keys_only: bool = False) -> Iterator[Any]:
+        """Yield lists of `mvccpb.KeyValue`. To stop early, first call `advance`."""
+        start, depth = self.position.start, self.position.depth
+        pager = Pager(
+            self._session,
+            revision=self.position.revision,
+            keys_only=keys_only,
+            serializable=True,  # the member has applied this revision
+        )
+        misses = 0
+        while not self.position.is_done:
+            stop = _earlier(prefix_end(start[:depth]), self._end)
+            page = _read(pager, start, stop)
+            kvs, following = page.kvs, stop
+            misses = 0 if kvs else misses + 1
+            if page.more:
+                following = kvs[-1].key + NUL
+                if page.count > _MAX_COUNTED_PAGES * _MAX_PAGE_KEYS:
+                    shared = os.path.commonprefix([kvs[0].key, following])  # noqa: RUF071 (keys)
+                    depth = max(len(shared), depth + 1)
+            elif len(kvs) < _MAX_PAGE_KEYS * _MIN_PAGE_FILL:
+                depth = max(min(depth, len(stop)) - max(misses, 1), 0)
+            self.position = replace(self.position, depth=depth)
+            if kvs:
+                yield kvs
+                self.advance(kvs, len(kvs))
+            if not page.more and stop == self._end:
+                return
+            start = following
+
+    def advance(self, kvs: Any, count: int) -> None:
+        """Move the position past the first `count` keys of the current page."""
+        done = self.position.done + count
+        self.position = replace(
+            self.position, start=kvs[count - 1].key + NUL, done=done
+        )
+
+
+def _read(pager: Pager, start: bytes, end: bytes) -> Any:
+    try:
+        return pager.read(start, end)
+    except PanelError as error:
+        if error.code == errors.REVISION_COMPACTED:
+            raise errors.scan_outdated_error() from error
+        raise
+
+
+def _earlier(first: bytes, second: bytes) -> bytes:
+    """Return the earlier of two range ends."""
+    return min(first, second, key=lambda end: (end == NUL, end))

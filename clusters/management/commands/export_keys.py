@@ -1,0 +1,60 @@
+"""Export keys to a file from the command line."""
+
+from argparse import Namespace
+from pathlib import Path
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions.keyspace.export import export_keys
+from clusters.core.keyspace.export_formats import ExportFormat
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.files import write_chunks
+
+
+class Command(PanelCommand):
+    """Writes the keys as they were at one revision."""
+
+    help = gettext_noop("Export keys with their values to a file.")
+    examples = ("shop keys.json", "shop config.yaml --prefix /config/")
+    performs = export_keys
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "file", type=Path, help=_("file to write, or - for standard output")
+        )
+        parser.add_argument(
+            "--prefix", default="", help=_("only the keys with this prefix")
+        )
+        parser.add_argument(
+            "--format",
+            type=str.lower,
+            choices=[each.value for each in ExportFormat],
+            help=_(
+                "as etcdctl get -w json prints it, or a map from keys to values "
+                "(default: yaml for a .yaml file, otherwise etcdctl)"
+            ),
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        is_yaml = args.file.suffix.lower() in {".yaml", ".yml"}
+        chosen = ExportFormat(args.format or ("yaml" if is_yaml else "etcdctl"))
+        export = export_keys(self.actor, args.name, args.prefix, chosen)
+        if str(args.file) == "-":
+            for chunk in export.chunks:
+                self.stdout.write(chunk.decode(), ending="")
+            return ExitCode.DONE
+        write_chunks(args.file, export.chunks, field="file")
+        result = {
+            "file": str(args.file),
+            "count": export.total,
+            "revision": export.revision,
+        }
+        if args.json:
+            self.print_json(result)
+        else:
+            template = _("Keys at revision %(revision)s written to %(file)s: %(count)s")
+            self.print_line(template % result)
+        return ExitCode.DONE

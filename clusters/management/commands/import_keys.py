@@ -1,0 +1,40 @@
+"""Import a file of keys from the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions.keyspace.staging import receive_keys
+from clusters.management.base import ExitCode
+from clusters.management.files import read_chunks
+from clusters.management.key_import import KeyImportCommand
+
+
+class Command(KeyImportCommand):
+    """Adds and changes keys while the cluster serves, and deletes none."""
+
+    help = gettext_noop("Import the keys of a file.")
+    examples = (
+        "shop keys.json --dry-run",
+        "staging keys.json --prefix /prod/ --new-prefix /staging/ --wait",
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "file",
+            help=_(
+                "an export of the panel, etcdctl or etcd-workbench; - is standard input"
+            ),
+        )
+        parser.add_argument(
+            "--prefix", default="", help=_("only the keys with this prefix")
+        )
+        super().add_arguments(parser)
+
+    def run(self, args: Namespace) -> ExitCode:
+        with receive_keys(self.actor, args.name) as incoming:
+            file_id = incoming.stage(read_chunks(args.file, field="file"))
+        return self.import_file(args, args.name, file_id, args.prefix)

@@ -1,0 +1,36 @@
+// Checks and formats JSON and YAML. Numbers, escapes and comments stay as they were written.
+
+import { parseAllDocuments } from "../vendor/codemirror/codemirror.min.js";
+
+const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[[\]{},:]|[^[\]{},:\s]+/g;
+
+function formatJson(text) {
+  JSON.parse(text);
+  let depth = 0;
+  const newLine = (change) => `\n${"  ".repeat((depth += change))}`;
+  const parts = text.match(JSON_TOKEN).map((token) => {
+    if (token === "{" || token === "[") return token + newLine(1);
+    if (token === "}" || token === "]") return newLine(-1) + token;
+    if (token === ",") return token + newLine(0);
+    return token === ":" ? ": " : token;
+  });
+  return parts.join("") + (text.endsWith("\n") ? "\n" : "");
+}
+
+// The failsafe schema reads every scalar as text, so `010` and `no` are written back unchanged.
+function parseYaml(text) {
+  const documents = parseAllDocuments(text, { schema: "failsafe" });
+  const error = documents.flatMap((each) => each.errors)[0];
+  if (error) throw new SyntaxError(error.message.split(":\n")[0]);
+  return documents;
+}
+
+function formatYaml(text) {
+  return parseYaml(text).map((each) => each.toString({ lineWidth: 0 })).join("") || text;
+}
+
+// Each function throws if the text is not valid.
+export const SYNTAXES = {
+  json: { check: JSON.parse, format: formatJson },
+  yaml: { check: parseYaml, format: formatYaml },
+};
