@@ -23,9 +23,12 @@ _FIRST_PAGE_KEYS = 16
 _MAX_PAGE_KEYS = 1000
 _PAGE_BYTES = 4 << 20
 _PAGE_GROWTH = 4
-# A range is narrowed if it holds more pages than this, and widened after a short page.
+# A range is narrowed if it holds more pages than this, and widened after short pages.
 _MAX_COUNTED_PAGES = 16
 _MIN_PAGE_FILL = 1 / 8
+# After widening, the right depth is near. Jumping past it would cause another widening.
+_SMALL_STEPS = 3
+_FIRST_DEPTH = 16
 
 
 class Pager:
@@ -51,6 +54,25 @@ class Pager:
         return page
 
 
+class _Depth:
+    """The length of the prefix that bounds a page's range."""
+
+    def __init__(self, length: int) -> None:
+        self.length = length
+        self._short_pages = self._small_steps = 0
+
+    def adapt(self, page: Any, following: bytes) -> None:
+        is_short = not page.more and len(page.kvs) < _MAX_PAGE_KEYS * _MIN_PAGE_FILL
+        self._short_pages = self._short_pages + 1 if is_short else 0
+        if page.more and page.count > _MAX_COUNTED_PAGES * _MAX_PAGE_KEYS:
+            shared = os.path.commonprefix([page.kvs[0].key, following])  # noqa: RUF071 (keys)
+            self.length = max(0 if self._small_steps else len(shared), self.length + 1)
+            self._small_steps = max(self._small_steps - 1, 0)
+        elif self._short_pages > 1:  # the first may be only the rest of a range
+            self.length = max(min(self.length, len(following)) - 1, 0)
+            self._short_pages, self._small_steps = 0, _SMALL_STEPS
+
+
 class Scan:
     """Continues a scan of the keys before `end`; NUL means all that follow.
 
@@ -60,38 +82,40 @@ class Scan:
     def __init__(self, session: "KeySession", end: bytes, at: ScanPosition) -> None:
         self._session, self._end = session, end
         start = at.start or NUL
-        found = session.range(start, b"" if at.revision else end, count_only=True)
+        found = session.range(
+            start, b"" if at.revision else end, limit=1, keys_only=True
+        )
         self.header = found.header
         if not at.revision:
             revision, cluster_id = found.header.revision, found.header.cluster_id
             at = ScanPosition(start, revision, cluster_id, total=found.count)
+            if (
+                found.count > _MAX_COUNTED_PAGES * _MAX_PAGE_KEYS
+            ):  # count them only once
+                first = found.kvs[0].key
+                at = replace(
+                    at, start=first, depth=min(len(first), len(start) + _FIRST_DEPTH)
+                )
         if at.cluster_id != found.header.cluster_id:
             raise errors.scan_outdated_error()
         self.position = at
 
     def pages(self, *, keys_only: bool = False) -> Iterator[Any]:
         """Yield lists of `mvccpb.KeyValue`. To stop early, first call `advance`."""
-        start, depth = self.position.start, self.position.depth
+        start, depth = self.position.start, _Depth(self.position.depth)
         pager = Pager(
             self._session,
             revision=self.position.revision,
             keys_only=keys_only,
             serializable=True,  # the member has applied this revision
         )
-        misses = 0
         while not self.position.is_done:
-            stop = _earlier(prefix_end(start[:depth]), self._end)
+            stop = _earlier(prefix_end(start[: depth.length]), self._end)
             page = _read(pager, start, stop)
-            kvs, following = page.kvs, stop
-            misses = 0 if kvs else misses + 1
-            if page.more:
-                following = kvs[-1].key + NUL
-                if page.count > _MAX_COUNTED_PAGES * _MAX_PAGE_KEYS:
-                    shared = os.path.commonprefix([kvs[0].key, following])  # noqa: RUF071 (keys)
-                    depth = max(len(shared), depth + 1)
-            elif len(kvs) < _MAX_PAGE_KEYS * _MIN_PAGE_FILL:
-                depth = max(min(depth, len(stop)) - max(misses, 1), 0)
-            self.position = replace(self.position, depth=depth)
+            kvs = page.kvs
+            following = kvs[-1].key + NUL if page.more else stop
+            depth.adapt(page, following)
+            self.position = replace(self.position, depth=depth.length)
             if kvs:
                 yield kvs
                 self.advance(kvs, len(kvs))

@@ -23,7 +23,8 @@ _WANTED = f"key-{KEYS - 1:07}"
 def measure(count: int) -> list[Outcome]:
     with large_cluster() as (panel, api, client, etcd):
         etcdctl = dependencies.etcd_dir("3") / "etcdctl"
-        get = f"{etcdctl} --endpoints {etcd.urls[0]} --command-timeout 2m get --prefix /big/"
+        get = f"{etcdctl} --endpoints {etcd.urls[0]} get --prefix /big/"
+        get += " --command-timeout 2m"
         url = f"http://127.0.0.1:{api.port}/api/v1/clusters/big/keys"
         curl = f"curl -fsS -H 'Authorization: Bearer {api.token}' {url}"
         body = f'{{"prefix": "/big/", "name": "{_WANTED}"}}'
