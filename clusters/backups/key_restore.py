@@ -89,7 +89,7 @@ def delete_sources(
     live: RevisionKeys,
     deletes: Iterable[ConditionalDelete],
     guard: Callable[[], None],
-    max_keys: int = MAX_BATCH_KEYS // 2,  # each has two comparisons
+    max_keys: int = MAX_BATCH_KEYS // 3,  # each has three comparisons
 ) -> Outcomes:
     """Delete each old key of a rename, unless it or its copy has changed."""
     for batch in _split_into_batches(deletes, max_keys):
@@ -98,7 +98,9 @@ def delete_sources(
             yield from ((each.key, KeyOutcome.SOURCE_DELETED) for each in batch)
         elif len(batch) > 1:
             yield from delete_sources(live, batch, guard, len(batch) // 2)
-        elif live.read_current_value(batch[0].key) is None:  # by an earlier attempt
+        elif (
+            live.read_current_value(batch[0].key) is None
+        ):  # as after an earlier attempt
             yield batch[0].key, KeyOutcome.SOURCE_DELETED
         else:
             yield batch[0].key, KeyOutcome.SOURCE_CHANGED

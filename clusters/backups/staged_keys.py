@@ -152,7 +152,7 @@ class StagedKeys(Closing):
         rest = "AND length(value) LIMIT 1"
         return self._select("1", b"", None, rest).fetchone() is not None
 
-    def get_source(self, key: bytes) -> bytes:
+    def get_old_key(self, key: bytes) -> bytes:
         """Return the name that a key has in the file."""
         return self._old + key[len(self._new) :]
 
@@ -174,5 +174,5 @@ class StagedKeys(Closing):
     def _to_bound(self, key: bytes | None) -> bytes | None:
         """Return the same position among the file's keys; None is after all."""
         if key is not None and (key < self._new or key.startswith(self._new)):
-            return self.get_source(max(key, self._new))
+            return self.get_old_key(max(key, self._new))
         return prefix_end(self._old) if self._old.strip(b"\xff") else None

@@ -28,16 +28,17 @@ class ConditionalPut(NamedTuple):
 
 
 class ConditionalDelete(NamedTuple):
-    """A delete that requires the key's `mod_revision`, and `value` in `copy`."""
+    """A delete that requires the key's `mod_revision`, and a `copy` as described."""
 
     key: bytes
     mod_revision: int
     copy: bytes
     value: bytes
+    lease: int
 
 
 class PutResult(Enum):
-    """The result of a transaction. Unless WRITTEN, it changed nothing."""
+    """The result of puts or deletes. Unless WRITTEN, they changed nothing."""
 
     WRITTEN = auto()
     CONFLICT = auto()
@@ -85,11 +86,12 @@ class RevisionKeys:
         """Delete all keys or none."""
         return self._commit(_build_deletion(deletes))
 
-    def get_bytes_in_use(self) -> int:
+    def get_database_sizes(self) -> tuple[int, int]:
+        """Return the bytes of the member's database, and those in use."""
         from clusters.etcd.compat import etcdrpc
 
         status = self._session.call("Maintenance", "Status", etcdrpc.StatusRequest(), 0)
-        return int(status.dbSizeInUse)
+        return status.dbSize, status.dbSizeInUse
 
     def _commit(self, transaction: Any) -> PutResult:
         try:
@@ -148,12 +150,15 @@ def _build_deletion(deletes: Sequence[ConditionalDelete]) -> Any:
     from clusters.etcd.compat import etcdrpc
 
     request, compare = etcdrpc.TxnRequest(), etcdrpc.Compare
-    for key, mod_revision, copy, value in deletes:
+    for key, mod_revision, copy, value, lease in deletes:
         request.compare.add(
             key=key, target=compare.MOD, result=compare.EQUAL, mod_revision=mod_revision
         )
         request.compare.add(
             key=copy, target=compare.VALUE, result=compare.EQUAL, value=value
+        )
+        request.compare.add(
+            key=copy, target=compare.LEASE, result=compare.EQUAL, lease=lease
         )
         request.success.add().request_delete_range.key = key
     return request

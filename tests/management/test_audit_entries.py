@@ -59,6 +59,7 @@ ARGUMENTS = {
     "drain_host": "docker",
     "export_cluster": "a --keys",
     "import_cluster": "compose.yml --name b",
+    "import_keys": "a keys.yaml",
     "remove_member": "a etcd3",
     "schedule_snapshots": "a --every 2h",
 }
@@ -116,6 +117,7 @@ def _inputs(db, tmp_path, monkeypatch, settings):
     external.set_settings(ConnectionSettings(endpoints=("http://127.0.0.1:9",)))
     external.save()
     monkeypatch.chdir(tmp_path)
+    (tmp_path / "keys.yaml").write_text(f"a: {CANARY}")
     (tmp_path / "compose.yml").write_text(FILE)
     (tmp_path / "key.txt").write_text(CANARY)
     (tmp_path / "url.txt").write_text(f"http://127.0.0.1:9/other/{CANARY}")

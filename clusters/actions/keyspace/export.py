@@ -10,6 +10,7 @@ from clusters.actions.keyspace.client import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
+from clusters.core.errors import PanelError
 from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
 from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.keyspace.parameters import parse_key, parse_prefix
@@ -27,7 +28,7 @@ class KeyExport(NamedTuple):
 
 @sensitive_variables()
 @action("key.export", Policy.READ_VALUES, cluster="name", target="prefix")
-def export_keys(
+def export_prefix(
     actor: Actor,
     name: str,
     prefix: str = "",
@@ -53,7 +54,11 @@ def export_keys(
     def stream(part: ExportPart) -> Iterator[bytes]:
         yield part.text.encode()
         while part.cursor:
-            part = read(part.cursor)
+            try:
+                part = read(part.cursor)
+            except PanelError as error:  # a YAML map would look complete
+                yield f"\n@ This export is incomplete. {error}\n".encode()
+                raise
             yield part.text.encode()
 
     first = read("")

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import Any
 
 from django.utils.crypto import salted_hmac
 
@@ -13,7 +14,13 @@ from clusters.actions.keyspace.staging import get_file_name, get_staging
 from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
-from clusters.actions.submission import Actor, get_active_operation, run_idempotent
+from clusters.actions.submission import (
+    Actor,
+    find_by_idempotency_key,
+    get_active_operation,
+    hash_request,
+    run_idempotent,
+)
 from clusters.backups.staged_keys import StagedKeys
 from clusters.core.backups.key_comparison import RESTORABLE, ComparisonQuery, KeyCounts
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportPreview
@@ -30,8 +37,6 @@ from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import observed_facts
 
 _KIND = OperationKind.IMPORT_KEYS
-# A repeated request has another staged file, and is compared with a later state.
-_VARYING = ("file", "revision", "cluster_id", "quota")
 
 
 @action("key.preview_import", Policy.CHANGE_CLUSTER, cluster="name")
@@ -70,19 +75,16 @@ def import_keys(
         raise field_error("cluster_id", "comparison_outdated", text)
     with get_staging().open(file_name, options) as keys:
         source = keys.source
-    request = {
-        "name": name,
-        "file": file_name,
-        # A plain hash would let readers guess the values of a small file.
-        "digest": salted_hmac(_KIND, source, algorithm="sha256").hexdigest(),
-        "options": to_wire(options),
-        "revision": found.revision,
-        "cluster_id": found.cluster_id,
-        "quota": _get_space(cluster)[1],
-    }
-    earlier = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
-    if actor.key and (stored := earlier.values_list("request", flat=True).first()):
-        request |= {each: stored.get(each) for each in _VARYING}
+    request = _build_request(
+        actor,
+        name,
+        source,
+        options,
+        file=file_name,
+        revision=found.revision,
+        cluster_id=found.cluster_id,
+        quota=_get_space(cluster)[1],
+    )
     add_details(file="", digest="", options={}, cluster_id="", quota=0)
     add_details(prefix=found.prefix, added=found.added, changed=found.changed)
     add_details(renames=options.rename and key_to_text(options.prefixes[0]))
@@ -93,6 +95,28 @@ def import_keys(
         return start_preempting(actor, _KIND, cluster, request, running)
 
     return run_idempotent(actor, _KIND, request, submit)
+
+
+def find_repeated_copy(
+    actor: Actor, source: str, name: str, options: ImportOptions
+) -> Operation | None:
+    """Return the copy that has the actor's idempotency key; its source may be gone."""
+    request = _build_request(actor, name, source, options)
+    return find_by_idempotency_key(actor, hash_request(_KIND, request))
+
+
+def _build_request(
+    actor: Actor, name: str, source: str, options: ImportOptions, **varying: object
+) -> dict[str, Any]:
+    """A repeated request has another file and revision, so it takes the first one's."""
+    rows = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
+    earlier = actor.key and rows.values_list("request", flat=True).first()
+    return (earlier or varying) | {
+        "name": name,
+        # A plain hash would let readers guess the values of a small file.
+        "digest": salted_hmac(_KIND, source, algorithm="sha256").hexdigest(),
+        "options": to_wire(options.normalize()),
+    }
 
 
 def _compare(

@@ -45,8 +45,7 @@ def list_keys(
         separator=_parse_separator(separator),
         limit=check_number(limit, "limit", low=1, high=MAX_PAGE_SIZE),
         cursor=cursor,
-        # Only if needed, since a worker of an earlier release does not know it.
-        **({} if details == ListDetails.NONE else {"details": details}),
+        details=details,
     )
     if count := sum(entry.preview is not None for entry in page.entries):
         shown = {"revision": page.revision, "count": count}

@@ -4,13 +4,14 @@ import hashlib
 import re
 import secrets
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (where the staged files are)
 
+from clusters.actions.audit import record
 from clusters.actions.backups.upload import UNPACKING, UNPACKING_WAIT_SECONDS
-from clusters.actions.keyspace.export import export_keys
+from clusters.actions.keyspace.export import export_prefix
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
@@ -43,7 +44,7 @@ def get_file_name(actor: Actor, cluster: Cluster, file_id: str) -> str:
     """Return the name of a staged file, which only this user and cluster can use."""
     if not _FILE_ID.fullmatch(file_id):
         raise file_gone_error()
-    return f"{_get_owner(actor)}.{cluster.pk.hex}.{file_id}"
+    return f"{actor.user.pk if actor.user else 0}.{cluster.pk.hex}.{file_id}"
 
 
 class IncomingKeys(Closing):
@@ -67,9 +68,7 @@ class IncomingKeys(Closing):
         for chunk in chunks:
             self.write(chunk)
         staging, file_id = get_staging(), secrets.token_hex(16)
-        own = staging.list_names(f"{_get_owner(self._actor)}.*")
-        for name in set(own[MAX_FILES_PER_USER - 1 :]) - Operation.get_import_files():
-            staging.discard(name)
+        size = self._file.tell()
         release_connection()
         with (
             UNPACKING.acquire(current_client(), wait=UNPACKING_WAIT_SECONDS),
@@ -78,10 +77,16 @@ class IncomingKeys(Closing):
             self._file.seek(0)
             name = get_file_name(self._actor, self._cluster, file_id)
             staging.store(name, KeyFile(self._file), source or self._hash.hexdigest())
+        record(self._actor, "key.stage", cluster=self._cluster, new={"size": size})
+        if user := self._actor.user:  # local commands delete their own files
+            excess = staging.list_names(f"{user.pk}.*")[MAX_FILES_PER_USER:]
+            for unused in set(excess) - Operation.get_import_files():
+                staging.discard(unused)
         return file_id
 
     def close(self) -> None:
-        self._file.close()
+        with suppress(OSError):  # a failed write has been reported
+            self._file.close()
 
 
 @action("cluster.import_keys", Policy.CHANGE_CLUSTER, cluster="name")
@@ -98,7 +103,7 @@ def stage_copy(
 ) -> str:
     """Stage an export of `source` for `target`, and return the file's ID."""
     with receive_keys(actor, target) as incoming:
-        export = export_keys(actor, source, prefix, is_key=is_key)
+        export = export_prefix(actor, source, prefix, is_key=is_key)
         if not export.total and is_key:
             raise no_such_key_error(key_from_text(prefix))
         if not export.total:
@@ -115,10 +120,6 @@ def discard_file(actor: Actor, name: str, file_id: str) -> None:
 
 def _get_root() -> Path:
     return Path(settings.PANEL_HOME) / FOLDER
-
-
-def _get_owner(actor: Actor) -> int:
-    return actor.user.pk if actor.user else 0
 
 
 def _check_size(size: int) -> None:

@@ -29,7 +29,7 @@ _MAX_KEY_LENGTH = 4 * limits.MAX_KEY_BYTES
 _ESCAPES = r"Write any byte as `\xNN`, and a backslash as `\\`."
 _FORMATS = [each.value for each in ValueFormat]
 _KEEP_EXISTING = "Only add keys; change no value."
-_INCLUDE_LEASED = "Also write keys that have a lease. Elsewhere they get none."
+_INCLUDE_LEASED = "Also write keys that have a lease. In another cluster they get none."
 _SKIPS = "From a dry run: keys that were written after it are skipped."
 
 

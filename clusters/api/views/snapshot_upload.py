@@ -17,7 +17,7 @@ from clusters.api.responses.base import serialize
 from clusters.api.responses.snapshots import SnapshotAnswer
 from clusters.api.views import snapshots
 
-_CHUNK_BYTES = 1 << 18
+CHUNK_BYTES = 1 << 18
 
 
 class PassthroughParser(BaseParser):
@@ -57,7 +57,7 @@ class Snapshots(snapshots.Snapshots):
         name = query["name"]
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with actions.upload_snapshot(self.get_actor(), name=name, size=size) as upload:
-            while chunk := request.read(_CHUNK_BYTES):
+            while chunk := request.read(CHUNK_BYTES):
                 upload.write(chunk)
             row = upload.keep(accept=[query["accept"]] if "accept" in query else [])
         body = serialize(SnapshotAnswer, queries.snapshot_row(row.pk))

@@ -1,7 +1,8 @@
 """The request, the preview and the report of an import of keys."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Self
 
 from clusters.core.backups.key_comparison import ComparedKey
 from clusters.core.backups.key_restore import (
@@ -11,11 +12,11 @@ from clusters.core.backups.key_restore import (
     RestoreProgress,
 )
 from clusters.core.errors import NotFoundError, Problem
-from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.keyspace.encoding import key_from_text, key_to_text
 from clusters.core.text import Text, say, say_count
 
 MAX_FILE_BYTES = 256 * 1024**2
-FREE_SPACE = say("Compact the cluster or raise its quota, then import again.")
+FREE_SPACE = say("Compact and defragment, or raise the quota. Then import again.")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,6 +36,11 @@ class ImportOptions:
     def prefixes(self) -> tuple[bytes, bytes]:
         new = self.prefix if self.new_prefix is None else self.new_prefix
         return key_from_text(self.prefix), key_from_text(new)
+
+    def normalize(self) -> Self:
+        """Return equal options with only such characters as the database can store."""
+        old, new = map(key_to_text, self.prefixes)
+        return replace(self, prefix=old, new_prefix=new)
 
     def keeps_leases(self, source_id: str, target_id: str) -> bool:
         """Return whether keys stay attached to leases, given both cluster IDs."""
@@ -76,7 +82,7 @@ class ImportProgress(RestoreProgress):
     totals = (KeyOutcome.RESTORED, KeyOutcome.SOURCE_DELETED)
     reasons = SKIP_REASONS | {
         KeyOutcome.LEASE_EXPIRED: say("attached to a lease"),
-        KeyOutcome.SOURCE_CHANGED: say("changed meanwhile, so the old key was kept"),
+        KeyOutcome.SOURCE_CHANGED: say("not deleted, because its copy is not the same"),
     }
 
     def describe_totals(self) -> Iterator[Text]:

@@ -17,6 +17,7 @@ MAX_ENTRY_CHARACTERS = 32 << 20
 _READ_CHARACTERS = 1 << 20
 _SPACE = re.compile(r"[ \t\r\n]*")
 _CONSTANTS = {True: "true", False: "false", None: "null"}
+_BINARY = "tag:yaml.org,2002:binary"
 _NO_MAPPING = say(
     "This is not a file of keys. Use an export of the panel, of etcd-workbench or of "
     "etcdctl get -w json, or a JSON or YAML map from keys to values."
@@ -82,7 +83,10 @@ class JsonMembers:
                 if self._read_more():
                     continue
                 self._at += skipped
-                why = say("This is not valid JSON: {why}.", why=quote(error.msg))
+                why = say(
+                    "This is not valid JSON: {why}.",
+                    why=quote(error.msg.removesuffix(" at")),
+                )
                 raise file_error(self.line, why) from None
             # A number may go on, even after the "e+" at which this one has ended.
             if len(self._text) - end > len("e+") or not self._read_more():
@@ -130,8 +134,9 @@ def iter_yaml_members(file: TextIO) -> Iterator[Member]:
         if more := next((e for e in events if isinstance(e, yaml.NodeEvent)), None):
             raise file_error(_line_of(more), say("A second YAML document begins here."))
     except yaml.YAMLError as error:
-        if not (mark := getattr(error, "problem_mark", None)):  # a control character
-            raise field_error("file", "key_file_invalid", _NO_MAPPING) from None
+        if not (mark := getattr(error, "problem_mark", None)):
+            text = say("The file has a control character, which YAML does not allow.")
+            raise field_error("file", "key_file_invalid", text) from None
         why = say("This is not valid YAML: {why}.", why=quote(vars(error)["problem"]))
         raise file_error(mark.line + 1, why) from None
 
@@ -141,18 +146,21 @@ def _iter_mapping(events: Iterator[Any], *, is_nested: bool) -> Iterator[Member]
 
     while not isinstance(name := next(events), yaml.MappingEndEvent):
         line, value = _line_of(name), next(events)
-        if not isinstance(name, yaml.ScalarEvent):
+        if not isinstance(name, yaml.ScalarEvent) or name.tag == _BINARY:
             raise file_error(line, NOT_TEXT)
         if isinstance(value, yaml.ScalarEvent):
-            is_binary = value.tag == "tag:yaml.org,2002:binary"
+            is_binary = value.tag == _BINARY
             yield (
                 line,
                 name.value,
                 {"value_base64": value.value} if is_binary else value.value,
             )
         elif isinstance(value, yaml.MappingStartEvent) and not is_nested:
-            fields = _iter_mapping(events, is_nested=True)
-            yield line, name.value, {field: text for _, field, text in fields}
+            fields: dict[str, Any] = {}
+            for number, field, text in _iter_mapping(events, is_nested=True):
+                if fields.setdefault(field, text) != text:
+                    raise file_error(number, NOT_TEXT)
+            yield line, name.value, fields
         else:
             raise file_error(line, NOT_TEXT)
 

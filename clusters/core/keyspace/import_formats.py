@@ -3,7 +3,8 @@
 import base64
 import io
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import IO, Any, NamedTuple
 
@@ -80,25 +81,34 @@ class KeyFile:
 
     def _read_members(self, members: Iterable[Member]) -> Iterator[FileKey]:
         # In etcdctl's format these describe the response, and in a map they are keys.
-        ambiguous: list[FileKey] = []
-        is_etcdctl = False
+        ambiguous: dict[str, FileKey] = {}
+        is_etcdctl, map_line = False, 0
         for line, name, value in members:
-            try:
+            with _translating_faults(partial(getattr, members, "line", line)):
                 if name == "header" and isinstance(value, dict) and "revision" in value:
                     self.cluster_id = f"{int(value.get('cluster_id', 0)):x}"
                     is_etcdctl = True
                 elif name == "kvs" and isinstance(value, Iterator):
                     yield from map(_from_etcdctl, value)
                     is_etcdctl = True
-                elif name in {"count", "more"} and len(ambiguous) < 2:  # noqa: PLR2004
-                    ambiguous.append(_from_map(line, name, value))
+                elif name in {"count", "more"} - ambiguous.keys():
+                    ambiguous[name] = _from_map(line, name, value)
                 else:
+                    map_line = line
                     yield _from_map(line, name, value)
-            except UnicodeDecodeError:
-                raise
-            except (ValueError, TypeError, KeyError):
-                raise _entry_error(getattr(members, "line", line)) from None
-        yield from () if is_etcdctl else ambiguous
+        if is_etcdctl and map_line:
+            raise file_error(map_line, say("etcdctl's format has no such field."))
+        yield from () if is_etcdctl else ambiguous.values()
+
+
+@contextmanager
+def _translating_faults(get_line: Callable[[], Any]) -> Iterator[None]:
+    try:
+        yield
+    except UnicodeDecodeError:
+        raise
+    except (ValueError, TypeError, KeyError):
+        raise _entry_error(get_line()) from None
 
 
 def _from_etcdctl(entry: Any) -> FileKey:
@@ -123,7 +133,11 @@ def _from_map(line: int, name: str, value: Any) -> FileKey:
         else _decode(value["value_base64"])
     )
     # A map does not name its cluster, so the lease's ID is of no use.
-    return FileKey(key_from_text(name), content, lease=int("lease" in value))
+    return FileKey(
+        key_from_text(name),
+        content,
+        lease=int(value.get("lease") not in (None, "", "0")),
+    )
 
 
 def _decode(text: str) -> bytes:

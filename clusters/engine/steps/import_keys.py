@@ -8,6 +8,7 @@ from clusters.core.backups.key_comparison import KeyState, estimate_size
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportProgress
 from clusters.core.backups.key_restore import KeyOutcome
 from clusters.core.errors import BackendError
+from clusters.core.keyspace.limits import MAX_VALUE_BYTES
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import say
 from clusters.engine.steps.restore_keys import KeyRestore, WriteKeys
@@ -46,11 +47,14 @@ class _KeyImport(KeyRestore):
         self, window: Window, written: set[bytes]
     ) -> Iterator[ConditionalDelete]:
         for pair in window.pairs:
+            stored = pair.stored
             is_equal = pair.state == KeyState.UNCHANGED
-            if pair.key in written or (is_equal and not pair.stored.lease):
-                source = self._keys.get_source(pair.key)
+            if pair.key in written or (
+                is_equal and (self._options.include_leased or not stored.lease)
+            ):
+                old_key = self._keys.get_old_key(pair.key)
                 yield ConditionalDelete(
-                    source, pair.stored.mod_revision, pair.key, pair.stored.value
+                    old_key, stored.mod_revision, pair.key, stored.value, stored.lease
                 )
 
     def _require_space(self, live: RevisionKeys, window: Window) -> None:
@@ -61,8 +65,12 @@ class _KeyImport(KeyRestore):
             for pair in window.pairs
             if selection.includes(pair.state)
         )
+        if not (quota and needed):
+            return
         # Twice the estimate, since some sizes of values leave half of each page empty.
-        if quota and needed and live.get_bytes_in_use() + 2 * needed > quota:
+        # Free pages are reused, but etcd adds each request to the size of the file.
+        size, in_use = live.get_database_sizes()
+        if max(in_use + 2 * needed, size + min(needed, MAX_VALUE_BYTES)) > quota:
             raise BackendError(
                 say("The import was stopped, because the database is almost full."),
                 code="exceeds_quota",

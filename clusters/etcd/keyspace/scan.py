@@ -26,7 +26,7 @@ _PAGE_GROWTH = 4
 # A range is narrowed if it holds more pages than this, and widened after short pages.
 _MAX_COUNTED_PAGES = 16
 _MIN_PAGE_FILL = 1 / 8
-# After widening, the right depth is near. Jumping past it would cause another widening.
+# After a widening, so many narrowings add one byte each: a jump would overshoot.
 _SMALL_STEPS = 3
 _FIRST_DEPTH = 16
 

@@ -7,7 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.keyspace.export import export_keys
+from clusters.actions.keyspace.export import export_prefix
 from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.files import write_chunks
@@ -18,7 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Export keys with their values to a file.")
     examples = ("shop keys.json", "shop config.yaml --prefix /config/")
-    performs = export_keys
+    performs = export_prefix
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -41,7 +41,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         is_yaml = args.file.suffix.lower() in {".yaml", ".yml"}
         chosen = ExportFormat(args.format or ("yaml" if is_yaml else "etcdctl"))
-        export = export_keys(self.actor, args.name, args.prefix, chosen)
+        export = export_prefix(self.actor, args.name, args.prefix, chosen)
         if str(args.file) == "-":
             for chunk in export.chunks:
                 self.stdout.write(chunk.decode(), ending="")

@@ -20,7 +20,7 @@ from clusters.core.keyspace.formats import as_text, detect_syntax
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
 from clusters.core.keyspace.parameters import field_error
 from clusters.core.keyspace.results import KeyValue
-from clusters.core.quantities import parse_duration
+from clusters.core.quantities import SECOND, parse_duration
 from clusters.core.text import say
 from clusters.queries.texts import translate
 from clusters.web.keyspace.draft import Draft, Encoding
@@ -147,7 +147,7 @@ def _save(
 
 
 def _parse_ttl(text: str) -> int:
-    seconds = parse_duration(text, 1) if text.strip() else 0
+    seconds = parse_duration(text, SECOND) if text.strip() else 0
     if seconds is None:
         message = say("Enter seconds, or a duration such as 90m or 1h30m.")
         raise field_error("ttl", "invalid", message)
@@ -162,10 +162,8 @@ def _compare(
     if isinstance(error, SpecError) and form.base.mod_revision:
         with suppress(PanelError):
             stored = read_value(get_actor(request), name, form.key)
-            return {
-                "stored": stored,
-                "own_diff": diff_values(stored, replace(stored, value=value)),
-            }
+            diff = value and diff_values(stored, replace(stored, value=value))
+            return {"stored": stored, "own_diff": diff}
     return {}
 
 

@@ -43,7 +43,7 @@ MODULE_ACTIONS = {
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
-    "keyspace.export": ("export_keys",),
+    "keyspace.export": ("export_prefix",),
     "keyspace.imports": ("preview_import", "import_keys"),
     "keyspace.search": ("search_values",),
     "keyspace.staging": ("receive_keys", "stage_copy"),
@@ -103,6 +103,7 @@ HELPERS = {
     *("DEFAULT_DAYS", "DEFAULT_ROLE", "MAX_CLUSTERS"),
     *("KeyWatcher", "find_authorized"),  # both check the role
     "search_keys",  # checks the role, or calls `search_values`
+    "find_repeated_copy",  # only the actor's own operation
     *("IncomingKeys", "discard_file"),  # only for a file that the actor has staged
     # Logging in; tests/web/accounts/ checks who may call them
     *("LOGIN", "admit_identity", "require_local_account", "CodesLockedError"),

@@ -96,7 +96,10 @@ def test_scalars_stay_text(monkeypatch):
         ("/a\nvalue\n", "not a file of keys"),
         ("", "not a file of keys"),
         (b"a: \xff\xfe", "not text in UTF-8"),
-        (b"a: b\x01", "not a file of keys"),
+        (b"a: b\x01", "control character"),
+        ("header: {revision: 3}\nb: c", "Line 2: etcdctl's format has no"),
+        ("? !!binary /w==\n: a", "must be text"),
+        ("a: {value: x, value: y}", "must be text"),
     ],
 )
 def test_a_faulty_file_is_refused(content, message):

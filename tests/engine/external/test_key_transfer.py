@@ -11,7 +11,7 @@ from django.urls import reverse
 
 from clusters.actions import Actor, create_token
 from clusters.actions.keyspace import imports, staging
-from clusters.actions.keyspace.export import export_keys
+from clusters.actions.keyspace.export import export_prefix
 from clusters.actions.keyspace.imports import import_keys, preview_import
 from clusters.actions.keyspace.listing import list_keys
 from clusters.actions.keyspace.search import search_keys
@@ -42,7 +42,7 @@ BINARY = {name.encode("latin-1"): value for name, value in VALUES.items()}
 
 
 def read_export(prefix, *args):
-    return b"".join(export_keys(ACTOR, "prod", prefix, *args).chunks)
+    return b"".join(export_prefix(ACTOR, "prod", prefix, *args).chunks)
 
 
 def stage(content):
@@ -158,13 +158,15 @@ def test_an_export_equals_etcdctls_and_ignores_later_writes(keys, monkeypatch):
     keys.put({"leased": b"1"}, keys.client.lease(600).id)
     for prefix in (f"{keys.prefix}none", keys.prefix):
         expected = keys.etcd.etcdctl("get", "--prefix", prefix, "-w", "json")
-        started = export_keys(ACTOR, "prod", prefix)
+        started = export_prefix(ACTOR, "prod", prefix)
         keys.put({"d": b"later"})
         assert b"".join(started.chunks).decode().strip() == expected.strip()
-    started = export_keys(ACTOR, "prod", keys.prefix)
+    started = export_prefix(ACTOR, "prod", keys.prefix)
     keys.client.compact(keys.client.put(keys.key("z"), "").header.revision)
+    received = []
     with pytest.raises(ConflictError, match="compacted or restored"):
-        list(started.chunks)
+        received.extend(started.chunks)
+    assert b"This export is incomplete" in received[-1]
 
 
 @pytest.mark.parametrize("name", ExportFormat)
@@ -231,6 +233,7 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
         keys.put({"old/002": b"edited", "new/003": b"taken"})
         yield from restore(self, pairs)
         keys.delete("new/004")
+        keys.put({"new/005": b"v"}, keys.client.lease(600).id)
 
     monkeypatch.setattr(KeyWriter, "restore", race)
     done = run(keys, file_id, prefix=old, new_prefix=new, rename=True)
@@ -238,10 +241,11 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
         "002": b"edited",
         "003": b"v",
         "004": b"v",
+        "005": b"v",
         "lock": b"1",
     }
     assert len(under(keys, "new/")) == 199
-    assert "Wrote 198 keys. Deleted 197 old keys." in done.explanation
+    assert "Wrote 198 keys. Deleted 196 old keys." in done.explanation
 
 
 def test_a_rename_continues_after_an_outage(keys, monkeypatch):
@@ -298,11 +302,14 @@ def test_an_import_never_fills_the_quota(keys, monkeypatch):
 
 
 def test_staged_files_are_private_few_and_expire(keys, ann):
-    ids = [stage({f"{keys.prefix}a": "1"}) for _ in range(6)]
+    actor, ids = Actor(user=ann, via=Via.FORM), []
+    for _ in range(6):
+        with staging.receive_keys(actor, "prod") as incoming:
+            ids.append(incoming.stage([b"a: 1"]))
     assert len(staged_files()) == staging.MAX_FILES_PER_USER
     with pytest.raises(NotFoundError):
-        preview_import(Actor(user=ann, via=Via.FORM), "prod", ids[-1], ImportOptions())
-    import_keys(ACTOR, "prod", ids[-1], ImportOptions())
+        preview_import(ACTOR, "prod", ids[-1], ImportOptions())
+    import_keys(actor, "prod", ids[-1], ImportOptions())
     catalog = wiring.get_snapshot_catalog()
     for path in catalog.folder.root.glob(".imports/*"):
         os.utime(path, (0, 0))
@@ -317,7 +324,7 @@ def test_a_limited_token_needs_both_clusters(keys, ann):
         actor = Actor(user=ann, via=Via.REST, token=ApiToken.objects.get(name=allowed))
         with pytest.raises(PanelError) as refusal:
             staging.stage_copy(actor, "other", "prod", keys.prefix)
-        assert refusal.value.code == "no_such_cluster"
+        assert refusal.value.code == "token_limited"
 
 
 def test_rest_imports_once_and_copies(keys, client, ann):
@@ -331,10 +338,10 @@ def test_rest_imports_once_and_copies(keys, client, ann):
     assert client.post(url, "a: 010\n", "text/plain", headers=headers).json() == first
     assert client.post(url, "a: 2\n", "text/plain", headers=headers).status_code >= 400
     body = {"key": f"{keys.prefix}a", "new_prefix": f"{keys.prefix}ab", "rename": True}
-    copied = client.post(
-        reverse("api:key_copy", args=["prod"]), body, "application/json"
-    )
-    keys.finish(Operation.objects.get(pk=copied.json()["operation"]))
+    url, headers = reverse("api:key_copy", args=["prod"]), {"Idempotency-Key": "two"}
+    copied = client.post(url, body, "application/json", headers=headers).json()
+    keys.finish(Operation.objects.get(pk=copied["operation"]))
+    assert client.post(url, body, "application/json", headers=headers).json() == copied
     assert (keys.values(), staged_files()) == ({"ab": b"010"}, [])
 
 

@@ -5,16 +5,18 @@ from dataclasses import dataclass, field
 
 from allauth.mfa.totp.internal.auth import TOTP, generate_totp_secret
 from django.contrib.auth.models import User
+from django.core.files.base import ContentFile
 from django.utils import timezone
 
 from clusters.actions import authentication
 from clusters.actions.external import connect, connection
-from clusters.actions.keyspace import writes
+from clusters.actions.keyspace import export, imports, search, staging, writes
 from clusters.actions.members import takeover
 from clusters.core.auth.state import AuthState
+from clusters.core.backups.key_comparison import Comparison, KeyCounts
 from clusters.core.external.examination import Examination
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.keyspace.results import WriteResult
+from clusters.core.keyspace.results import ExportPart, KeyValue, SearchPage, WriteResult
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.spec import HostKind
 from clusters.core.takeover.survey import Survey
@@ -53,7 +55,16 @@ class Success:
 def answer_for_the_worker(monkeypatch):
     """Give the answers of a worker whose etcd accepts everything."""
     found = Examination(cluster_id="c1", members=(), endpoints=())
-    written = WriteResult(revision=2, count=1)
+    revisions = dict.fromkeys(
+        ("revision", "create_revision", "mod_revision", "version"), 1
+    )
+    answers = {
+        WriteResult: WriteResult(revision=2, count=1),
+        KeyValue: KeyValue(key="a", value=b"", size=0, **revisions),
+        SearchPage: SearchPage(revision=1, total=0, searched=0, results=(), cursor=""),
+        ExportPart: ExportPart(revision=1, total=1, text=f"a: {CANARY}", cursor=""),
+    }
+    compared = Comparison(revision=1, cluster_id="c1", counts=None, keys=(), next=None)
     survey = Survey(installation="other", definition=_definition())
 
     def take_over(_actor, name, **_):
@@ -63,12 +74,20 @@ def answer_for_the_worker(monkeypatch):
     for module in (connect, connection):
         monkeypatch.setattr(module, "examine_by_worker", lambda *_: found)
     monkeypatch.setattr(authentication, "_request_from_worker", lambda *_: AuthState())
-    monkeypatch.setattr(writes, "request_once", lambda *_, **__: written)
+    for module in (export, search, writes):
+        monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
+    monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)
 
 
 def _cluster():
     return Cluster.objects.get(name="a")
+
+
+def _staged(_values):
+    actor = builders.make_actor(User.objects.get(username="root"))
+    with staging.receive_keys(actor, "a") as incoming:
+        return {"file_id": incoming.stage([f"a: {CANARY}".encode()])}
 
 
 def _definition():
@@ -203,6 +222,13 @@ SUCCESSES = {
     r"clusters/.*/(maintenance|keys/writes)/": Success(_external, {"allowed": "on"}),
     r"api/.*/(maintenance|keys/writes)/": Success(_external),
     r"clusters/.*/keys/(edit|delete|delete-prefix)/": Success(query="?key=a&prefix=a"),
+    r".*/keys/search/": Success(body={"value": CANARY}),
+    r".*/keys/delete-selected/": Success(body={"selected": "1:a", "confirm": ""}),
+    r"api/.*/keys/import/": Success(body={"a": CANARY}),
+    r"clusters/.*/keys/import/": Success(body={"file": ContentFile(b"a: 1", "a.yaml")}),
+    r".*/keys/import/<.*": Success(
+        _staged, {"intent": "import"}, "?prefix=&new_prefix="
+    ),
     r".*/(credentials|login)/": Success(body={"accept": ["login_untested"]}),
     r"api/.*/auth/users/.*": Success(body={"password": CANARY}),
     r"api/.*/auth/roles/<.*": Success(body={"grant": [{"key": "a"}]}),

@@ -1,6 +1,6 @@
 """API views that export, import, copy and rename keys."""
 
-from collections.abc import Iterator
+from dataclasses import fields
 from functools import partial
 from typing import Any
 
@@ -11,8 +11,12 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.keyspace import staging
-from clusters.actions.keyspace.export import export_keys
-from clusters.actions.keyspace.imports import import_keys, preview_import
+from clusters.actions.keyspace.export import export_prefix
+from clusters.actions.keyspace.imports import (
+    find_repeated_copy,
+    import_keys,
+    preview_import,
+)
 from clusters.actions.submission import Actor
 from clusters.api.base import parse_query
 from clusters.api.errors import group_by_field
@@ -38,15 +42,13 @@ from clusters.api.views.keyspace.base import (
     KeysApiView,
     respond,
 )
-from clusters.api.views.snapshot_upload import PassthroughParser
+from clusters.api.views.snapshot_upload import CHUNK_BYTES, PassthroughParser
 from clusters.connection_limit import current_client
 from clusters.core.backups.key_import import ImportOptions
-from clusters.core.errors import PanelError
 from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.queries.advisory import report_advisory
 
-_CHUNK_BYTES = 1 << 18
 _STARTED_OR_PREVIEWED = {
     202: ACCEPTED,
     200: OpenApiResponse(KeyImportPreviewAnswer, "The result of a dry run."),
@@ -73,26 +75,17 @@ class Export(KeysApiView):
     def get(self, request: Request, name: str) -> StreamingHttpResponse:
         query = parse_query(request, queries.KeyExportQuery)
         chosen = ExportFormat(query["format"])
-        export = export_keys(self.get_actor(), name, query["prefix"], chosen)
+        export = export_prefix(self.get_actor(), name, query["prefix"], chosen)
         file_name = f"{name}-keys-r{export.revision}.{chosen.suffix}"
         return stream_response(
             DOWNLOADS.acquire(request.user.pk),
-            iterate_in_thread(_marking_failure(export.chunks), current_client()),
+            iterate_in_thread(export.chunks, current_client()),
             content_type=f"application/{chosen.suffix}",
             headers={
                 **STREAM_HEADERS,
                 "Content-Disposition": f'attachment; filename="{file_name}"',
             },
         )
-
-
-def _marking_failure(chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """End an incomplete file with its cause, in a line that no format accepts."""
-    try:
-        yield from chunks
-    except PanelError as error:
-        yield f"\n@ This export is incomplete. {error}\n".encode()
-        raise
 
 
 class Import(KeysApiView):
@@ -115,7 +108,7 @@ class Import(KeysApiView):
         actor = self.get_actor(idempotency_key(request))
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with staging.receive_keys(actor, name, size=size) as incoming:
-            file_id = incoming.stage(iter(partial(request.read, _CHUNK_BYTES), b""))
+            file_id = incoming.stage(iter(partial(request.read, CHUNK_BYTES), b""))
         return _start(actor, name, file_id, **query)
 
 
@@ -135,13 +128,24 @@ class Copy(KeysApiView):
         given = parse_query(request, DryRunQuery) | body.validated_data
         actor, key = self.get_actor(idempotency_key(request)), given.pop("key", "")
         target, prefix = given.pop("cluster") or name, given.setdefault("prefix", key)
+        if not given["dry_run"] and (
+            earlier := find_repeated_copy(actor, name, target, _to_options(given))
+        ):
+            return accepted_response(earlier)
         file_id = staging.stage_copy(actor, name, target, prefix, is_key=bool(key))
         return _start(actor, target, file_id, **given)
 
 
+def _to_options(given: dict[str, Any]) -> ImportOptions:
+    names = {field.name for field in fields(ImportOptions)} & given.keys()
+    return ImportOptions(**{name: given[name] for name in names})
+
+
 def _start(actor: Actor, name: str, file_id: str, **given: Any) -> Response:
-    is_dry_run, revision, accept = map(given.pop, ("dry_run", "revision", "accept"))
-    subjects = (actor, name, file_id, ImportOptions(**given))
+    is_dry_run, revision, accept = map(
+        given.__getitem__, ("dry_run", "revision", "accept")
+    )
+    subjects = (actor, name, file_id, _to_options(given))
     try:
         if not is_dry_run:
             return accepted_response(

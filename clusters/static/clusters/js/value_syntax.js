@@ -19,14 +19,15 @@ function formatJson(text) {
 
 // The failsafe schema reads every scalar as text, so `010` and `no` are written back unchanged.
 function parseYaml(text) {
-  const documents = parseAllDocuments(text, { schema: "failsafe" });
+  const documents = parseAllDocuments(text, { schema: "failsafe", resolveKnownTags: false });
   const error = documents.flatMap((each) => each.errors)[0];
   if (error) throw new SyntaxError(error.message.split(":\n")[0]);
   return documents;
 }
 
 function formatYaml(text) {
-  return parseYaml(text).map((each) => each.toString({ lineWidth: 0 })).join("") || text;
+  const formatted = parseYaml(text).map((each) => each.toString({ lineWidth: 0 })).join("") || text;
+  return text.endsWith("\n") ? formatted : formatted.replace(/\n$/, "");
 }
 
 // Each function throws if the text is not valid.
