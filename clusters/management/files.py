@@ -76,11 +76,16 @@ def copy_file(source: Path, target: Path) -> None:
 
 
 def write_chunks(
-    target: Path, chunks: Iterable[bytes], *, field: str, size: int = 0
+    target: Path,
+    chunks: Iterable[bytes],
+    *,
+    field: str,
+    size: int = 0,
+    is_private: bool = False,
 ) -> None:
     """Write a file of any size, leaving no partial file on failure."""
     try:
-        current_terminal().write_file(str(target), chunks, size)
+        current_terminal().write_file(str(target), chunks, size, is_private=is_private)
     except OSError as error:
         raise _unwritable(target, field, error) from error
 

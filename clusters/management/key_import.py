@@ -99,7 +99,7 @@ class KeyImportCommand(OperationStartCommand):
         if args.json:
             self.print_json(asdict(found) | {"problems": problems_json(problems)})
             return
-        for line in (*key_table(found.keys, _("NEW")), _summarize(found)):
+        for line in (*key_table(found.keys, is_import=True), _summarize(found)):
             self.print_line(line)
         for problem in problems:
             self.print_line(f"{problem.code}: {translate(problem.text)}")
@@ -112,4 +112,5 @@ def _summarize(found: ImportPreview) -> str:
         "To add: %(added)s. To change: %(changed)s. Equal already: %(unchanged)s. Kept "
         "with another value: %(kept)s. Skipped for their lease: %(leased)s."
     )
-    return template % asdict(found)
+    hint = " " + _("To write those too, add --include-leased.") if found.leased else ""
+    return template % asdict(found) + hint

@@ -73,17 +73,23 @@ def after_download(command: PanelCommand, compare: Callable[[], Result]) -> Resu
         command.terminal.wait(_DOWNLOAD_POLL_SECONDS)
 
 
-def key_table(keys: Sequence[ComparedKey], source: str = "") -> list[str]:
+def key_table(keys: Sequence[ComparedKey], *, is_import: bool = False) -> list[str]:
     if not keys:
         return []
-    headings = (_("STATE"), source or _("SNAPSHOT"), _("CLUSTER"), _("KEY"))
-    return format_table([headings, *map(_key_row, keys)])
+    headings = (
+        _("STATE"),
+        _("NEW") if is_import else _("SNAPSHOT"),
+        _("CLUSTER"),
+        _("KEY"),
+    )
+    leased = _("%s, has a lease") if is_import else _("%s, lease expired")
+    return format_table([headings, *(_key_row(key, leased) for key in keys)])
 
 
-def _key_row(key: ComparedKey) -> tuple[str, ...]:
+def _key_row(key: ComparedKey, leased: str) -> tuple[str, ...]:
     sizes = (key.snapshot_size, key.live_size)
     return (
-        _("%s, lease expired") % key.state if key.lease_expired else key.state,
+        leased % key.state if key.lease_expired else key.state,
         *("-" if size is None else f"{size} B" for size in sizes),
         key.key,
     )

@@ -145,9 +145,9 @@ class RemoteCommand:
                 yield base64.b64decode(event["data"])
             elif event["event"] == "end_of_file" and event["complete"]:
                 return
-            elif event["event"] in {"end_of_file", "exit"}:
+            elif event["event"] == "exit":
                 break
-            else:
+            elif event["event"] != "end_of_file":  # what follows it says why
                 self._show(event)
         raise ClientError("The panel ended the transfer.", code="transfer_ended")
 

@@ -68,9 +68,9 @@ class RequestHandler:
     def _read_chunk(self) -> str:
         return base64.b64encode(next(self._file, b"") if self._file else b"").decode()
 
-    def _write_file(self, path: str, size: int) -> None:
+    def _write_file(self, path: str, size: int, *, private: bool = False) -> None:
         self._permissions.require_write(path)
-        self._terminal.write_file(path, self._receive_file(), size)
+        self._terminal.write_file(path, self._receive_file(), size, is_private=private)
 
     def _write_files(
         self, folder: str, files: Mapping[str, str], *, private: bool

@@ -250,6 +250,14 @@ def test_an_expired_login_loses_no_text(shop):
     assert shop.values("/login/") == {b"/login/a": b"# note\na: no\nb:\n  - 010\n"}
 
 
+def test_format_leaves_a_template_alone(shop):
+    shop.etcd.put("/template", text := "host: {{ .Host }}\nport:   80\n")
+    page = shop.open("edit/", key="/template")
+    click(page, "Format", "button")
+    expect(page.locator("#editor-status")).to_contain_text("Not formatted")
+    expect(page.locator("#id_value")).to_have_value(text)
+
+
 def test_selected_keys_are_deleted(shop):
     for name in "abc":
         shop.etcd.put(f"/selected/{name}", name)

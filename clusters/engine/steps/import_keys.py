@@ -7,12 +7,17 @@ from clusters.backups.key_restore import KeyWriter, Outcomes, delete_sources
 from clusters.core.backups.key_comparison import KeyState, estimate_size
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportProgress
 from clusters.core.backups.key_restore import KeyOutcome
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, PanelError
+from clusters.core.keyspace.errors import request_too_large_error
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import say
 from clusters.engine.steps.restore_keys import KeyRestore, WriteKeys
 from clusters.etcd.revision_keys import ConditionalDelete, RevisionKeys
+
+_CONTINUE = say(
+    "Only some keys are done. Repeat the import, copy or rename to finish the others."
+)
 
 
 class _KeyImport(KeyRestore):
@@ -25,7 +30,15 @@ class _KeyImport(KeyRestore):
         staging = self._job.backends.catalog.folder.imports
         with staging.open(self._request["file"], self._options) as self._keys:
             scope, selection = KeyScope(self._keys.prefix), self._options.to_selection()
-            return self._write_with_retries(self._keys, scope, selection)
+            try:
+                is_done = self._write_with_retries(self._keys, scope, selection)
+            except PanelError as error:
+                if error.code == "comparison_outdated":
+                    error.advice = _CONTINUE
+                raise
+        if is_done and self.progress.counts[KeyOutcome.TOO_LARGE]:
+            raise request_too_large_error()  # a script must not take it for complete
+        return is_done
 
     def _restore(
         self, live: RevisionKeys, writer: KeyWriter, window: Window

@@ -46,7 +46,7 @@ class Command(PanelCommand):
             for chunk in export.chunks:
                 self.stdout.write(chunk.decode(), ending="")
             return ExitCode.DONE
-        write_chunks(args.file, export.chunks, field="file")
+        write_chunks(args.file, export.chunks, field="file", is_private=True)
         result = {
             "file": str(args.file),
             "count": export.total,

@@ -101,8 +101,11 @@ class RemoteTerminal:
                 raise InvalidReplyError
             yield chunk
 
-    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
-        self._channel.request("write_file", path=path, size=size)
+    def write_file(
+        self, path: str, chunks: Iterable[bytes], size: int, *, is_private: bool = False
+    ) -> None:
+        mode = {"private": True} if is_private else {}  # earlier clients refuse it
+        self._channel.request("write_file", path=path, size=size, **mode)
         is_complete = False
         try:
             for chunk in chunks:

@@ -58,7 +58,9 @@ class Terminal(Protocol):
     ) -> Generator[bytes, None, None]:
         """Yield a file or `-` in chunks; without a limit, with a progress bar."""
 
-    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
+    def write_file(
+        self, path: str, chunks: Iterable[bytes], size: int, *, is_private: bool = False
+    ) -> None:
         """Write a file with a progress bar, leaving no partial file on failure."""
 
     def write_files(

@@ -69,7 +69,9 @@ class LocalTerminal:
         with Path(path).open("rb") as file:
             yield from _read(file, max_bytes, os.fstat(file.fileno()).st_size)
 
-    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
+    def write_file(
+        self, path: str, chunks: Iterable[bytes], size: int, *, is_private: bool = False
+    ) -> None:
         target = Path(path)
         with closing(with_progress(chunks, size)) as shown:
             if target.exists() and not _can_replace(target):
@@ -77,7 +79,7 @@ class LocalTerminal:
                     file.writelines(shown)
                 return
             try:
-                _replace(target.resolve(), shown)
+                _replace(target.resolve(), shown, 0o600 if is_private else 0o666)
             except OSError as error:
                 if error.filename:  # not the temporary file's name
                     raise OSError(error.errno, error.strerror, path) from error
@@ -130,11 +132,13 @@ def _can_replace(target: Path) -> bool:
     return target.is_file() and os.access(target.resolve().parent, os.W_OK)
 
 
-def _replace(target: Path, chunks: Iterable[bytes]) -> None:
+def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
     """Write beside the target, so that a failure keeps an earlier file."""
     partial = target.with_name(f".etcdpanel-{os.urandom(8).hex()}.part")
     try:
-        with partial.open("xb") as file:
+        with open(
+            partial, "xb", opener=lambda p, flags: os.open(p, flags, mode)
+        ) as file:
             if target.exists():
                 shutil.copymode(target, partial)
             file.writelines(chunks)

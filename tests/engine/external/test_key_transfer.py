@@ -288,6 +288,12 @@ def test_an_export_without_values_needs_acceptance(keys):
         run(keys, stage(keys.etcd.etcdctl(*arguments).encode()))
 
 
+def test_an_import_that_skips_a_key_for_its_size_fails(keys):
+    done = run(keys, stage({"a": "v" * 1_700_000, "b": "1"}), new_prefix=keys.prefix)
+    assert (done.state, done.code) == ("failed", "value_too_large")
+    assert keys.values() == {"b": b"1"}
+
+
 def test_an_import_never_fills_the_quota(keys, monkeypatch):
 
     content = {f"{keys.prefix}{n}": "v" * 1000 for n in range(100)}
@@ -353,6 +359,7 @@ def test_commands_export_import_and_copy(keys, tmp_path):
     keys.put({"old/a": b"no"})
     file, old = tmp_path / "keys.yml", f"--prefix={keys.prefix}old/"
     assert command("export_keys", "prod", file, old).endswith(": 1\n")
+    assert file.stat().st_mode & 0o777 == 0o600
     assert file.read_text() == f"{keys.prefix}old/a: 'no'\n"
     assert json.loads(command("export_keys", "prod", "-", old))["count"] == 1
     assert "Equal already: 1." in command("import_keys", "prod", file, "--dry-run")

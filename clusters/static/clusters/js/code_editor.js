@@ -47,7 +47,7 @@ function createView(doc, label, extensions, place) {
 
 export function enableCodeEditor(textarea) {
   const part = (name) => document.getElementById(`editor-${name}`);
-  const { syntax, sayChanges, sayUnchanged, sayInvalid } = part("tools").dataset;
+  const { syntax, sayChanges, sayUnchanged, sayInvalid, sayKept } = part("tools").dataset;
   const stored = document.getElementById("stored-value")?.textContent;
   const label = textarea.labels[0];
   const language = new cm.Compartment();
@@ -106,7 +106,8 @@ export function enableCodeEditor(textarea) {
   part("syntax").addEventListener("change", chooseSyntax);
   part("format").addEventListener("click", () => {
     const insert = run("format");
-    if (insert !== undefined) editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert } });
+    if (insert === null) part("status").textContent = sayKept;
+    else if (insert !== undefined) editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert } });
   });
   label.removeAttribute("for");
   label.addEventListener("click", () => editor.focus());

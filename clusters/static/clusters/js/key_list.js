@@ -3,6 +3,8 @@
 const wideScreen = matchMedia("(min-width: 70rem)");
 // A search pauses after this many further matches.
 const MAX_NEW_ROWS = 100;
+// One transaction deletes them.
+const MAX_SELECTED = 128;
 
 const element = (id) => document.getElementById(id);
 const form = element("key-search");
@@ -81,7 +83,8 @@ element("key-split")?.addEventListener("click", (event) => {
   const link = target.closest("[data-key-link]");
   if (target.id === "search-stop") request.abort();
   if (target.matches("[data-select-all]")) {
-    for (const box of target.closest("table").querySelectorAll("[name=selected]")) box.checked = target.checked;
+    const boxes = target.closest("table").querySelectorAll("[name=selected]");
+    boxes.forEach((box, index) => (box.checked = target.checked && index < MAX_SELECTED));
   }
   if (link && pane.parentElement.dataset.paneUrl && wideScreen.matches && !(ctrlKey || metaKey || shiftKey)) {
     event.preventDefault();

@@ -27,10 +27,14 @@ function parseYaml(text) {
 
 function formatYaml(text) {
   const formatted = parseYaml(text).map((each) => each.toString({ lineWidth: 0 })).join("") || text;
+  // A template such as {{ name }} is valid YAML with another meaning.
+  const essence = (each) => each.replaceAll("{{", "\0").replace(/\s+/g, "");
+  if (essence(formatted) !== essence(text)) return null;
   return text.endsWith("\n") ? formatted : formatted.replace(/\n$/, "");
 }
 
-// Each function throws if the text is not valid.
+// Each function throws if the text is not valid. `format` returns null if it would change more
+// than whitespace.
 export const SYNTAXES = {
   json: { check: JSON.parse, format: formatJson },
   yaml: { check: parseYaml, format: formatYaml },
