@@ -206,6 +206,7 @@ def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_pat
     page.keyboard.type(",")
     click(page, "Save", "button")
     expect(page.locator("#invalid-syntax")).to_contain_text("line 4")
+    expect(page.locator("#editor-status")).to_contain_text("Not valid JSON")
     page.get_by_label("Value", exact=True).press("Control+End")
     page.keyboard.press("Backspace")
     click(page, "Save", "button")
@@ -248,6 +249,14 @@ def test_an_expired_login_loses_no_text(shop):
     click(page, "Save", "button")
     expect(page.get_by_text("The key is saved.")).to_be_visible()
     assert shop.values("/login/") == {b"/login/a": b"# note\na: no\nb:\n  - 010\n"}
+
+
+def test_typing_replaces_a_selection_beyond_the_visible_lines(shop):
+    shop.etcd.put("/long", "line\n" * 5000)
+    page = shop.open("edit/", key="/long")
+    page.locator(".cm-content").press("Control+a")
+    page.keyboard.type("ab")
+    expect(page.locator("#id_value")).to_have_value("ab")
 
 
 def test_format_leaves_a_template_alone(shop):

@@ -28,9 +28,17 @@ const theme = cm.EditorView.theme({
 
 // Left to the browser, dictated text loses line breaks, and replacing lines adds inline styles.
 const exactInput = cm.EditorView.domEventHandlers({
-  beforeinput({ inputType, data }, view) {
-    if (inputType !== "insertText" || !data || (view.state.selection.main.empty && !data.includes("\n"))) return false;
-    view.dispatch(view.state.replaceSelection(data), { userEvent: "input.type", scrollIntoView: true });
+  beforeinput(event, view) {
+    if (event.inputType !== "insertText" || !event.data) return false;
+    // The editor learns of a new selection only some time later.
+    const [range] = event.getTargetRanges();
+    const { from, to } = range
+      ? { from: view.posAtDOM(range.startContainer, range.startOffset), to: view.posAtDOM(range.endContainer, range.endOffset) }
+      : view.state.selection.main;
+    if (from === to && !event.data.includes("\n")) return false;
+    const insert = view.state.toText(event.data);
+    const selection = { anchor: from + insert.length };
+    view.dispatch({ changes: { from, to, insert }, selection, userEvent: "input.type", scrollIntoView: true });
     return true;
   },
 });
