@@ -13,8 +13,10 @@ from django.db import connection
 
 from clusters.actions.alerts import evaluation
 from clusters.actions.alerts.database_down import DatabaseAlert
+from clusters.actions.automatic_maintenance import start_due_defragmentation
 from clusters.actions.notifications.heartbeat import request_heartbeat
 from clusters.actions.outages import check_broker
+from clusters.actions.rollouts import runner
 from clusters.core.alerts.panel_outages import CHECK_SECONDS
 from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
@@ -55,6 +57,19 @@ def create_jobs() -> list[Job]:
         Job("heartbeat-url", 5.0, partial(request_heartbeat, send)),
         Job("broker-check", CHECK_SECONDS, partial(_run_and_close, check_broker)),
         Job("database-check", CHECK_SECONDS, partial(_run_and_close, database.check)),
+        # Both wait for health checks, each for at most 10 seconds.
+        Job(
+            "rollouts",
+            runner.TICK_SECONDS,
+            partial(_run_and_close, runner.advance_rollouts),
+            math.inf,
+        ),
+        Job(
+            "defragmentation",
+            10.0,
+            partial(_run_and_close, start_due_defragmentation),
+            math.inf,
+        ),
         # Each send has a deadline of its own.
         Job(
             "database-alert",

@@ -39,7 +39,7 @@ _NAMES = {
     "scenarios/machines": """
         create exports guide renewal site systemd tls_create tunnels
     """,
-    "scenarios/members": "changes container_settings keys logs upgrade",
+    "scenarios/members": "changes container_settings keys logs rollouts upgrade",
     "scenarios/provisioning": "future_release newest_engine pull",
     "scenarios/tls": """
         authentication client_certificates create etcdctl exports renewal

@@ -51,7 +51,8 @@ class Policy(Enum):
     CHANGE_MANAGED_CLUSTER = AccessLevel.CHANGE, TokenScope.CLUSTER, True
     CHANGE_OPERATION = AccessLevel.CHANGE, TokenScope.OPERATION
     CHANGE_SNAPSHOT = AccessLevel.CHANGE, TokenScope.SNAPSHOT
-    CHANGE_SILENCE = AccessLevel.CHANGE, TokenScope.FILTERED
+    # The action checks a limited token's clusters itself.
+    CHANGE_FILTERED = AccessLevel.CHANGE, TokenScope.FILTERED
     VIEW_CLUSTER = AccessLevel.VIEW, TokenScope.CLUSTER
     READ_LOGS = AccessLevel.READ_LOGS, TokenScope.CLUSTER, True
     READ_VALUES = AccessLevel.READ_VALUES, TokenScope.CLUSTER

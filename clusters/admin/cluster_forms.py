@@ -99,6 +99,7 @@ class ClusterCreateForm(ActionForm):
         for name in ("name", "size", "bootstrap"):
             self.fields[name].required = True
         self.fields["size"].initial = CLUSTER_FIELDS["size"].default
+        self.fields["auto_defragment"].initial = True
         self.fields["bind_address"].initial = CLUSTER_FIELDS["bind_address"].default
         self.fields["bootstrap"] = _choice_field(CLUSTER_FIELDS["bootstrap"])
         self.fields["accept"] = AcceptField(

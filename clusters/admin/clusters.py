@@ -58,6 +58,7 @@ _CREATE_FIELDSETS = (
                 "cpus",
                 "labels",
                 "network",
+                "auto_defragment",
                 "keep_on_failure",
             ),
         },

@@ -92,6 +92,7 @@ class ClusterRequest:
     raise_revision: bool = False
     # Use the CAs of the snapshot's cluster, from a backup destination.
     keeps_cas: bool = False
+    auto_defragment: bool = False
     tls: bool = False
     server_names: tuple[str, ...] = ()
     ca_certificate: str = field(default="", repr=False)
@@ -112,6 +113,7 @@ class ClusterRequest:
             "snapshot",
             "raise_revision",
             "keeps_cas",
+            "auto_defragment",
             "tls",
             "server_names",
             "ca_certificate",

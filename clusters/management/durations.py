@@ -38,6 +38,12 @@ def days(text: str) -> int:
     return count
 
 
+def whole_seconds(text: str) -> int:
+    if (count := parse_duration(text, SECOND)) is None:
+        raise ArgumentTypeError(_("Use seconds, or a duration such as 5m."))
+    return count
+
+
 def seconds(text: str) -> float:
     try:
         return float(text)

@@ -22,6 +22,7 @@ from clusters.models.external import ExternalCluster
 from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
+from clusters.models.maintenance import AutoDefragmentation, MaintenanceWindow
 from clusters.models.maintenance_change import MaintenanceChange
 from clusters.models.member_log import MemberLog
 from clusters.models.metrics import MetricChunk, MetricScrape
@@ -31,6 +32,7 @@ from clusters.models.operation import Operation
 from clusters.models.outage import Outage
 from clusters.models.revision_time import RevisionTime
 from clusters.models.roles import Restriction
+from clusters.models.rollout import Rollout, RolloutTurn
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
 from clusters.models.space_sample import SpaceSample
@@ -48,6 +50,7 @@ __all__ = [
     "AuditEntry",
     "AuthEvent",
     "AuthObservation",
+    "AutoDefragmentation",
     "CertificateAuthority",
     "ChangeRecorder",
     "ChangeSegment",
@@ -69,6 +72,7 @@ __all__ = [
     "KeyCopy",
     "LoginTrial",
     "MaintenanceChange",
+    "MaintenanceWindow",
     "Member",
     "MemberCertificate",
     "MemberLog",
@@ -82,6 +86,8 @@ __all__ = [
     "PortLease",
     "Restriction",
     "RevisionTime",
+    "Rollout",
+    "RolloutTurn",
     "Silence",
     "Snapshot",
     "SnapshotSchedule",

@@ -13,6 +13,7 @@ from clusters.core.etcd.releases import Version, get_advisories
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.reconfiguration.upgrades import is_behind
 from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.core.tls_state import TlsState
@@ -82,6 +83,10 @@ class ClusterRow:
     server_names: tuple[str, ...] = ()
     is_managed: bool = True
     unchecked: int = 0
+
+    @property
+    def can_upgrade(self) -> bool:
+        return self.is_managed and is_behind(self.version)
 
     @property
     def tls_label(self) -> str:

@@ -15,10 +15,14 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.models import Cluster
 from clusters.models.external_rules import require_managed
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.compose.yaml_io import dump_compose
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.rollouts.definitions import export_definition
 from clusters.queries.texts import translate
 
+# Unlike FORMATS, it is for a panel.
+DEFINITION = "definition"
 # Fallback for clusters without a domain; nobody can register names under it.
 _DOMAIN = "internal"
 # Comment width, so that comments fit in the file preview.
@@ -58,8 +62,11 @@ class Export:
 
 
 def export_cluster(name: str, format_name: str) -> Export:
-    """Export the cluster as `compose`, `commands`, `systemd` or `zone`."""
+    """Export the cluster in one of FORMATS, or as its DEFINITION."""
     require_managed(name)
+    if format_name == DEFINITION:
+        file = (f"{name}.yaml", export_definition(find_cluster(name).name))
+        return Export(format=format_name, media="application/yaml", files=(file,))
     if format_name not in FORMATS:
         text = say("Choose one of: {names}.", names=", ".join(FORMATS))
         raise SpecError([Problem(field="format", code="format_unknown", text=text)])

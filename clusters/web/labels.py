@@ -213,6 +213,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "can_return": _("members that still have their data cannot rejoin"),
     "exceeds_quota": _("the restored cluster refuses writes"),
     "keys_of_other_cluster": _("the keys come from another cluster"),
+    "shrinks": _("members are removed"),
+    "disk_space_unknown": _("defragmenting can fill a disk"),
     "empty_values": _("the values of existing keys are erased"),
     "invalid_syntax": _("the value is no longer valid JSON or YAML"),
     "kubernetes_keys": _("Kubernetes objects are written without the API server"),

@@ -41,7 +41,9 @@ _NAV_SECTIONS = {
     **dict.fromkeys(("hosts", "add-host", "stores", "tokens"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "alerts": "alerts",
-    **dict.fromkeys(("operations", "audit"), "activity"),
+    **dict.fromkeys(
+        ("operations", "rollouts", "maintenance-window", "audit"), "activity"
+    ),
     **dict.fromkeys(("users", "channels"), "settings"),
 }
 

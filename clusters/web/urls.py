@@ -22,6 +22,7 @@ from clusters.web.backups import (
 )
 from clusters.web.clusters import (
     adoption,
+    automatic_maintenance,
     certificates,
     checkup,
     credentials,
@@ -43,6 +44,7 @@ from clusters.web.members import changes
 from clusters.web.notifications import urls as notifications
 from clusters.web.old_paths import old_paths
 from clusters.web.provisioning import create_cluster
+from clusters.web.rollouts import pages as rollouts
 
 urlpatterns = [
     path("", overview.cluster_list, name="clusters"),
@@ -263,4 +265,5 @@ urlpatterns = [
         name="operation_dismiss",
     ),
 ]
+urlpatterns += [*rollouts.routes(), *automatic_maintenance.routes()]
 urlpatterns += old_paths(urlpatterns)

@@ -13,6 +13,7 @@ from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     alerts,
+    apply,
     backups,
     change_log,
     connect,
@@ -69,6 +70,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "health": health.measure,
     "metrics": metrics.measure,
     "keys": keys.measure,
+    "apply": apply.measure,
     "key-scan": key_scan.measure,
     "key-restore": key_restore.measure,
     "log-writing": change_log.measure_writing,

@@ -36,7 +36,7 @@ ODD_NAMES = ("CP-1.example.com", 'x/y <b id="planted">{name}%s', "twin", "twin",
 # What follows the cluster's name in the routes that apply to every external cluster.
 ALLOWED_PATHS = re.compile(
     r"|(members|backups|security|activity|settings|space|maintenance|accept-id)/"
-    r"|restore-keys/.*|restore-window/|changes/"
+    r"|restore-keys/.*|restore-window/|changes/|maintenance-window/|auto-defragment/"
     r"|(metrics|delete|disconnect|connection|snapshots|checkup|check-up)/.*"
 )
 # These need a worker, or the permission to write keys; tests/api/test_keys.py and

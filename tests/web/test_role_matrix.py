@@ -43,6 +43,7 @@ SAMPLES = {
     "operation_id": SAMPLE_UUID,
     "check_id": SAMPLE_UUID,
     "run_id": SAMPLE_UUID,
+    "rollout_id": SAMPLE_UUID,
     "token_id": SAMPLE_UUID,
     "channel_id": SAMPLE_UUID,
     "channel": "on-call",
@@ -156,6 +157,36 @@ MATRIX = {
             "delete-selected",
             "import/<slug:file_id>",
         )
+    },
+    "rollouts/": READ,
+    "rollouts/upgrade/": FORM,
+    "rollouts/<uuid:rollout_id>/": {"get": VIEWER, "post": OPERATOR},
+    "maintenance-window/": FORM,
+    "clusters/<slug:name>/maintenance-window/": FORM,
+    "clusters/<slug:name>/auto-defragment/": FORM,
+    "api/v1/apply/": {
+        "post": Probe(
+            OPERATOR, {"clusters": [{"name": "a", "snapshots": {"hours": 5}}]}
+        )
+    },
+    "api/v1/apply/schema/": READ,
+    "api/v1/upgrades/": {"post": Probe(OPERATOR, {"clusters": ["a"]})},
+    "api/v1/rollouts/": READ,
+    "api/v1/rollouts/<uuid:rollout_id>/": {
+        "get": VIEWER,
+        "post": Probe(OPERATOR, {"command": "pause"}),
+    },
+    **{
+        f"api/v1/{owner}maintenance-window/": {
+            "get": VIEWER,
+            "put": Probe(OPERATOR, {"start": "1:00", "end": "2:00"}),
+            "delete": OPERATOR,
+        }
+        for owner in ("", "clusters/<str:name>/")
+    },
+    "api/v1/clusters/<str:name>/auto-defragment/": {
+        "get": VIEWER,
+        "put": Probe(OPERATOR, {"enabled": False}),
     },
     "clusters/<slug:name>/keys/pane/": {"get": OPERATOR},
     "clusters/<slug:name>/keys/search/": {

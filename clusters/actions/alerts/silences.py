@@ -24,7 +24,7 @@ from clusters.queries.hosts.status import find_host
 Found = TypeVar("Found")
 
 
-@atomic_action("silence.create", Policy.CHANGE_SILENCE, subjects.silence)
+@atomic_action("silence.create", Policy.CHANGE_FILTERED, subjects.silence)
 def create_silence(  # noqa: PLR0913 (the fields of a silence)
     actor: Actor,
     *,
@@ -60,7 +60,7 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
     return silence
 
 
-@atomic_action("silence.expire", Policy.CHANGE_SILENCE, subjects.silence)
+@atomic_action("silence.expire", Policy.CHANGE_FILTERED, subjects.silence)
 def expire_silence(actor: Actor, silence_id: uuid.UUID) -> None:
     """End an active or scheduled silence now. Idempotent."""
     silence = silence_row(silence_id, scope=actor.scope)

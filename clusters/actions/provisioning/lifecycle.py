@@ -36,6 +36,7 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec, SafetySnapshot
 from clusters.core.text import say
 from clusters.models import (
+    AutoDefragmentation,
     Cluster,
     Host,
     Member,
@@ -232,6 +233,11 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
     )
     if not spec.serves:  # discovery data is short-lived: no backups
         SnapshotSchedule.objects.create(cluster=cluster)
+    if request.auto_defragment:
+        AutoDefragmentation.objects.create(
+            cluster=cluster,
+            accepts_unknown_disk=AutoDefragmentation.DISK_UNKNOWN in request.accept,
+        )
     if spec.serves:
         Store.objects.create(
             name=spec.name,

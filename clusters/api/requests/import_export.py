@@ -7,14 +7,14 @@ from clusters.api.requests.base import flag_parameter, optional_list, optional_t
 from clusters.core.compose.tokens import TokenChoice
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE
-from clusters.queries.exports import FORMATS
+from clusters.queries.exports import DEFINITION, FORMATS
 
 
 class ExportQuery(StrictSerializer):
     """The export format."""
 
     format = serializers.ChoiceField(
-        choices=FORMATS,
+        choices=(*FORMATS, DEFINITION),
         default="compose",
         help_text="Compose file, shell commands, systemd units or DNS records.",
     )

@@ -8,6 +8,8 @@ from clusters.core.text import NOTHING, Text, say
 # The first releases that cannot corrupt a member that receives a snapshot from the
 # leader while it is being defragmented.
 _FIXES = (Version(3, 4, 38), Version(3, 5, 23), Version(3, 6, 5))
+# Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
+DISK_FACTOR = 1.1
 
 
 def missing_fix(version: Version) -> Version | None:

@@ -293,6 +293,12 @@ CLUSTER_FIELDS = _table(
     _NETWORK,
     _ACCEPT,
     RequestField(
+        name="auto_defragment",
+        label=say("Defragment when needed"),
+        help=say("One member at a time, once 45 percent of 100 MB or more is unused."),
+        kind=FieldKind.FLAG,
+    ),
+    RequestField(
         name="keep_on_failure",
         label=say("Keep everything if creation fails"),
         help=say("For debugging. Otherwise a failed create is rolled back."),

@@ -68,6 +68,11 @@ def default_upgrade_target(current: str) -> str:
     return hops[0].version if hops else current
 
 
+def is_behind(current: str) -> bool:
+    """Return whether the panel knows a newer release."""
+    return default_upgrade_target(current) != current
+
+
 def default_downgrade_target(current: str) -> str:
     """Return the newest patch of the previous minor version, or else `current`."""
     version = Version.parse(current)

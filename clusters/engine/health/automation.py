@@ -16,7 +16,14 @@ from clusters.core.spec import ClusterSpec, OldData
 from clusters.core.text import say
 from clusters.engine.hosts import left_behind
 from clusters.engine.hosts.volume_data import has_formed
-from clusters.models import Cluster, Event, Host, Observation, Operation
+from clusters.models import (
+    Cluster,
+    Event,
+    Host,
+    MaintenanceWindow,
+    Observation,
+    Operation,
+)
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind, Via
 
@@ -98,12 +105,14 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
 def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
     """Free database space every `free_space_days`, if set and all members serve.
 
-    A manual run restarts the interval.
+    It waits for the maintenance window. A manual run restarts the interval.
     """
     days = cluster.free_space_days
     if days is None or cluster.created_at > timezone.now() - timedelta(days=days):
         return False
     if _started_recently(cluster, OperationKind.FREE_SPACE, timedelta(days=days)):
+        return False
+    if MaintenanceWindow.find_delay(cluster.pk):
         return False
     observations = Observation.objects.filter(member__cluster=cluster).select_related(
         "member"

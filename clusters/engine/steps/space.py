@@ -3,18 +3,19 @@
 from dataclasses import dataclass
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.defragmentation import DISK_FACTOR
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import say
 from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
 from clusters.etcd.maintenance import Maintenance
+from clusters.models.operation import Operation, OperationKind, Via
 
-# Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
-_DISK_FACTOR = 1.1
 # For this long after a compaction, a member may still report its old size in use.
 SETTLE_SECONDS = 3.0
 # A busy disk delays the answer, and a missing answer fails the operation.
@@ -86,7 +87,7 @@ class Defragment(StepHandler):
                 advice=repair_first(job.spec),
             )
         if "size_before" not in job.scratch:
-            return _check_disk_space(job, observed)
+            return _check_other_members(job) or _check_disk_space(job, observed)
         before, size = int(job.scratch["size_before"]), observed.report.db_size
         sizes = {"size": format_in_unit(size, before), "unit": get_unit_name(before)}
         if size >= before:
@@ -108,8 +109,22 @@ class Defragment(StepHandler):
         job.scratch["size_before"] = str(observed.report.db_size)
 
 
+def _check_other_members(job: Job) -> Outcome | None:
+    """Let no automatic defragmentation block a member while another does not serve."""
+    automatic = Operation.objects.filter(kind=OperationKind.DEFRAGMENT, via=Via.PANEL)
+    if not automatic.filter(pk=job.operation).exists():
+        return None
+    reports = probe_members(job.spec, job.backends, PROBE_SECONDS)
+    if not (down := [name for name, report in reports.items() if not report.serves]):
+        return None
+    reason = say("{name} is not serving.", name=", ".join(down))
+    if job.waited < PROBE_SECONDS:  # the previous member may be catching up
+        return NotYet(why=reason, retry_in=0.2)
+    return Failed(code="member_down", why=reason, advice=repair_first(job.spec))
+
+
 def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
-    needed = int(observed.report.db_size_in_use * _DISK_FACTOR)
+    needed = int(observed.report.db_size_in_use * DISK_FACTOR)
     if observed.disk_free is None or observed.disk_free >= needed:
         return None
     reason = say(

@@ -12,7 +12,7 @@ from clusters.actions.tls.key_export import export_keys
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
-from clusters.queries.exports import FORMATS, export_cluster
+from clusters.queries.exports import DEFINITION, FORMATS, export_cluster
 
 
 class Command(PanelCommand):
@@ -27,7 +27,10 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
         parser.add_argument(
-            "--format", default=FORMATS[0], metavar="FORM", help=choices_help(FORMATS)
+            "--format",
+            default=FORMATS[0],
+            metavar="FORM",
+            help=choices_help((*FORMATS, DEFINITION)),
         )
         parser.add_argument(
             "--to",

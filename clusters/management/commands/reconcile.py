@@ -10,6 +10,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.actions.automatic_maintenance import start_due_defragmentation
+from clusters.actions.rollouts.runner import advance_rollouts
 from clusters.management.base import ExitCode, PanelCommand
 
 PAUSE_SECONDS = 1.0
@@ -46,6 +48,8 @@ class Command(PanelCommand):
     def _once(
         self, args: Namespace, should_stop: Callable[[], bool], *, quiet: bool
     ) -> int:
+        advance_rollouts()
+        start_due_defragmentation()
         advanced = actions.reconcile_once(should_stop, background_copies=args.forever)
         if args.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)

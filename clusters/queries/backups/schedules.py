@@ -1,7 +1,7 @@
 """A cluster's snapshot schedule and retention, and previews of changes."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 
 from django.utils import timezone
@@ -63,7 +63,24 @@ def snapshot_schedule(name: str) -> ScheduleView:
 
 def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
     """Return the schedule with `changes` applied, without saving it."""
-    current = snapshot_schedule(name)
+    found = _with_changes(snapshot_schedule(name), changes)
+    if found.problems or found.hours is None:
+        return found
+    rule = RetentionRule(hourly=found.hourly, daily=found.daily, weekly=found.weekly)
+    going = _snapshots_to_delete(name, rule)
+    return replace(found, going=going, problems=tuple(_deletion_warnings(going)))
+
+
+def schedule_problems(changes: Mapping[str, int | None]) -> tuple[Problem, ...]:
+    """Validate changes to the schedule that a new cluster will get."""
+    return _with_changes(
+        ScheduleView(hours=1, **asdict(RetentionRule())), changes
+    ).problems
+
+
+def _with_changes(
+    current: ScheduleView, changes: Mapping[str, int | None]
+) -> ScheduleView:
     hours = changes.get("hours", current.hours or 1)
     rule = RetentionRule(
         hourly=_value_or_current(changes, "hourly", current.hourly),
@@ -75,7 +92,6 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
         changes, "continuous", current.continuous and bool(hours)
     )
     problems = (*_problems(hours, rule), *_window_problems(hours, window, continuous))
-    to_delete = () if problems or hours is None else _snapshots_to_delete(name, rule)
     return ScheduleView(
         hours=hours,
         hourly=rule.hourly,
@@ -83,8 +99,7 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
         weekly=rule.weekly,
         continuous=bool(continuous),
         window_hours=window,
-        going=to_delete,
-        problems=problems or tuple(_deletion_warnings(to_delete)),
+        problems=problems,
     )
 
 

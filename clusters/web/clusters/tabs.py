@@ -14,7 +14,7 @@ from django.views.decorators.http import require_safe
 from clusters import queries
 from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
-from clusters.queries import ClusterPage, OperationProgress
+from clusters.queries import ClusterPage, OperationProgress, maintenance
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands, panel_commands
 from clusters.queries.exports import FORMATS
@@ -184,6 +184,10 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
 def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "formats": FORMATS,
+        "defragmentation": maintenance.auto_defragmentation(cluster.name),
+        "window": maintenance.maintenance_window(cluster.name),
+        "scheduled_run": cluster.free_space_days
+        and maintenance.next_scheduled_run(cluster.name),
         "allows_key_writes": cluster.external and key_writes_view(cluster.name).allowed,
         "waits": _choices(_REPLACE_AFTER_MINUTES, cluster.replace_after),
         "days": _choices(_DEFRAGMENT_EVERY_DAYS, cluster.free_space_days),

@@ -31,6 +31,7 @@ _TLS_SETTINGS = ("server_names", *CA_FIELDS)
 # The fields that are always visible; the rest are in a collapsed section.
 _BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept", "tls", *_TLS_SETTINGS})
 PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
+PRESELECTED["auto_defragment"] = "on"
 _INITIAL_VALUES = {
     **PRESELECTED,
     "bootstrap": BootstrapMode.STATIC.value,

@@ -25,6 +25,7 @@ VIEWER_ACTIONS = {
     *("check_destination", "check_host", "check_store"),
     *("new_api_token", "read_auth", "revoke_api_token", "start_check"),
     *("get_identity", "list_api_tokens", "find_api_token", "preview_restore_in_place"),
+    "preview_apply",
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
 }
@@ -43,6 +44,17 @@ MODULE_ACTIONS = {
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
+    "automatic_maintenance": (
+        "set_window",
+        "set_default_window",
+        "set_auto_defragmentation",
+    ),
+    "rollouts.requests": (
+        "apply_file",
+        "upgrade_clusters",
+        "control_rollout",
+        "preview_apply",
+    ),
     "keyspace.export": ("export_prefix",),
     "keyspace.imports": ("preview_import", "import_keys"),
     "keyspace.search": ("search_values",),
@@ -103,6 +115,14 @@ HELPERS = {
     *("DEFAULT_DAYS", "DEFAULT_ROLE", "MAX_CLUSTERS"),
     *("KeyWatcher", "find_authorized"),  # both check the role
     "search_keys",  # checks the role, or calls `search_values`
+    *(
+        "automatic_maintenance",
+        "WindowRequest",
+        "RolloutPlan",
+        "COMMANDS",
+        "OBSERVE_SECONDS",
+    ),
+    *("advance_rollouts", "start_due_defragmentation"),  # for the local `reconcile`
     "find_repeated_copy",  # only the actor's own operation
     *("IncomingKeys", "discard_file"),  # only for a file that the actor has staged
     # Logging in; tests/web/accounts/ checks who may call them

@@ -29,6 +29,7 @@ from clusters.models import (
     Place,
     PlaceCopy,
     RevisionTime,
+    Rollout,
     Snapshot,
     StepRecord,
 )
@@ -82,6 +83,10 @@ def answer_for_the_worker(monkeypatch):
 
 def _cluster():
     return Cluster.objects.get(name="a")
+
+
+def _rollout(_values):
+    Rollout.objects.create(pk=SAMPLE_UUID, kind=Rollout.APPLY)
 
 
 def _staged(_values):
@@ -222,6 +227,10 @@ SUCCESSES = {
     r"clusters/.*/(maintenance|keys/writes)/": Success(_external, {"allowed": "on"}),
     r"api/.*/(maintenance|keys/writes)/": Success(_external),
     r"clusters/.*/keys/(edit|delete|delete-prefix)/": Success(query="?key=a&prefix=a"),
+    r".*rollouts/<.*": Success(_rollout),
+    r"rollouts/upgrade/": Success(query="?cluster=a"),
+    r"(clusters/.*/)?maintenance-window/": Success(body={"start": "1", "end": "2"}),
+    r"clusters/.*/auto-defragment/": Success(body={"accept": "disk_space_unknown"}),
     r".*/keys/search/": Success(body={"value": CANARY}),
     r".*/keys/delete-selected/": Success(body={"selected": "1:a", "confirm": ""}),
     r"api/.*/keys/import/": Success(body={"a": CANARY}),

@@ -9,7 +9,7 @@ from clusters.core.alerts.conditions import Absence, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.models import Cluster, Operation, RolloutTurn, Snapshot
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import (
     ACTIVE_STATES,
@@ -19,6 +19,7 @@ from clusters.models.operation import (
     OperationState,
     Via,
 )
+from clusters.models.rollout import RolloutState
 from clusters.queries.alerts.conditions.context import Context, cluster_condition
 
 _FAILED, _PAUSED, _VERIFICATION = RULES = (
@@ -38,6 +39,35 @@ def find_operation_conditions(context: Context) -> None:
             _report_verification(context, failed, cluster)
         else:
             _report_failure(context, failed, cluster)
+    for turn in _stopped_rollouts():
+        _report_rollout(context, turn)
+
+
+@compiled_once
+def _stopped_rollouts() -> QuerySet[RolloutTurn]:
+    """Return the failed turns, unless canceled or followed by another rollout."""
+    later = RolloutTurn.objects.filter(
+        cluster_name=OuterRef("cluster_name"), pk__gt=OuterRef("pk")
+    )
+    failed = RolloutState.FAILED
+    rows = RolloutTurn.objects.filter(
+        ~Exists(later), state=failed, rollout__state=failed
+    )
+    return rows.select_related("rollout")
+
+
+def _report_rollout(context: Context, turn: RolloutTurn) -> None:
+    name, why = turn.cluster_name, Text.from_json(turn.rollout.message)
+    condition = Condition(
+        rule=_FAILED,
+        key=f"{name}:rollout",
+        subject=name,
+        clusters={str(turn.cluster_uuid): name} if turn.cluster_uuid else {},
+        cause=say("A rollout failed. {why}", why=why),
+        next_step=say("Fix the cause and request it again, or dismiss the rollout."),
+        path=f"/rollouts/{turn.rollout_id}/",
+    )
+    context.findings.add(condition)
 
 
 def _key(operation: Operation) -> str:

@@ -1,0 +1,1 @@
+"""Start, control and advance rollouts."""

@@ -1,0 +1,215 @@
+"""Preview, start, pause and cancel rollouts."""
+
+import uuid
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from django.db import IntegrityError, transaction
+from django.db.models.functions import Now
+
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.audit import record
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import (
+    AccessLevel,
+    Actor,
+    authorize,
+    limited_token_error,
+)
+from clusters.core.errors import ConflictError, Problem, field_error
+from clusters.core.etcd.releases import NEWEST
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.rollouts.fields import MAX_CLUSTERS
+from clusters.core.rollouts.file import Definition, read_definitions
+from clusters.core.text import say
+from clusters.models import Cluster, Rollout, RolloutTurn
+from clusters.models.panel_state import require_active_panel
+from clusters.models.rollout import OPEN_STATES, RolloutState
+from clusters.queries.rollouts.plan import ClusterPlan, plan_definitions
+from clusters.queries.rollouts.views import (
+    ClusterPlanView,
+    collect_problems,
+    describe_plans,
+    find_rollout,
+)
+
+OBSERVE_SECONDS = 300
+MAX_OBSERVE_SECONDS = 7 * 86_400
+# Each command's state, and the states from which it leads there
+COMMANDS = {
+    "pause": (RolloutState.PAUSED, (RolloutState.RUNNING,)),
+    "resume": (RolloutState.RUNNING, (RolloutState.PAUSED,)),
+    "cancel": (RolloutState.CANCELLED, (*OPEN_STATES, RolloutState.FAILED)),
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UpgradeRequest:
+    """The clusters to upgrade, in order. Without a `version`, to the newest."""
+
+    clusters: Sequence[str]
+    version: str = ""
+    observe_seconds: int = OBSERVE_SECONDS
+    in_window: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RolloutPlan:
+    """The clusters that differ. `rollout` is set once their changes have started.
+
+    `problems` are the errors, and the warnings that were not accepted.
+    """
+
+    clusters: tuple[ClusterPlanView, ...]
+    unchanged: int
+    problems: tuple[Problem, ...] = ()
+    rollout: uuid.UUID | None = None
+
+
+def preview_apply(
+    actor: Actor, content: bytes, accept: Sequence[str] = ()
+) -> RolloutPlan:
+    """Compare a file with the clusters. Viewers may, so that CI can check for drift."""
+    authorize(actor, AccessLevel.VIEW)
+    return _describe(_plan(actor, read_definitions(content)), accept)
+
+
+@action("rollout.apply", Policy.CHANGE_FILTERED)
+def apply_file(actor: Actor, content: bytes, accept: Sequence[str] = ()) -> RolloutPlan:
+    """Start the changes that a file calls for, if any; all are validated first."""
+    plans = _plan(actor, read_definitions(content))
+    return _start(actor, Rollout(kind=Rollout.APPLY), plans, accept)
+
+
+def preview_upgrades(
+    actor: Actor, request: UpgradeRequest, accept: Sequence[str] = ()
+) -> RolloutPlan:
+    authorize(actor, AccessLevel.VIEW)
+    return _describe(_plan_upgrades(actor, request), accept)
+
+
+@action("rollout.upgrade", Policy.CHANGE_FILTERED)
+def upgrade_clusters(
+    actor: Actor, request: UpgradeRequest, accept: Sequence[str] = ()
+) -> RolloutPlan:
+    """Upgrade the clusters in turn, each over as many minor versions as it needs."""
+    rollout = Rollout(
+        kind=Rollout.UPGRADE,
+        observe_seconds=request.observe_seconds,
+        in_window=request.in_window,
+    )
+    return _start(actor, rollout, _plan_upgrades(actor, request), accept)
+
+
+@action(
+    lambda given: f"rollout.{given['command']}",
+    Policy.CHANGE_FILTERED,
+    target="rollout_id",
+)
+def control_rollout(actor: Actor, rollout_id: uuid.UUID, command: str) -> None:
+    """Pause, resume or cancel. A running operation continues in each case.
+
+    Canceling a failed rollout ends its alert.
+    """
+    row, (state, sources) = find_rollout(rollout_id, actor.scope), COMMANDS[command]
+    with transaction.atomic():
+        if not Rollout.objects.filter(pk=row.pk, state__in=(state, *sources)).update(
+            state=state
+        ):
+            text = say("The rollout has already ended: {state}.", state=row.state)
+            raise ConflictError(text, code="rollout_over")
+        if state == RolloutState.CANCELLED:
+            row.turns.filter(state__in=OPEN_STATES).update(state=state)
+            Rollout.objects.filter(pk=row.pk, finished_at=None).update(
+                finished_at=Now(), message={}
+            )
+        record(actor, target=str(row.pk))
+
+
+def _plan_upgrades(actor: Actor, request: UpgradeRequest) -> list[ClusterPlan]:
+    names = list(dict.fromkeys(request.clusters))
+    if not 1 <= len(names) <= MAX_CLUSTERS:
+        text = say("Choose from 1 to {most} clusters.", most=MAX_CLUSTERS)
+        raise field_error("clusters", "required", text)
+    if not 0 <= request.observe_seconds <= MAX_OBSERVE_SECONDS:
+        raise field_error("observe_seconds", "out_of_range", say("Use at most 7 days."))
+    version = request.version or f"{NEWEST.major}.{NEWEST.minor}"
+    return _plan(actor, [{"name": n, "version": version} for n in names], creates=False)
+
+
+def _plan(
+    actor: Actor, definitions: Sequence[Definition], *, creates: bool = True
+) -> list[ClusterPlan]:
+    if actor.is_cluster_limited:
+        visible = actor.scope.filter(Cluster.objects.all(), "pk").values_list(
+            "name", flat=True
+        )
+        if not {each["name"] for each in definitions} <= set(visible):
+            raise limited_token_error()
+    return plan_definitions(definitions, creates=creates)
+
+
+def _describe(
+    plans: Sequence[ClusterPlan],
+    accept: Sequence[str],
+    rollout: uuid.UUID | None = None,
+) -> RolloutPlan:
+    clusters = describe_plans(plans)
+    problems = (
+        ()
+        if rollout
+        else unaccepted_problems(collect_problems(plans), accept, strict=True)
+    )
+    unchanged = sum(not (p.changes or p.differences or p.problems) for p in plans)
+    return RolloutPlan(
+        clusters=clusters, unchanged=unchanged, problems=problems, rollout=rollout
+    )
+
+
+def _start(
+    actor: Actor, rollout: Rollout, plans: Sequence[ClusterPlan], accept: Sequence[str]
+) -> RolloutPlan:
+    _require_no_rollout(plans)
+    require_accepted(actor, collect_problems(plans), accept)
+    if not (changing := [plan for plan in plans if plan.changes]):
+        record(actor, new={"clusters": 0})
+        return _describe(plans, accept)
+    rollout.accept, rollout.epoch = list(accept), require_active_panel().epoch
+    rollout.actor, rollout.actor_name, rollout.via = actor.user, actor.name, actor.via
+    turns = [
+        RolloutTurn(
+            rollout=rollout,
+            cluster_name=plan.name,
+            cluster_uuid=plan.stored.cluster.pk if plan.stored else None,
+            expected=plan.stored.definition if plan.stored else {},
+            changes=plan.changes,
+        )
+        for plan in changing
+    ]
+    try:
+        with transaction.atomic():
+            rollout.save()
+            RolloutTurn.objects.bulk_create(turns)
+            record(
+                actor,
+                target=str(rollout.pk),
+                new={"clusters": len(turns), "accept": list(accept)},
+            )
+    except IntegrityError:
+        _require_no_rollout(plans)
+        raise
+    return _describe(plans, accept, rollout.pk)
+
+
+def _require_no_rollout(plans: Sequence[ClusterPlan]) -> None:
+    turns = RolloutTurn.objects.filter(state__in=OPEN_STATES)
+    if other := turns.filter(cluster_name__in=[plan.name for plan in plans]).first():
+        raise ConflictError(
+            say("{name} is part of another rollout.", name=other.cluster_name),
+            code="rollout_running",
+            advice=say(
+                "Wait for it, or cancel it: etcdpanel show-rollout {id}",
+                id=str(other.rollout_id),
+            ),
+            extra={"rollout": str(other.rollout_id)},
+        )

@@ -1,0 +1,1 @@
+"""Definitions of clusters in a file, and the changes that lead to them."""

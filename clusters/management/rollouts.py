@@ -1,0 +1,130 @@
+"""What the commands that start or follow a rollout share."""
+
+import time
+import uuid
+from argparse import Namespace
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.actions.rollouts.requests import RolloutPlan
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
+from clusters.management import durations
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.dry_runs import dry_run_exit_code, problems_json
+from clusters.management.prompts import add_accept, with_accepted_warnings
+from clusters.models.rollout import RolloutState
+from clusters.queries.codes import translate_code
+from clusters.queries.rollouts.views import RolloutView, rollout_view
+from clusters.queries.texts import translate
+
+_POLL_SECONDS = 0.5
+
+
+class RolloutCommand(PanelCommand):
+    """Prints a rollout; with `--wait`, until it ends or is paused."""
+
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.FILTERED
+
+    def add_wait_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "--wait",
+            action="store_true",
+            help=_("show the progress until the rollout ends"),
+        )
+        parser.add_argument(
+            "--timeout",
+            type=durations.seconds,
+            metavar="S",
+            help=_("maximum seconds to wait (default: no limit)"),
+        )
+
+    def add_start_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("print the plan and change nothing"),
+        )
+        add_accept(parser)
+        self.add_wait_arguments(parser)
+
+    def preview(self, args: Namespace, plan: RolloutPlan) -> ExitCode:
+        self._print_plan(args, plan)
+        return dry_run_exit_code(plan.problems)
+
+    def start(
+        self, args: Namespace, start: Callable[[Sequence[str]], RolloutPlan]
+    ) -> ExitCode:
+        plan = with_accepted_warnings(self, args, start, _("Do it anyway? [y/N] "))
+        is_followed = args.wait and plan.rollout is not None
+        if not (args.json and is_followed):
+            self._print_plan(args, plan)
+        return (
+            self.follow(args, plan.rollout)
+            if plan.rollout and is_followed
+            else ExitCode.DONE
+        )
+
+    def follow(self, args: Namespace, rollout_id: uuid.UUID) -> ExitCode:
+        began, shown = time.monotonic(), set[str]()
+        while True:
+            found = rollout_view(rollout_id, self.actor.scope)
+            lines = [
+                line
+                for line in _progress_lines(found, with_queued=not args.wait)
+                if line not in shown
+            ]
+            shown.update(lines)
+            for line in () if args.json else lines:
+                self.print_line(line)
+            is_late = (
+                args.timeout is not None and time.monotonic() - began > args.timeout
+            )
+            if not args.wait or is_late or found.state != RolloutState.RUNNING:
+                break
+            self.terminal.wait(_POLL_SECONDS)
+        if args.json:
+            self.print_json(asdict(found))
+        if not args.wait or found.state == RolloutState.SUCCEEDED:
+            return ExitCode.DONE
+        return ExitCode.FAILED if found.is_over else ExitCode.TIMED_OUT
+
+    def _print_plan(self, args: Namespace, plan: RolloutPlan) -> None:
+        if args.json:
+            problems = [
+                p | {"field": x.field}
+                for x in plan.problems
+                for p in problems_json([x])
+            ]
+            self.print_json(asdict(plan) | {"problems": problems})
+            return
+        for cluster in plan.clusters:
+            steps = (f"{n}. {c.title}" for n, c in enumerate(cluster.changes, 1))
+            self.print_line(cluster.name)
+            for line in (*cluster.differences, *steps, *cluster.notes):
+                self.print_line(f"  {line}")
+        for each in plan.problems:
+            self.print_line(f"{each.field}: {translate(each.text)}")
+            if each.can_accept:
+                self.print_line("  " + _("To accept it: --accept %s") % each.code)
+        counts = {"count": len(plan.clusters), "unchanged": plan.unchanged}
+        self.print_line(
+            _("Clusters that differ: %(count)s. Unchanged: %(unchanged)s.") % counts
+        )
+        if plan.rollout:
+            line = self.command_line("show_rollout", str(plan.rollout), "--wait")
+            self.print_line(_("Started. Follow it with: %s") % line)
+
+
+def _progress_lines(found: RolloutView, *, with_queued: bool) -> Iterator[str]:
+    for turn in found.clusters:
+        for change in turn.changes:
+            if with_queued or change.state != RolloutState.QUEUED:
+                yield f"{turn.name}: {change.title}: {translate_code(change.state)}"
+    if found.message:
+        yield found.message
+    yield _("Rollout: %s") % translate_code(found.state)

@@ -1,0 +1,1 @@
+"""Plan and show rollouts: sequences of operations on several clusters."""

@@ -1,0 +1,51 @@
+"""The definitions of stored clusters, in the fields of a file for `apply`."""
+
+from collections.abc import Collection
+from typing import Any, NamedTuple
+
+from django.db.models import Prefetch
+
+from clusters.core.rollouts.differences import describe_spec
+from clusters.core.rollouts.fields import SCHEDULE_FIELDS
+from clusters.core.spec import ClusterSpec
+from clusters.models import Cluster, Member
+
+
+class Stored(NamedTuple):
+    """A cluster with its spec and its definition."""
+
+    cluster: Cluster
+    spec: ClusterSpec
+    definition: dict[str, Any]
+
+
+def load_definitions(names: Collection[str]) -> dict[str, Stored]:
+    """Return those of the clusters that exist, with a fixed number of queries."""
+    rows = Cluster.objects.filter(name__in=names)
+    rows = rows.select_related("snapshot_schedule", "auto_defragmentation", "external")
+    members = Prefetch("members", Member.objects.select_related("host"))
+    return {row.name: _describe(row) for row in rows.prefetch_related(members)}
+
+
+def export_definition(name: str) -> str:
+    """Return a file that has the cluster's settings, without empty ones."""
+    import yaml
+
+    definition = load_definitions([name])[name].definition
+    fields = {
+        n: value for n, value in definition.items() if value or isinstance(value, bool)
+    }
+    return yaml.safe_dump({"clusters": [fields]}, sort_keys=False, allow_unicode=True)
+
+
+def _describe(cluster: Cluster) -> Stored:
+    spec = cluster.to_spec(cluster.members.all())
+    schedule = getattr(cluster, "snapshot_schedule", None)
+    snapshots = {"hours": None}
+    if schedule is not None:
+        snapshots = {name: getattr(schedule, name) for name in SCHEDULE_FIELDS}
+    more = {
+        "auto_defragment": hasattr(cluster, "auto_defragmentation"),
+        "snapshots": snapshots,
+    }
+    return Stored(cluster, spec, describe_spec(spec) | more)
