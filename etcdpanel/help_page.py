@@ -68,7 +68,8 @@ SUBJECTS = {
         *("panel", "takeover"),
     },
     _("Hosts and operations"): {
-        *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll")
+        *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll"),
+        "rollout",
     },
     _("Members"): {"member", "members", "leader", "resize", "spread", "logs"},
     _("Maintenance"): {
@@ -77,7 +78,7 @@ SUBJECTS = {
     },
     _("Clusters"): {
         *("cluster", "clusters", "credentials", "connection"),
-        *("checkup", "prometheus"),
+        *("checkup", "prometheus", "apply"),
     },
 }
 SUBJECT_ORDER = (

@@ -44,7 +44,7 @@ class MaintenanceWindow(models.Model):
         return min(rows, key=lambda row: bool(row.is_default), default=None)
 
     @classmethod
-    def find_delay(cls, cluster_id: uuid.UUID) -> datetime | None:
+    def find_next_opening(cls, cluster_id: uuid.UUID) -> datetime | None:
         """Return when the cluster's window opens; None if maintenance may start now."""
         window, now = cls.find(cluster_id), timezone.now()
         opens_at = window.find_next(now)[0] if window else now

@@ -66,8 +66,8 @@ class Rollout(models.Model):
 class RolloutTurn(models.Model):
     """The frozen changes of one cluster, of which the first `done` have ended.
 
-    `expected` is the cluster's definition when they were planned. `since` is when the
-    present wait for its health began, and `healthy_since` when its observation did.
+    `expected` is the cluster's definition before the next one. `since` is when the
+    current wait for its health began, and `healthy_since` when its observation did.
     """
 
     id = models.BigAutoField(primary_key=True)

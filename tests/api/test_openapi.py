@@ -157,6 +157,7 @@ READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/keys/",
     "/api/v1/clusters/{name}/keys/count/",
     "/api/v1/clusters/{name}/keys/diff/",
+    "/api/v1/clusters/{name}/keys/export/",
     "/api/v1/clusters/{name}/keys/history/",
     "/api/v1/clusters/{name}/keys/leases/",
     "/api/v1/clusters/{name}/keys/space/",

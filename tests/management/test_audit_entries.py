@@ -118,6 +118,7 @@ def _inputs(db, tmp_path, monkeypatch, settings):
     external.save()
     monkeypatch.chdir(tmp_path)
     (tmp_path / "keys.yaml").write_text(f"a: {CANARY}")
+    (tmp_path / "clusters.yaml").write_text("clusters: [name: b]")
     (tmp_path / "compose.yml").write_text(FILE)
     (tmp_path / "key.txt").write_text(CANARY)
     (tmp_path / "url.txt").write_text(f"http://127.0.0.1:9/other/{CANARY}")

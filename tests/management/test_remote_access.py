@@ -40,6 +40,7 @@ READS = {
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
     *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),
+    "show_rollout",
     "export_client_access",  # its action gives a viewer no certificate
 }
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
@@ -56,7 +57,8 @@ ADMIN = {
 FILTERED = {
     *("list_clusters", "list_operations", "list_snapshots", "export_prometheus"),
     *("list_alerts", "list_alert_rules", "list_silences", "silence_alerts"),
-    *("expire_silence", "whoami", "list_audit"),
+    *("expire_silence", "whoami", "list_audit", "set_maintenance_window"),
+    *("apply", "upgrade_clusters", "show_rollout", "control_rollout"),
 }
 REFUSAL_CODES = {"only_looks", "superuser_needed", "token_read_only", "token_limited"}
 

@@ -33,6 +33,11 @@ FILTERED = {
     "silence_alerts": ("--all --duration 1h --json", "token_limited"),
     "expire_silence": ("{silence_id} --json", "no_such_silence"),
     "export_prometheus": ("--to {folder}", "prometheus"),
+    "apply": ("{folder}/clusters.yaml --json", "token_limited"),
+    "upgrade_clusters": (f"{OTHER} --json", "token_limited"),
+    "show_rollout": ("--json", "[]"),
+    "control_rollout": ("{operation_id} pause --json", "no_such_rollout"),
+    "set_maintenance_window": ("--default --time 1-2 --json", "token_limited"),
 }
 PANEL_SUBJECTS = re.compile(
     r"(?<!etcd)_(user|role|host|channel|heartbeat|destination|place|store|ssh|secret)"
@@ -123,6 +128,7 @@ def test_a_read_only_token_runs_only_commands_that_view(admin, other):
 def test_output_has_nothing_of_another_cluster(admin, other, name, tmp_path):
     arguments, expected = FILTERED[name]
     arguments = arguments.format(**other.url_parameters, folder=tmp_path)
+    (tmp_path / "clusters.yaml").write_text(f"clusters: [name: {OTHER}]")
     silences = list(Silence.objects.values())
     output = run(token_actor(admin, clusters=[OWN]), name, arguments)
     assert expected in output

@@ -48,7 +48,7 @@ MAINTENANCE = re.compile(r"compact|defragment|clear.alarms|free.space(?!-days)|l
 ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore|take_over)_cluster"
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
-    r"|list_.*(?<!certificates)"
+    r"|set_maintenance_window|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|restore_commands|client_access)"
     r"|(export|import|copy)_keys"  # tests/engine/external/test_key_transfer.py
 )
@@ -169,6 +169,8 @@ def test_commands_are_refused_even_as_dry_runs(cluster, manage):  # noqa: F811
             done = manage(name, NAME, *arguments, "--json")
             codes[name] = (done.code, done.json()["code"])
     assert {"resize_cluster", "enable_auth", "compact_cluster"} <= codes.keys()
+    # A request for many clusters reports each refusal as a validation error.
+    assert codes.pop("upgrade_clusters") == (2, NOT_MANAGED)
     assert codes == {name: (3, expected_code(name)) for name in codes}
     assert stored_rows() == before
 

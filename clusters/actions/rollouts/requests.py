@@ -9,6 +9,7 @@ from django.db.models.functions import Now
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.lookup import require_current_definition
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     AccessLevel,
@@ -16,13 +17,20 @@ from clusters.actions.submission import (
     authorize,
     limited_token_error,
 )
-from clusters.core.errors import ConflictError, Problem, field_error
+from clusters.core.errors import (
+    ConflictError,
+    PanelError,
+    Problem,
+    field_error,
+    field_problem,
+)
 from clusters.core.etcd.releases import NEWEST
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.rollouts.fields import MAX_CLUSTERS
 from clusters.core.rollouts.file import Definition, read_definitions
 from clusters.core.text import say
 from clusters.models import Cluster, Rollout, RolloutTurn
+from clusters.models.operation import OperationKind
 from clusters.models.panel_state import require_active_panel
 from clusters.models.rollout import OPEN_STATES, RolloutState
 from clusters.queries.rollouts.plan import ClusterPlan, plan_definitions
@@ -146,7 +154,15 @@ def _plan(
         )
         if not {each["name"] for each in definitions} <= set(visible):
             raise limited_token_error()
-    return plan_definitions(definitions, creates=creates)
+    plans = plan_definitions(definitions, creates=creates)
+    for plan in plans:
+        try:
+            for kind in {c["kind"] for c in plan.changes} & {*OperationKind.values}:
+                if plan.stored is not None:
+                    require_current_definition(plan.stored.cluster, kind)
+        except PanelError as error:
+            plan.problems.append(field_problem("name", error.code, error.text))
+    return plans
 
 
 def _describe(

@@ -3,10 +3,11 @@
 Each change has an idempotency key, so a worker can die between any two lines.
 """
 
+import logging
 import uuid
 from datetime import datetime, timedelta
 
-from django.db import transaction
+from django.db import DatabaseError, transaction
 from django.db.models import Q
 from django.db.models.functions import Now
 from django.utils import timezone
@@ -18,7 +19,7 @@ from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.members.changes import change_members
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor, get_active_operation
-from clusters.core.errors import PanelError
+from clusters.core.errors import PanelError, SpecError
 from clusters.core.health.status import ClusterState
 from clusters.core.rollouts.differences import is_spread
 from clusters.core.text import NOTHING, Text, say
@@ -30,11 +31,14 @@ from clusters.queries.health.summaries import with_state
 from clusters.queries.rollouts import plan
 from clusters.queries.rollouts.definitions import load_definitions
 
+logger = logging.getLogger(__name__)
+
 TICK_SECONDS = 2.0
 # Longer than a step can take: it waits for two health checks at most.
 LEASE = timedelta(seconds=45)
 # After an operation, health checks need a moment to find the cluster healthy.
 GRACE = timedelta(seconds=30)
+_BUSY_CODES = ("operation_running", "changed_meanwhile")
 
 
 class _WaitError(Exception):
@@ -59,24 +63,35 @@ def _take_step(pk: uuid.UUID) -> bool:
     free = running.filter(Q(claimed_until=None) | Q(claimed_until__lt=Now()))
     if not state.may_make_changes or not free.update(claimed_until=Now() + LEASE):
         return False
-    rollout = row.get()
-    turn = rollout.turns.filter(state__in=OPEN_STATES).first()
     try:
-        if turn is None:
+        rollout = row.get()
+        if turn := rollout.turns.filter(state__in=OPEN_STATES).first():
+            _advance(rollout, turn, state.epoch)
+        else:
             running.update(state=RolloutState.SUCCEEDED, message={}, finished_at=Now())
-            return False
-        if rollout.epoch != state.epoch:
-            raise _stop_error(say("The panel was restored after this was requested."))
-        _Turn(rollout, turn).advance()
     except _WaitError as wait:
         running.update(message=wait.why.as_json())
-        return False
-    except PanelError as error:
-        _fail(rollout, turn, error)
         return False
     finally:
         row.update(claimed_until=None)
     return True
+
+
+def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
+    if rollout.epoch != epoch:
+        _fail(rollout, turn, say("The panel was restored after this was requested."))
+        return
+    try:
+        _Turn(rollout, turn).advance()
+    except PanelError as error:
+        if error.code in _BUSY_CODES:
+            raise _WaitError(error.text) from error
+        _fail(rollout, turn, error.text)
+    except (_WaitError, DatabaseError):
+        raise  # the next tick tries again
+    except Exception:
+        logger.exception("Rollout %s failed", rollout.pk)
+        _fail(rollout, turn, say("An unexpected error occurred; see the panel's log."))
 
 
 def _stop_error(text: Text) -> PanelError:
@@ -84,13 +99,13 @@ def _stop_error(text: Text) -> PanelError:
 
 
 @transaction.atomic
-def _fail(rollout: Rollout, turn: RolloutTurn | None, error: PanelError) -> None:
+def _fail(rollout: Rollout, turn: RolloutTurn, why: Text) -> None:
     open_turns = rollout.turns.filter(state__in=OPEN_STATES)
-    name = turn.cluster_name if turn else ""
+    name = turn.cluster_name
     text = say(
         "Stopped at {name}. {why} Clusters after it that were left untouched: {count}.",
         name=name,
-        why=error.text,
+        why=why,
         count=open_turns.exclude(cluster_name=name).count(),
     )
     rows = Rollout.objects.filter(pk=rollout.pk, state__in=OPEN_STATES)
@@ -123,7 +138,9 @@ class _Turn:
                 cluster_uuid=operation.cluster_id or turn.cluster_uuid, since=None
             )
             self._await(operation)
-        self._save(done=turn.done + 1, since=None)
+        stored = load_definitions([self._name]).get(self._name)
+        expected = stored.definition if stored else {}
+        self._save(done=turn.done + 1, since=None, expected=expected)
 
     def _start(self, change: plan.Change, key: str) -> Operation | None:
         actor, accept, name = self._get_actor(key), self._rollout.accept, self._name
@@ -149,25 +166,25 @@ class _Turn:
                 return self._change_members(actor, change)
         return None
 
-    def _change_members(self, actor: Actor, change: plan.Change) -> Operation:
+    def _change_members(self, actor: Actor, change: plan.Change) -> Operation | None:
         request, accept = plan.to_change_request(change), self._rollout.accept
         try:
             # Accepting breaks_quorum for the rollout is its confirmation.
             return change_members(
                 actor, self._name, request, accept=accept, confirm=self._name
             )
-        except PanelError as error:
-            if error.code == "operation_running":
-                raise _WaitError(error.text) from error
+        except SpecError as error:
+            if all(each.code == plan.NOBODY_MOVES for each in error.problems):
+                return None
             raise
 
     def _prepare(self, kind: str) -> None:
         """Wait until the change may start, unless the cluster rules it out."""
         turn = self._turn
         if turn.cluster_uuid is not None:
-            self._require_unchanged()
+            self._require_unchanged(kind)
             if self._rollout.in_window and (
-                opens_at := MaintenanceWindow.find_delay(turn.cluster_uuid)
+                opens_at := MaintenanceWindow.find_next_opening(turn.cluster_uuid)
             ):
                 self._save(since=None)
                 when = f"{opens_at:%Y-%m-%d %H:%M}"
@@ -187,14 +204,16 @@ class _Turn:
             raise _WaitError
         self._save(state=RolloutState.RUNNING)
 
-    def _require_unchanged(self) -> None:
+    def _require_unchanged(self, kind: str) -> None:
         stored, turn = load_definitions([self._name]).get(self._name), self._turn
         if stored is None or stored.cluster.pk != turn.cluster_uuid:
             raise _stop_error(
                 say("The cluster {name} no longer exists.", name=self._name)
             )
         changed = [n for n, x in turn.expected.items() if stored.definition.get(n) != x]
-        if changed and turn.state == RolloutState.QUEUED:
+        # A worker may have died between changing a setting and recording that.
+        own = ["snapshots" if kind == plan.SCHEDULE else kind]
+        if changed and (turn.state == RolloutState.QUEUED or changed != own):
             text = say(
                 "Someone has changed it since the plan was made: {names}.",
                 names=", ".join(changed),
@@ -280,9 +299,8 @@ class _Turn:
         return actor
 
     def _save(self, **values: object) -> None:
-        """Update the turn, unless it was canceled meanwhile."""
+        """Update the turn, unless it was canceled or advanced meanwhile."""
         if any(getattr(self._turn, name) != value for name, value in values.items()):
-            RolloutTurn.objects.filter(pk=self._turn.pk, state__in=OPEN_STATES).update(
-                **values
-            )
+            rows = RolloutTurn.objects.filter(pk=self._turn.pk, done=self._turn.done)
+            rows.filter(state__in=OPEN_STATES).update(**values)
             vars(self._turn).update(values)

@@ -75,7 +75,10 @@ def _pair_plain(
         spec, {n: wanted[n] for n in SETTINGS if wanted.get(n, {}) != {}}
     )
     for name in SETTINGS:
-        yield name, getattr(spec, name), getattr(target, name)
+        # An invalid limit is normalized to none; it must differ to be reported.
+        invalid = wanted.get(name, "") if name in ("memory", "cpus") else None
+        new = getattr(target, name)
+        yield name, getattr(spec, name), new or invalid or new
     for name in ("size", "tls", "auto_defragment", "extra_members"):
         yield name, current[name], wanted.get(name, current[name])
     for name in ("bootstrap", "cluster_token", "bind_address", "network"):
@@ -87,7 +90,7 @@ def _pair_plain(
         yield "hosts", current["hosts"], wanted["hosts"]
     # A minor version means any of its patches, so that a new release changes no file.
     version = wanted.get("version", "").strip().removeprefix("v")
-    if version and not spec.version.startswith(f"{version}."):
+    if version and version.split(".") != spec.version.split(".")[:2]:
         yield "version", spec.version, str(Version.parse(version) or version)
 
 
@@ -97,9 +100,11 @@ def _pair_nested(
     options = apply_option_changes(spec.options, wanted.get("options", {}))
     for name in wanted.get("options", ()):
         yield f"options.{name}", spec.options.get(name), options.get(name)
+    schedule = {"continuous": False} | current["snapshots"]
+    is_off = wanted.get("snapshots", {}).get("hours", True) is None
     for name, value in wanted.get("snapshots", {}).items():
-        if value is not None or name == "hours":
-            yield f"snapshots.{name}", current["snapshots"].get(name), value
+        if name == "hours" or not (is_off or value is None):
+            yield f"snapshots.{name}", schedule.get(name), value
     for name, value in wanted.get("discovery", {}).items():
         if name != "addresses" and value:
             old = getattr(spec.ticket, name)

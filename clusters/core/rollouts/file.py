@@ -23,6 +23,8 @@ Definition = dict[str, Any]
 _Read = Callable[[Any], Any]
 
 _MAX_DEPTH, _MAX_ITEMS, _MAX_MERGES, _MAX_TEXT = 12, 200, 8, 2000
+_MAX_EXPANDED = 4 * MAX_FILE_BYTES
+_FAULT_SIZE = _MAX_EXPANDED // 200
 _FLAGS = dict.fromkeys(("true", "yes", "on"), True) | dict.fromkeys(
     ("false", "no", "off"), False
 )
@@ -90,6 +92,7 @@ class _Reader:
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self._names: set[str] = set()
+        self._size = 0
         hours = _optional(partial(_number, parse=partial(parse_duration, unit=HOUR)))
         schedule = dict.fromkeys(("hourly", "daily", "weekly"), _number) | {
             "hours": hours,
@@ -120,7 +123,12 @@ class _Reader:
 
     def _read_cluster(self, node: Any) -> Definition:
         count, found = len(self.problems), self._read_fields(self._cluster, node)
-        if "name" not in found and len(self.problems) == count:
+        # Aliases repeat a value without making the file larger.
+        self._size += len(str(found)) + _FAULT_SIZE * (len(self.problems) - count)
+        if self._size > _MAX_EXPANDED:
+            why = say("The file has too many faults or too much content; stopped here.")
+            raise _FaultError(node, why)
+        if not found.get("name") and len(self.problems) == count:
             raise _FaultError(node, say("This cluster has no name."), "required")
         return found
 

@@ -112,7 +112,7 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     if _started_recently(cluster, OperationKind.FREE_SPACE, timedelta(days=days)):
         return False
-    if MaintenanceWindow.find_delay(cluster.pk):
+    if MaintenanceWindow.find_next_opening(cluster.pk):
         return False
     observations = Observation.objects.filter(member__cluster=cluster).select_related(
         "member"

@@ -29,13 +29,13 @@ class Command(PanelCommand):
             "--percent",
             type=int,
             metavar="N",
-            help=_("the unused share of the database (at first 45)"),
+            help=_("the unused share of the database (initially 45)"),
         )
         parser.add_argument(
             "--min-size",
             default="",
             metavar="SIZE",
-            help=_("the smallest database to defragment (at first 100MB)"),
+            help=_("the smallest database to defragment (initially 100MB)"),
         )
         add_accept(parser)
 

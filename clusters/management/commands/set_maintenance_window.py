@@ -68,8 +68,7 @@ class Command(PanelCommand):
         elif found:
             self.print_line(str(found))
             self.print_line(
-                _("Present or next opening: %s UTC")
-                % f"{found.opens_at:%Y-%m-%d %H:%M}"
+                _("Current or next window: %s UTC") % f"{found.opens_at:%Y-%m-%d %H:%M}"
             )
         else:
             self.print_line(_("No window: maintenance may start at any time."))

@@ -3,12 +3,13 @@
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
-from django.db.models import Prefetch
+from django.db.models import Prefetch, Q
 
 from clusters.core.rollouts.differences import describe_spec
 from clusters.core.rollouts.fields import SCHEDULE_FIELDS
 from clusters.core.spec import ClusterSpec
-from clusters.models import Cluster, Member
+from clusters.models import Cluster, Member, Operation
+from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
 
 
 class Stored(NamedTuple):
@@ -25,6 +26,16 @@ def load_definitions(names: Collection[str]) -> dict[str, Stored]:
     rows = rows.select_related("snapshot_schedule", "auto_defragmentation", "external")
     members = Prefetch("members", Member.objects.select_related("host"))
     return {row.name: _describe(row) for row in rows.prefetch_related(members)}
+
+
+def find_unfinished(names: Collection[str]) -> set[str]:
+    """Return those of the clusters that have not formed, or are being deleted."""
+    rows = Operation.objects.filter(
+        Q(kind=OperationKind.CREATE, cluster__etcd_id="")
+        | Q(kind=OperationKind.DELETE, state__in=ACTIVE_STATES),
+        cluster__name__in=names,
+    ).exclude(state=OperationState.SUCCEEDED)
+    return set(rows.values_list("cluster_name", flat=True))
 
 
 def export_definition(name: str) -> str:

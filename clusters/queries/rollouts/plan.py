@@ -11,7 +11,10 @@ from typing import Any
 from clusters.core.errors import PanelError, Problem, SpecError, field_problem
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
+from clusters.core.health.issue import IssueCode
 from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.hosts.spread import spread_members
+from clusters.core.members.eligibility import new_host_problems
 from clusters.core.provisioning.validation import version_problems
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.reconfiguration import upgrades
@@ -28,14 +31,19 @@ from clusters.core.text import Text, say
 from clusters.core.tls.extra_names import server_name_problems
 from clusters.models.operation import OperationKind
 from clusters.queries.backups.schedules import preview_schedule, schedule_problems
+from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.maintenance import disk_warnings
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import member_change
 from clusters.queries.provisioning.previews import preview_cluster, request_warnings
-from clusters.queries.rollouts.definitions import Stored, load_definitions
+from clusters.queries.rollouts.definitions import (
+    Stored,
+    find_unfinished,
+    load_definitions,
+)
 
-SHRINKS = "shrinks"
+SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 # The kinds of changes that are no operation
 SCHEDULE, SERVER_NAMES, AUTO_DEFRAGMENT = "schedule", "server_names", "auto_defragment"
 
@@ -63,9 +71,16 @@ def plan_definitions(
     plans = [
         ClusterPlan(name=d["name"], stored=existing.get(d["name"])) for d in definitions
     ]
+    unfinished = find_unfinished(list(existing))
     for plan, wanted in zip(plans, definitions, strict=True):
         try:
-            if plan.stored is not None:
+            if plan.name in unfinished:
+                text = say(
+                    "{name} is being deleted, or its creation has not succeeded.",
+                    name=plan.name,
+                )
+                plan.problems.append(field_problem("name", "cluster_unfinished", text))
+            elif plan.stored is not None:
                 _Planner(plan, plan.stored, wanted).run(is_exact=not creates)
             elif creates:
                 _plan_create(plan, wanted)
@@ -164,15 +179,14 @@ class _Planner:
             "container": container,
         }
         target = apply_option_changes(self._spec.options, options)
-        is_late = hops and any(
-            option_problems(target, Version.parse(self._spec.version))
-        )
+        too_new = [*option_problems(target, Version.parse(self._spec.version))]
+        is_late = hops and too_new
         if (options or container) and not is_late:
             self._add(configure)
             self._spec = replace(self._spec, options=target)
         self._plan_upgrades(hops)
         if is_late:
-            self._plan.changes.append(configure)
+            self._add(configure, unless=[each.code for each in too_new])
             self._plan.problems += option_problems(target, Version.parse(hops[-1]))
 
     def _find_hops(self) -> list[str]:
@@ -207,7 +221,11 @@ class _Planner:
                 self._plan.problems += upgrades.host_release_problems(
                     () if spec.capabilities.images else self._get_hosts(), version
                 )
-                if self._stored.cluster.sealed_login:
+                notes = observed_facts(self._stored.cluster).get("notes", ())
+                if {n["code"] for n in notes} & {
+                    IssueCode.AUTH_ON,
+                    IssueCode.LOGGED_IN,
+                }:
                     self._plan.problems += upgrades.authentication_problems(
                         spec.version, version
                     )
@@ -218,8 +236,10 @@ class _Planner:
             self._wanted.get("size", self._spec.size),
             self._wanted.get("hosts", []),
         )
+        needs_move = hosts and not is_spread(self._spec, hosts, size)
         if size != self._spec.size:
-            targets = hosts if size > self._spec.size else []
+            targets = self._choose_hosts(size - self._spec.size, hosts)
+            needs_move = needs_move or (hosts and not targets)
             self._add({"kind": OperationKind.RESIZE, "size": size, "hosts": targets})
         if size < self._spec.size:
             text = say(
@@ -228,8 +248,21 @@ class _Planner:
             self._plan.problems.append(
                 Problem(field="size", code=SHRINKS, text=text, can_accept=True)
             )
-        if hosts and not is_spread(self._spec, hosts, size):
-            self._add({"kind": OperationKind.MOVE, "hosts": hosts})
+        if needs_move:
+            move = {"kind": OperationKind.MOVE, "hosts": hosts}
+            is_in_place = self._add(move, unless=[NOBODY_MOVES])
+            if is_in_place and size == self._spec.size:  # zones leave a host unused
+                self._plan.changes.pop()
+                del self._plan.differences["hosts"]
+
+    def _choose_hosts(self, count: int, hosts: Sequence[str]) -> list[str]:
+        """Return each new member's host; none if they must join first, then move."""
+        candidates, occupied = host_candidates(), [m.host for m in self._spec.peers]
+        chosen = spread_members(count if hosts else 0, hosts, candidates, occupied)
+        is_refused = any(
+            any(new_host_problems(self._spec, host, candidates)) for host in chosen
+        )
+        return [] if is_refused else list(chosen)
 
     def _plan_tls(self) -> None:
         has_tls = self._wanted.get("tls", self._stored.definition["tls"])
@@ -245,11 +278,13 @@ class _Planner:
                 text = say("{name} has no TLS. Enable it first.", name=self._plan.name)
                 self._refuse(SERVER_NAMES, "tls_not_enabled", text)
 
-    def _add(self, change: Change) -> None:
+    def _add(self, change: Change, unless: Sequence[str] = ()) -> bool:
+        """Add a change and its problems; return whether `unless` left one out."""
         found = member_change(self._plan.name, to_change_request(change))
         self._plan.changes.append(change)
-        self._plan.problems += found.problems
+        self._plan.problems += [p for p in found.problems if p.code not in unless]
         self._plan.notes += found.client_notes
+        return any(each.code in unless for each in found.problems)
 
     def _select(self, group: str) -> dict[str, Any]:
         """Return the wanted values of a nested field that differ."""

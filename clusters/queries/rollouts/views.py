@@ -107,7 +107,7 @@ def describe_plans(plans: Sequence[ClusterPlan]) -> tuple[ClusterPlanView, ...]:
                 DifferenceView(
                     field=name,
                     current="…" if name in _SECRET_FIELDS else old,
-                    wanted=new,
+                    wanted="…" if name in _SECRET_FIELDS else new,
                 )
                 for name, (old, new) in plan.differences.items()
             ),

@@ -45,6 +45,7 @@ class ClusterForm(BaseOptionsForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(request_fields(CLUSTER_FIELDS))
+        self.fields["auto_defragment"].widget.attrs["value"] = "on"
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
         self.fields["hosts"] = MultipleValueField(label=_("Hosts"), required=False)

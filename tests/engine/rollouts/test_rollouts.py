@@ -17,11 +17,12 @@ from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecE
 from clusters.core.rollouts.fields import build_schema
 from clusters.core.rollouts.file import read_definitions
 from clusters.engine.health import full_check
-from clusters.models import Cluster, Operation, Rollout, RolloutTurn
+from clusters.models import Cluster, Host, Operation, Rollout, RolloutTurn
 from clusters.queries.exports import export_cluster
 from clusters.queries.rollouts.views import rollout_view
 from tests.alert_evaluation import Evaluations
 from tests.engine.conftest import ACTOR
+from tests.engine.move_helpers import add_targets, get_layout
 from tests.limited_tokens import token_actor
 
 OLD = "3.5.36"
@@ -111,11 +112,55 @@ def test_what_no_operation_can_do_is_refused_before_anything_starts(fleet):
         ({"bootstrap": "dns_srv"}, "bootstrap"),
         ({"client_ports": [1, 2, 3]}, "client_ports"),
         ({"snapshots": {"hours": 9999}}, "hours"),
+        ({"memory": "lots"}, "memory"),
+        ({"version": "3"}, "version"),
     ):
         with pytest.raises(SpecError) as refusal:
             requests.apply_file(ACTOR, file_of({"name": "new"}, {"name": "a"} | wanted))
         assert f"a.{field}" in {each.field for each in refusal.value.problems}
     assert not Rollout.objects.exists()
+
+
+def test_hosts_and_size_converge_together(fleet, run, world):
+    fleet("a", size=1)
+    add_targets(world, 4)
+    Host.objects.filter(name__in=["m1", "m4"]).update(zone="east")
+    accept = ["no_tls", "shrinks", "lowers_tolerance"]
+    for size, hosts, used in (
+        (3, ["world", "m1", "m2"], 3),
+        (5, ["world", "m1", "m2", "m3", "m4"], 5),
+        (3, ["m1", "m4", "m2"], 3),
+    ):
+        content = file_of({"name": "a", "size": size, "hosts": hosts})
+        done = run(requests.apply_file(ACTOR, content, accept))
+        assert (done.state, done.message) == ("succeeded", "")
+        assert len(set(get_layout().values()) & set(hosts)) == used
+        assert requests.preview_apply(ACTOR, content).unchanged == 1
+
+
+def test_a_schedule_that_is_off_converges_and_a_failed_create_does_not(fleet, run):
+    fleet("a")
+    content = file_of({"name": "a", "snapshots": {"hours": None, "daily": 3}})
+    actions.change_schedule(ACTOR, "a", {"hours": 5})
+    assert run(requests.apply_file(ACTOR, content)).state == "succeeded"
+    assert requests.preview_apply(ACTOR, content).unchanged == 1
+    Cluster.objects.update(etcd_id="")
+    Operation.objects.update(state="failed")
+    (problem,) = requests.preview_apply(ACTOR, content).problems
+    assert problem.code == "cluster_unfinished"
+
+
+def test_a_change_by_someone_else_between_two_operations_stops_it(fleet, run):
+    fleet("a")
+    plan = upgrade("a", in_window=True)
+    runner.advance_rollouts()
+    hour = timezone.now().hour
+    set_default_window(
+        ACTOR, WindowRequest(start=f"{(hour + 2) % 24}", end=f"{(hour + 3) % 24}")
+    )
+    assert (run(plan).state, versions()) == ("running", ["3.6"])
+    actions.change_schedule(ACTOR, "a", {"hours": 5})
+    assert "changed it since" in run(plan).message
 
 
 def test_a_file_is_read_as_people_write_it():
@@ -145,6 +190,7 @@ def test_a_file_is_read_as_people_write_it():
         ("clusters:\n- {name: a, accept: [x]}", "with --accept"),
         ("clusters:\n- {name: a, size: three}", "whole number"),
         ("clusters:\n- {size: 3}", "has no name"),
+        ("clusters:\n- name:", "has no name"),
         ("clusters: &a\n- *a", "Use a mapping"),
         ("clusters:\n- &a {<<: *a}", "Use a mapping"),
         ("clusters: [", "not valid YAML"),
@@ -154,6 +200,14 @@ def test_a_file_is_read_as_people_write_it():
 )
 def test_a_fault_is_named_with_its_line(text, message):
     with pytest.raises(SpecError, match=message):
+        read_definitions(text.encode())
+
+
+def test_aliases_cannot_expand_a_file_without_limit():
+    labels = ", ".join(f"l{n}: *text" for n in range(50))
+    clusters = "".join(f"\n- {{name: c{n}, labels: *all}}" for n in range(100))
+    text = f"x-a: &text {'x' * 2000}\nx-b: &all {{{labels}}}\nclusters:{clusters}"
+    with pytest.raises(SpecError, match="too much content"):
         read_definitions(text.encode())
 
 
