@@ -53,6 +53,7 @@ class Migration(migrations.Migration):
                 ('observe_seconds', models.PositiveIntegerField(default=0)),
                 ('in_window', models.BooleanField(default=False)),
                 ('actor_name', models.CharField(max_length=150)),
+                ('token_key', models.CharField(blank=True, max_length=25)),
                 ('via', models.CharField(choices=[('form', 'web'), ('admin', 'admin site'), ('rest', 'REST'), ('command', 'command line'), ('panel', 'the panel itself')], max_length=10)),
                 ('epoch', models.PositiveBigIntegerField(default=0)),
                 ('claimed_until', models.DateTimeField(null=True)),

@@ -47,6 +47,8 @@ class Rollout(models.Model):
         related_name="+",
     )
     actor_name = models.CharField(max_length=150)
+    # The API token of the request; revoking it stops the rollout
+    token_key = models.CharField(max_length=25, blank=True)
     via = models.CharField(max_length=10, choices=Via.choices)
     # The panel's epoch at the request; a restored panel does not continue the rollout
     epoch = models.PositiveBigIntegerField(default=0)

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from django.template.defaultfilters import filesizeformat
 from django.utils import timezone
 from django.utils.dates import WEEKDAYS_ABBR
 
 from clusters.core.errors import Problem
 from clusters.core.etcd.defragmentation import DISK_FACTOR, describe_risk
 from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.quantities import format_size
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow
 from clusters.models.maintenance import DAYS
@@ -27,7 +27,7 @@ _DEFRAGMENTING = (OperationKind.DEFRAGMENT, OperationKind.FREE_SPACE)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class WindowView:
-    """A weekly window, and its present or next opening."""
+    """A weekly window, and its current or next opening."""
 
     days: tuple[str, ...]
     start: str
@@ -39,7 +39,8 @@ class WindowView:
 
     def __str__(self) -> str:
         days = ", ".join(str(WEEKDAYS_ABBR[DAYS.index(day)]) for day in self.days)
-        return f"{days} {self.start}–{self.end} {self.time_zone}"
+        times = f"{self.start}–{self.end} {self.time_zone}"
+        return times if len(self.days) == len(DAYS) else f"{days} {times}"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -57,9 +58,10 @@ class DefragmentationView:
     @property
     def summary(self) -> str:
         text = say(
-            "It starts once {percent} percent of a database is unused, from {size}.",
+            "It starts once a database of at least {size} is {percent} percent unused, "
+            "and no sooner than 6 hours after the last defragmentation.",
             percent=self.percent,
-            size=format_size(self.min_bytes),
+            size=filesizeformat(self.min_bytes),
         )
         return translate(
             text if self.enabled else say("Automatic defragmentation is off.")
@@ -132,7 +134,7 @@ def _find_obstacles(cluster: Cluster, rule: AutoDefragmentation) -> Iterator[Tex
     if not cluster.is_managed and not cluster.external.allows_maintenance:
         yield say("Maintenance of this external cluster is not allowed.")
     if len(spec.voters) <= 1:
-        yield say("A cluster of one member would not serve meanwhile.")
+        yield say("A cluster of one member is skipped: it would not serve meanwhile.")
     if (risk := describe_risk((row.version for row in rows), len(rows))) != NOTHING:
         yield risk
     is_healthy = (

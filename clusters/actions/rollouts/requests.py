@@ -29,17 +29,23 @@ from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.rollouts.fields import MAX_CLUSTERS
 from clusters.core.rollouts.file import Definition, read_definitions
 from clusters.core.text import say
-from clusters.models import Cluster, Rollout, RolloutTurn
+from clusters.models import Cluster, MaintenanceWindow, Rollout, RolloutTurn
 from clusters.models.operation import OperationKind
 from clusters.models.panel_state import require_active_panel
 from clusters.models.rollout import OPEN_STATES, RolloutState
-from clusters.queries.rollouts.plan import ClusterPlan, plan_definitions
+from clusters.queries.rollouts.plan import (
+    CHECK_HEALTH,
+    ClusterPlan,
+    describe_wait,
+    plan_definitions,
+)
 from clusters.queries.rollouts.views import (
     ClusterPlanView,
     collect_problems,
     describe_plans,
     find_rollout,
 )
+from clusters.queries.texts import translate
 
 OBSERVE_SECONDS = 300
 MAX_OBSERVE_SECONDS = 7 * 86_400
@@ -142,7 +148,21 @@ def _plan_upgrades(actor: Actor, request: UpgradeRequest) -> list[ClusterPlan]:
     if not 0 <= request.observe_seconds <= MAX_OBSERVE_SECONDS:
         raise field_error("observe_seconds", "out_of_range", say("Use at most 7 days."))
     version = request.version or f"{NEWEST.major}.{NEWEST.minor}"
-    return _plan(actor, [{"name": n, "version": version} for n in names], creates=False)
+    plans = _plan(
+        actor, [{"name": n, "version": version} for n in names], creates=False
+    )
+    turns = RolloutTurn.objects.filter(cluster_name__in=names)
+    last_states = dict(turns.values_list("cluster_name", "state"))
+    for plan in plans:
+        # A second request must not skip the cluster that stopped the first.
+        if not plan.changes and last_states.get(plan.name) == RolloutState.FAILED:
+            plan.changes.append({"kind": CHECK_HEALTH})
+        elif plan.changes and plan.stored and request.in_window:
+            opens_at = MaintenanceWindow.find_next_opening(plan.stored.cluster.pk)
+            plan.notes += (
+                [translate(describe_wait(plan.name, opens_at))] if opens_at else []
+            )
+    return plans
 
 
 def _plan(
@@ -192,6 +212,7 @@ def _start(
         return _describe(plans, accept)
     rollout.accept, rollout.epoch = list(accept), require_active_panel().epoch
     rollout.actor, rollout.actor_name, rollout.via = actor.user, actor.name, actor.via
+    rollout.token_key = actor.token.token_key if actor.token else ""
     turns = [
         RolloutTurn(
             rollout=rollout,

@@ -23,7 +23,14 @@ from clusters.core.errors import PanelError, SpecError
 from clusters.core.health.status import ClusterState
 from clusters.core.rollouts.differences import is_spread
 from clusters.core.text import NOTHING, Text, say
-from clusters.models import Cluster, MaintenanceWindow, Operation, Rollout, RolloutTurn
+from clusters.models import (
+    ApiToken,
+    Cluster,
+    MaintenanceWindow,
+    Operation,
+    Rollout,
+    RolloutTurn,
+)
 from clusters.models.operation import OperationKind, OperationState, Via
 from clusters.models.panel_state import get_panel_state
 from clusters.models.rollout import OPEN_STATES, RolloutState
@@ -150,6 +157,8 @@ class _Turn:
                 return create_cluster(
                     actor, plan.to_create_request(change["request"], accept)
                 )
+            case plan.CHECK_HEALTH:
+                self._await_health()
             case plan.SCHEDULE:
                 change_schedule(actor, name, change["values"], accept=accept)
             case plan.AUTO_DEFRAGMENT:
@@ -187,14 +196,7 @@ class _Turn:
                 opens_at := MaintenanceWindow.find_next_opening(turn.cluster_uuid)
             ):
                 self._save(since=None)
-                when = f"{opens_at:%Y-%m-%d %H:%M}"
-                raise _WaitError(
-                    say(
-                        "The maintenance window of {name} opens at {when} UTC.",
-                        name=self._name,
-                        when=when,
-                    )
-                )
+                raise _WaitError(plan.describe_wait(self._name, opens_at))
             if kind in OperationKind.values:
                 self._await_health()
         # A user may have paused or canceled it while this waited for a health check.
@@ -272,7 +274,11 @@ class _Turn:
             self._save(healthy_since=None, since=None)
         elif state != ClusterState.HEALTHY or since > began:
             raise _stop_error(
-                say("The cluster did not stay healthy after its upgrade.")
+                say(
+                    "The cluster did not stay healthy after its upgrade; see its "
+                    "history at {when} UTC.",
+                    when=f"{since:%Y-%m-%d %H:%M:%S}",
+                )
             )
         ends_at = began + timedelta(seconds=rollout.observe_seconds)
         if state == ClusterState.UNKNOWN or timezone.now() < ends_at:
@@ -293,7 +299,11 @@ class _Turn:
         return found[0], found[1]
 
     def _get_actor(self, key: str) -> Actor:
-        actor = Actor(user=self._rollout.actor, via=Via(self._rollout.via), key=key)
+        row = self._rollout
+        token = ApiToken.objects.filter(token_key=row.token_key, user=row.actor).first()
+        if row.token_key and token is None:
+            raise _stop_error(say("The API token that requested this was revoked."))
+        actor = Actor(user=row.actor, via=Via(row.via), key=key, token=token)
         if actor.user is None and actor.name != self._rollout.actor_name:
             raise _stop_error(say("The user who requested this has been deleted."))
         return actor

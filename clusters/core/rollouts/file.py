@@ -225,7 +225,7 @@ def _number(node: Any, parse: Callable[[str], int | None] = parse_integer) -> in
 
 
 def _flag(node: Any) -> bool:
-    if (flag := _FLAGS.get(_text(node).lower())) is None:
+    if node.id != "scalar" or (flag := _FLAGS.get(node.value.lower())) is None:
         raise _FaultError(node, say("Use true or false."))
     return flag
 

@@ -58,4 +58,8 @@ class Command(PanelCommand):
             self.print_json(asdict(found))
         else:
             self.print_line(f"{found.summary} {found.held_by}".strip())
+            if found.starts_at:
+                self.print_line(
+                    f"{_('Starts at:')} {found.starts_at:%Y-%m-%d %H:%M} UTC"
+                )
         return ExitCode.DONE

@@ -6,6 +6,7 @@ again when it starts.
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 from clusters.core.errors import PanelError, Problem, SpecError, field_problem
@@ -46,6 +47,7 @@ from clusters.queries.rollouts.definitions import (
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 # The kinds of changes that are no operation
 SCHEDULE, SERVER_NAMES, AUTO_DEFRAGMENT = "schedule", "server_names", "auto_defragment"
+CHECK_HEALTH = "check_health"
 
 # The `kind`, and the arguments of its action
 Change = dict[str, Any]
@@ -71,7 +73,7 @@ def plan_definitions(
     plans = [
         ClusterPlan(name=d["name"], stored=existing.get(d["name"])) for d in definitions
     ]
-    unfinished = find_unfinished(list(existing))
+    unfinished, ports = find_unfinished(list(existing)), dict[tuple[str, int], str]()
     for plan, wanted in zip(plans, definitions, strict=True):
         try:
             if plan.name in unfinished:
@@ -83,7 +85,7 @@ def plan_definitions(
             elif plan.stored is not None:
                 _Planner(plan, plan.stored, wanted).run(is_exact=not creates)
             elif creates:
-                _plan_create(plan, wanted)
+                _plan_create(plan, wanted, ports)
             else:
                 text = say("There is no cluster named {name}.", name=plan.name[:60])
                 plan.problems.append(field_problem("name", "no_such_cluster", text))
@@ -92,6 +94,14 @@ def plan_definitions(
         except PanelError as error:
             plan.problems.append(field_problem("name", error.code, error.text))
     return plans
+
+
+def describe_wait(name: str, opens_at: datetime) -> Text:
+    return say(
+        "The maintenance window of {name} opens at {when} UTC.",
+        name=name,
+        when=f"{opens_at:%Y-%m-%d %H:%M}",
+    )
 
 
 def to_create_request(
@@ -111,7 +121,10 @@ def to_change_request(change: Change) -> ChangeRequest:
     return ChangeRequest(**change | given)
 
 
-def _plan_create(plan: ClusterPlan, wanted: Definition) -> None:
+def _plan_create(
+    plan: ClusterPlan, wanted: Definition, ports: dict[tuple[str, int], str]
+) -> None:
+    """`ports` has the new cluster that asks for each host and port."""
     fields = {name: value for name, value in wanted.items() if name != "snapshots"}
     plan.changes.append({"kind": OperationKind.CREATE, "request": fields})
     if schedule := wanted.get("snapshots"):
@@ -119,7 +132,15 @@ def _plan_create(plan: ClusterPlan, wanted: Definition) -> None:
         plan.problems += schedule_problems(schedule)
     warnings = request_warnings(to_create_request(fields, ()))
     plan.problems += warnings
-    preview_cluster(to_create_request(fields, [each.code for each in warnings]))
+    found = preview_cluster(to_create_request(fields, [each.code for each in warnings]))
+    chosen = {*fields.get("client_ports", ()), *fields.get("peer_ports", ())}
+    for member in found.spec.members:
+        for port in chosen & {member.client_port, member.peer_port}:
+            if (other := ports.setdefault((member.host, port), plan.name)) != plan.name:
+                text = say(
+                    "The file gives port {port} to {name} too.", port=port, name=other
+                )
+                plan.problems.append(field_problem("client_ports", "port_in_use", text))
 
 
 class _Planner:
@@ -141,7 +162,9 @@ class _Planner:
         self._plan.differences = found
         for name in (each for each in found if each.partition(".")[0] in FIXED):
             text = say(
-                "No operation can change {name} of a running cluster.", name=name
+                "No operation can change {name} of a running cluster. Restore its "
+                "value, or leave it out.",
+                name=name,
             )
             self._refuse(name, "cannot_change", text)
         # The schedule first, so that its backups cover the rest. TLS last: it ends with

@@ -18,6 +18,7 @@ from clusters.models.operation import OperationKind
 from clusters.models.rollout import OPEN_STATES
 from clusters.queries.rollouts.plan import (
     AUTO_DEFRAGMENT,
+    CHECK_HEALTH,
     SCHEDULE,
     SERVER_NAMES,
     Change,
@@ -31,6 +32,7 @@ _TITLES = {
     OperationKind.CREATE: say("Create the cluster"),
     OperationKind.CONFIGURE: say("Change the options, one member at a time"),
     OperationKind.ENABLE_TLS: say("Serve TLS beside plain connections"),
+    CHECK_HEALTH: say("Check its health again: the last rollout stopped here"),
     SCHEDULE: say("Change the snapshot schedule"),
     SERVER_NAMES: say("Change the extra server names"),
     AUTO_DEFRAGMENT: say("Change automatic defragmentation"),

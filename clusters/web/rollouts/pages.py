@@ -2,6 +2,7 @@
 
 import uuid
 from typing import Any
+from urllib.parse import urlencode
 
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect, render
@@ -48,9 +49,13 @@ def rollout(request: HttpRequest, rollout_id: uuid.UUID) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @requires(requests.upgrade_clusters)
 def upgrade(request: HttpRequest) -> HttpResponse:
-    """Show the plan for the choices in the URL, and start exactly those on POST."""
+    """Show the plan for the choices in the URL, and start it if they are unedited."""
     actor, params = get_actor(request), request.GET
-    names = [clean_text(name, 60) for name in params.getlist("cluster")]
+    shown, sent = _read_choices(params), _read_choices(request.POST)
+    if "preview" in request.POST or ("observe" in request.POST and sent != shown):
+        sent |= {} if "preview" in request.POST else {"edited": "1"}
+        return redirect(f"{request.path}?{urlencode(sent, doseq=True)}")
+    names = shown["cluster"]
     context: dict[str, Any] = {
         "names": names,
         "choices": views.upgradable_clusters(names),
@@ -74,6 +79,16 @@ def upgrade(request: HttpRequest) -> HttpResponse:
     except (SpecError, ConflictError) as error:
         context["failure"], status = error_context(error), error_status(error)
     return render(request, "rollouts/upgrade.html", context, status=status)
+
+
+def _read_choices(params: QueryDict) -> dict[str, Any]:
+    names = sorted({clean_text(name, 60) for name in params.getlist("cluster")})
+    first = params.get("first") or next(iter(params.getlist("cluster")), "")
+    return {
+        "cluster": sorted(names, key=lambda name: name != first),
+        "version": text_param(params, "version"),
+        "observe": text_param(params, "observe") or "5m",
+    } | ({"in_window": "on"} if "in_window" in params else {})
 
 
 def _parse(params: QueryDict, names: list[str]) -> requests.UpgradeRequest:

@@ -239,6 +239,7 @@ def test_a_cluster_must_stay_healthy_before_the_next(fleet, run, world):
     assert "a must stay healthy" in run(plan).message
     world.remove("a-etcd1")
     assert "did not stay healthy" in run(plan).message
+    assert run(upgrade("ab", version="3.6")).message == "Waiting for a to be healthy."
     assert versions() == ["3.6", "3.5"]
 
 
@@ -288,6 +289,22 @@ def test_a_limited_token_reaches_only_its_clusters(fleet, ann):
         rollout_view(requests.apply_file(ACTOR, file_of(*wanted)).rollout, actor.scope)
 
 
+def test_revoking_its_token_stops_a_rollout(fleet, run, ann):
+    fleet("a")
+    actor = token_actor(ann, clusters=["a"])
+    plan = requests.upgrade_clusters(actor, requests.UpgradeRequest(clusters=["a"]))
+    runner.advance_rollouts()
+    actor.token.delete()
+    assert ("was revoked" in run(plan).message, versions()) == (True, ["3.6"])
+
+
+def test_new_clusters_cannot_share_a_port(host):
+    ports = {"size": 1, "client_ports": [20_000], "peer_ports": [20_001]}
+    content = file_of({"name": "a"} | ports, {"name": "b"} | ports)
+    with pytest.raises(SpecError, match="to a too"):
+        requests.apply_file(ACTOR, content)
+
+
 def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, ann):
     fleet("a")
     (tmp_path / "f").write_bytes(file_of({"name": "a", "size": 5}))
@@ -300,7 +317,10 @@ def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, ann):
     assert 'form="upgrade-selected"' in client.get("/").text
     url = "/rollouts/upgrade/?cluster=a&version=3.6"
     assert f"{OLD} · Upgrade to 3.6" in client.get(url).text
-    page = client.post(url).url
+    sent = {"cluster": "a", "version": "3.6", "observe": "5m"}
+    edited = client.post(url, sent | {"in_window": "on"}, follow=True)
+    assert ("Nothing has started" in edited.text, Rollout.objects.count()) == (True, 0)
+    page = client.post(url, sent).url
     assert "Cancel the rollout" in client.get(page).text
     client.post(page, {"command": "cancel"})
     runner.advance_rollouts()
