@@ -18,8 +18,8 @@ from clusters.models import Cluster, Host
 from clusters.queries.exports import export_cluster
 from tests.builders import cluster_row
 host, names = Host.objects.get(name="local"), [f"c{{n}}" for n in range({CLUSTERS})]
-for name in names:
-    cluster_row(name, host=host, hands_off=True)
+for n, name in enumerate(names):
+    cluster_row(name, host=host, first_port=20_000 + 20 * n, hands_off=True)
 files = (yaml.safe_load(export_cluster(name, "definition").text) for name in names)
 print(yaml.safe_dump({{"clusters": [file["clusters"][0] for file in files]}}))
 """
@@ -38,7 +38,7 @@ def measure(count: int) -> list[Outcome]:
             run([*manage, *arguments])
             return time.monotonic() - began, {}
 
-        listing = ["list_clusters", f"--limit={CLUSTERS}"]
+        listing = ["list_clusters"]
         measured = pairs.measure_pairs(
             count, partial(timed, ["apply", str(file)]), partial(timed, listing)
         )
