@@ -175,11 +175,10 @@ def _plan(
         if not {each["name"] for each in definitions} <= set(visible):
             raise limited_token_error()
     plans = plan_definitions(definitions, creates=creates)
-    for plan in plans:
+    for plan, cluster in ((p, p.stored.cluster) for p in plans if p.stored):
         try:
             for kind in {c["kind"] for c in plan.changes} & {*OperationKind.values}:
-                if plan.stored is not None:
-                    require_current_definition(plan.stored.cluster, kind)
+                require_current_definition(cluster, kind)
         except PanelError as error:
             plan.problems.append(field_problem("name", error.code, error.text))
     return plans

@@ -156,13 +156,17 @@ def _iter_mapping(events: Iterator[Any], *, is_nested: bool) -> Iterator[Member]
                 {"value_base64": value.value} if is_binary else value.value,
             )
         elif isinstance(value, yaml.MappingStartEvent) and not is_nested:
-            fields: dict[str, Any] = {}
-            for number, field, text in _iter_mapping(events, is_nested=True):
-                if fields.setdefault(field, text) != text:
-                    raise file_error(number, NOT_TEXT)
-            yield line, name.value, fields
+            yield line, name.value, _read_yaml_fields(events)
         else:
             raise file_error(line, NOT_TEXT)
+
+
+def _read_yaml_fields(events: Iterator[Any]) -> dict[str, Any]:
+    fields: dict[str, Any] = {}
+    for line, field, text in _iter_mapping(events, is_nested=True):
+        if fields.setdefault(field, text) != text:
+            raise file_error(line, NOT_TEXT)
+    return fields
 
 
 def _line_of(event: Any) -> int:

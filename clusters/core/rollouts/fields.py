@@ -53,7 +53,7 @@ def build_schema() -> dict[str, Any]:
     clusters = {"type": "array", "items": item, "maxItems": MAX_CLUSTERS}
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "etcdpanel cluster definitions",
+        "title": "Cluster definitions",
         **_object({"clusters": clusters}),
         "patternProperties": {"^x-": {}},
         "required": ["clusters"],

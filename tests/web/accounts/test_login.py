@@ -20,6 +20,8 @@ def addresses():
         "<uuid:snapshot_id>": str(uuid.UUID(int=1)),
         "<uuid:channel_id>": str(uuid.UUID(int=1)),
         "<uuid:silence_id>": str(uuid.UUID(int=1)),
+        "<uuid:rollout_id>": str(uuid.UUID(int=1)),
+        "<slug:file_id>": "1f",
         "<slug:rule>": "slow_disk",
         "<str:member>": "etcd1",
         "<slug:form>": "compose",
