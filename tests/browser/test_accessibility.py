@@ -19,7 +19,7 @@ from django.test import Client
 from clusters import actions
 from clusters.actions.accounts.users import password_link
 from clusters.core.text import say
-from clusters.models import ApiToken, Check, Cluster, Place
+from clusters.models import ApiToken, Check, Cluster, Place, Rollout
 from clusters.models.authorities import create_authority
 from clusters.queries.exports import FORMATS
 from clusters.web.old_paths import OLD_PATHS
@@ -39,6 +39,7 @@ API_PREFIXES = ("new", "api/")
 FILE = "<str:file>"  # a download, not a page
 PAGES = [r for r in ROUTES if not r.startswith(API_PREFIXES) and FILE not in r]
 PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
+PAGES = [r for r in PAGES if "file_id" not in r]  # needs etcd: see test_keys.py
 PAGES += ["api/v1/docs/"]
 # Skip regex routes (model lists and the catch-all) and the one redirect.
 ADMIN = ["admin/", "admin/clusters/"]
@@ -91,7 +92,11 @@ def samples(root, docker, tmp_path):
     actions.create_token("root", "script")
     other = User.objects.create_user("other")
     number, link = password_link(builders.make_actor(root), other.pk)
+    rollout = Rollout.objects.create(kind=Rollout.UPGRADE)
+    changes = [{"kind": "upgrade", "version": "3.7.4"}]
+    rollout.turns.create(cluster_name="demo", changes=changes)
     return {
+        "rollout_id": [rollout.pk],
         "name": ["demo", "etcd-discovery"],
         "member": ["etcd1"],
         "operation_id": [running.operation.pk, failed.pk],

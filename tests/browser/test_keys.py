@@ -54,7 +54,9 @@ def click(page, name, role="link"):
 
 
 def save(page, value):
-    page.get_by_label("Value", exact=True).fill(value)
+    # `fill` selects before it focuses, and the editor may restore its own selection.
+    page.get_by_label("Value", exact=True).press("ControlOrMeta+a")
+    page.keyboard.insert_text(value)
     click(page, "Save", "button")
 
 

@@ -86,6 +86,7 @@ def test_login_never_redirects_to_another_site(owner, client, target):
 
 
 def test_no_route_takes_a_change_from_a_session_without_the_csrf_token(owner):
+    builders.cluster_row("a")  # an upload finds its cluster before it reads the token
     person = RoleClient()
     person.browser = person.program = Client(enforce_csrf_checks=True)
     person.browser.force_login(owner)

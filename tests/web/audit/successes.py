@@ -85,6 +85,10 @@ def _cluster():
     return Cluster.objects.get(name="a")
 
 
+def _formed(_values):
+    Cluster.objects.filter(name="a").update(etcd_id="c2")
+
+
 def _rollout(_values):
     Rollout.objects.create(pk=SAMPLE_UUID, kind=Rollout.APPLY)
 
@@ -228,7 +232,8 @@ SUCCESSES = {
     r"api/.*/(maintenance|keys/writes)/": Success(_external),
     r"clusters/.*/keys/(edit|delete|delete-prefix)/": Success(query="?key=a&prefix=a"),
     r".*rollouts/<.*": Success(_rollout),
-    r"rollouts/upgrade/": Success(query="?cluster=a"),
+    r"rollouts/upgrade/": Success(_formed, query="?cluster=a", shows_form=False),
+    r"api/v1/(apply|upgrades)/": Success(_formed),
     r"(clusters/.*/)?maintenance-window/": Success(body={"start": "1", "end": "2"}),
     r"clusters/.*/auto-defragment/": Success(body={"accept": "disk_space_unknown"}),
     r".*/keys/search/": Success(body={"value": CANARY}),
