@@ -78,8 +78,9 @@ def parse_duration(text: str, unit: int) -> int | None:
 
 
 def duration_error(unit: int) -> Text:
-    """Return the error message for an invalid number of minutes, hours or days."""
+    """Return the error message for an invalid number of the unit."""
     return {
+        SECOND: say("Enter seconds, or a duration such as 90m or 1h30m."),
         MINUTE: say("Use a whole number of minutes, such as 15, 15m or 2h."),
         HOUR: say("Use a whole number of hours, such as 6, 6h or 1d."),
         DAY: say("Use a whole number of days, such as 7, 7d or 2w."),

@@ -13,7 +13,15 @@ from clusters.actions import authentication, credentials
 from clusters.actions.discovery import tokens
 from clusters.api import throttles
 from clusters.api.schema import get_openapi_schema
-from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
+from clusters.models import (
+    Check,
+    Cluster,
+    DiscoveryToken,
+    Place,
+    Rollout,
+    Snapshot,
+    Store,
+)
 from tests.manifests import manifest
 from tests.sampling import chosen, is_full_run, is_sampled, seed
 from tests.stored_alerts import store_alert, store_silence
@@ -105,6 +113,7 @@ def known(create, monkeypatch):
         "alert_id": str(store_alert().pk),
         "silence_id": str(store_silence().pk),
         "operation_id": log.id,
+        "rollout_id": str(Rollout.objects.create(kind=Rollout.APPLY).pk),
         "check_id": str(check.pk),
         "token_id": str(token.pk),
         "snapshot_id": str(snapshot.pk),

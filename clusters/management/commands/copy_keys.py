@@ -17,7 +17,7 @@ class Command(KeyImportCommand):
     help = gettext_noop("Copy or rename keys, or copy them into another cluster.")
     examples = (
         "shop --prefix /config/ --cluster staging --wait",
-        "shop --key /config/limit --new-prefix /config/limits --rename --wait",
+        "shop --key /limit --new-prefix /limits --rename",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

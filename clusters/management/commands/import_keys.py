@@ -18,7 +18,7 @@ class Command(KeyImportCommand):
     help = gettext_noop("Import the keys of a file.")
     examples = (
         "shop keys.json --dry-run",
-        "staging keys.json --prefix /prod/ --new-prefix /staging/ --wait",
+        "staging keys.json --prefix /prod/ --new-prefix /test/",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -23,8 +23,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Set when automatic maintenance may start.")
     examples = (
-        "shop --time 22:00-04:00 --days sat,sun --time-zone Europe/Berlin",
-        "--default --time 01:00-05:00",
+        "shop --time 22:00-04:00 --days sat,sun",
+        "--default --time 1-5 --time-zone Asia/Tokyo",
         "shop --remove",
     )
     access = AccessLevel.CHANGE

@@ -11,8 +11,7 @@ from django.views.decorators.http import require_http_methods, require_safe
 
 from clusters.actions.rollouts import requests
 from clusters.core.errors import ConflictError, SpecError, field_error
-from clusters.core.quantities import SECOND, parse_duration
-from clusters.core.text import say
+from clusters.core.quantities import SECOND, duration_error, parse_duration
 from clusters.queries.rollouts import views
 from clusters.queries.texts import translate
 from clusters.web.parameters import choice_param, clean_text, text_param
@@ -94,8 +93,7 @@ def _read_choices(params: QueryDict) -> dict[str, Any]:
 def _parse(params: QueryDict, names: list[str]) -> requests.UpgradeRequest:
     seconds = parse_duration(text_param(params, "observe") or "5m", SECOND)
     if seconds is None:
-        text = say("Enter seconds, or a duration such as 90m or 1h30m.")
-        raise field_error("observe", "invalid", text)
+        raise field_error("observe", "invalid", duration_error(SECOND))
     return requests.UpgradeRequest(
         clusters=names,
         version=text_param(params, "version"),
