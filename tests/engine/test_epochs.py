@@ -38,6 +38,7 @@ from tests.aged_certificates import age, make_due
 from tests.alert_evaluation import Evaluations
 from tests.engine.conftest import ACTOR
 from tests.engine.hosts.test_orphans import unstarted  # noqa: F401 (a fixture)
+from tests.up.panels import until
 
 pytestmark = pytest.mark.guarantee
 
@@ -347,6 +348,8 @@ def test_backups_and_deletions_resume_only_after_the_takeover(
     assert contents(vault) == before
     assert wiring.get_snapshot_catalog().folder.keys() == {old.key}
     assert not destination_sync.get_due_destinations()
+    # A snapshot's key has only its second and its revision.
+    until(lambda: timezone.now() > old.taken_at + timedelta(seconds=1), 5)
     epoch = take_over(ACTOR).epoch
     work()
     (new,) = Snapshot.objects.filter(copies__isnull=False)
