@@ -1,6 +1,6 @@
 """Advance rollouts: request each change through its action, and await its end.
 
-Each change has an idempotency key, so a worker can die between any two lines.
+Operations have idempotency keys and settings can be repeated, so a worker may die.
 """
 
 import logging
