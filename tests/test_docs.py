@@ -1,6 +1,7 @@
 """The documentation is complete, its links work, and its format is consistent."""
 
 import re
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -43,6 +44,10 @@ def named(page):
 
 def prose(page):
     return FENCED.sub("", page.read_text())
+
+
+def headings(page):
+    return re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
 
 
 # Completeness
@@ -99,8 +104,7 @@ def test_readme_figures_match_the_performance_page():
 
 def anchors(page):
     """Return the anchors that GitHub generates for the page's headings."""
-    titles = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
-    plain = (re.sub(r"[^\w\- ]", "", title.lower()) for title in titles)
+    plain = (re.sub(r"[^\w\- ]", "", title.lower()) for title in headings(page))
     return {title.replace(" ", "-") for title in plain}
 
 
@@ -145,6 +149,18 @@ def test_lines_fit_the_maximum_width(page):
         line for line in lines if len(line) > WIDTH and line.lstrip()[0] not in "|<"
     ]
     assert long == []
+
+
+@pytest.mark.parametrize("page", ALL_PAGES, ids=named)
+def test_no_heading_is_repeated_in_a_page(page):
+    """A section may share the page's title, but no other heading."""
+    counts = Counter(headings(page)[1:])
+    assert [heading for heading, count in counts.items() if count > 1] == []
+
+
+@pytest.mark.parametrize("page", ALL_PAGES, ids=named)
+def test_no_list_item_begins_inside_a_line(page):
+    assert re.findall(r".*[.:] [*-] \*\*.*", prose(page)) == []
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
