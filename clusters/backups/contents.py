@@ -18,7 +18,7 @@ from clusters.backups.bbolt import (
     map_file,
     newest_meta,
 )
-from clusters.backups.live_keys import LiveKeyCounter, count_passes
+from clusters.backups.live_keys import LiveKeyCounter, TableFullError, count_passes
 
 # A key in the `key` bucket is 8 bytes, `_` and 8 bytes, plus `t` for a deletion.
 _REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
@@ -142,10 +142,16 @@ def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
     if revisions > _MAX_REVISIONS:
         raise DamagedDatabaseError
     last, count, parts = 0, 0, count_passes(revisions)
-    for part in range(parts):
+    passes = [(part, parts) for part in range(parts)]
+    while passes:
+        part, parts = passes.pop()
         with closing(LiveKeyCounter(revisions, part, parts)) as counter:
-            last = _record_revisions(database, bucket, counter)
-            count += counter.count
+            try:
+                last = _record_revisions(database, bucket, counter)
+            except TableFullError:  # hashes need not be spread evenly over the parts
+                passes += [(part, 2 * parts), (part + parts, 2 * parts)]
+            else:
+                count += counter.count
     return last, count
 
 

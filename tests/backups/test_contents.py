@@ -3,6 +3,7 @@
 import json
 import struct
 import subprocess
+import zlib
 
 import pytest
 from hypothesis import given
@@ -52,6 +53,23 @@ def test_keys_and_revision_match_etcdutl(line, file):
 def test_keys_are_counted_across_several_passes(file, monkeypatch):
     monkeypatch.setattr(live_keys, "MAX_SLOTS", 4)
     assert read(file, sample()).keys == KEYS
+
+
+@pytest.mark.timeout(20)
+@pytest.mark.parametrize("equal_bits", [0, 1, 20])
+def test_keys_are_counted_when_one_pass_gets_more_than_its_table_holds(
+    file, monkeypatch, equal_bits
+):
+    """All keys fall into one pass, and into the same half of it `equal_bits` times."""
+    monkeypatch.setattr(live_keys, "MAX_SLOTS", 4)
+    monkeypatch.setattr("clusters.backups.contents.count_passes", lambda _: 3)
+    monkeypatch.setattr(
+        live_keys, "_hash_key", lambda key: 1 + (3 * zlib.crc32(key) << equal_bits)
+    )
+
+    found = read(file, sample())
+
+    assert (found.keys, found.revision) == (KEYS, REVISION)
 
 
 # Values for page fields: zero, the maximum, or ones valid for another field.
