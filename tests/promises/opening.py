@@ -24,7 +24,7 @@ from tests.promises.stored import RECORDINGS_DIR, SAFE_EXTRACT, read_recording
 @contextmanager
 def open_home(name: str) -> Iterator[TokenClient]:
     """Start a panel on a moved copy of the home, using the recorded API token."""
-    recorded = read_recording(f"{name}.json")
+    recorded = read_recording(name)
     with lock_home(), ExitStack() as external:
         _remove()
         with tarfile.open(RECORDINGS_DIR / f"{name}.tar.xz") as packed:

@@ -17,10 +17,10 @@ def main(commit: str) -> None:
     from clusters.api.schema import get_openapi_schema
     from tests.promises import classes, exports, flags, stored
 
-    stored.write_recording(f"openapi-{commit}.json", get_openapi_schema())
-    stored.write_recording(f"command-line-{commit}.json", flags.command_line())
-    stored.write_recording(f"exports-{commit}.json", exports.exports())
-    stored.write_recording(f"classes-{commit}.json", classes.classes())
+    stored.write_recording(f"openapi-{commit}", get_openapi_schema())
+    stored.write_recording(f"command-line-{commit}", flags.command_line())
+    stored.write_recording(f"exports-{commit}", exports.exports())
+    stored.write_recording(f"classes-{commit}", classes.classes())
 
 
 if __name__ == "__main__":

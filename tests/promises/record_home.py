@@ -70,7 +70,7 @@ def main(name: str) -> None:
             panel.end()
             stop_members(panel, signal.SIGTERM)
         _remove_token_expiry(panel.home.database)
-        write_recording(f"home-{name}.json", recording)
+        write_recording(f"home-{name}", recording)
         _pack(name)
         shutil.rmtree(RECORDED_PATH)
 

@@ -1,6 +1,7 @@
 """Location of the compatibility recordings, and helpers to read and write them."""
 
 import json
+import lzma
 import tarfile
 from pathlib import Path
 from typing import Any
@@ -8,20 +9,27 @@ from typing import Any
 RECORDINGS_DIR = Path(__file__).parents[1] / "data" / "promises"
 # Python 3.11.2 (Debian 12) has no extraction filters.
 SAFE_EXTRACT: Any = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
+_SUFFIX = ".json.xz"
+
+
+def recording_path(name: str) -> Path:
+    """Return the file of a recording such as `openapi-abc1234`; `xzcat` prints it."""
+    return RECORDINGS_DIR / f"{name}{_SUFFIX}"
 
 
 def read_recording(name: str) -> Any:
-    return json.loads((RECORDINGS_DIR / name).read_text(encoding="utf-8"))
+    return json.loads(lzma.decompress(recording_path(name).read_bytes()))
 
 
 def write_recording(name: str, content: Any) -> None:
     RECORDINGS_DIR.mkdir(exist_ok=True)
-    text = json.dumps(content, indent=1, ensure_ascii=False)
-    (RECORDINGS_DIR / name).write_text(text + "\n", encoding="utf-8")
+    text = json.dumps(content, indent=1, ensure_ascii=False) + "\n"
+    recording_path(name).write_bytes(lzma.compress(text.encode()))
 
 
 def recordings(kind: str) -> list[str]:
-    """Return the file names of one kind of recording, one per recorded commit."""
-    names = sorted(path.name for path in RECORDINGS_DIR.glob(f"{kind}-*.json"))
+    """Return the names of one kind of recording, one per recorded commit."""
+    files = RECORDINGS_DIR.glob(f"{kind}-*{_SUFFIX}")
+    names = sorted(file.name.removesuffix(_SUFFIX) for file in files)
     assert names, f"no recording of {kind}"
     return names

@@ -10,7 +10,7 @@ from django.core.management import load_command_class
 from tests.promises.flags import command_line, find_breaking_changes
 from tests.promises.stored import read_recording, recordings
 
-CODES = read_recording("command-line-e5bb1ff.json")["exit_codes"]
+CODES = read_recording("command-line-e5bb1ff")["exit_codes"]
 
 
 @pytest.mark.parametrize("recording", recordings("command-line"))

@@ -22,7 +22,7 @@ HOMES = sorted(path.name.split(".")[0] for path in RECORDINGS_DIR.glob("home-*.t
 @pytest.fixture(scope="module", params=HOMES)
 def left(request):
     """Return the REST responses recorded with the home."""
-    return read_recording(f"{request.param}.json") | {"home": request.param}
+    return read_recording(request.param) | {"home": request.param}
 
 
 @pytest.fixture(scope="module")

@@ -37,7 +37,7 @@ def receiver():
 
 @pytest.fixture(scope="module")
 def driven(home, receiver):
-    with open_home(home.removesuffix(".json")) as driven:
+    with open_home(home) as driven:
         yield driven
 
 

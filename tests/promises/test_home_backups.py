@@ -28,7 +28,7 @@ def backups(home):
 
 @pytest.fixture(scope="module")
 def driven(home):
-    with open_home(home.removesuffix(".json")) as driven:
+    with open_home(home) as driven:
         for name in ("orders", "vault"):
             driven.await_check(name, is_healthy)
         yield driven

@@ -68,7 +68,7 @@ def restored(request, tmp_path_factory):
     home = Home(tmp_path_factory.mktemp("archive") / "restored")
     put_tables(home.path / "panel.sqlite3")  # empty, and newer than the archive's
     home.archive_command("restore-panel", RECORDINGS_DIR / f"{request.param}.archive")
-    home.recorded = read_recording(f"{request.param}.json")
+    home.recorded = read_recording(request.param)
     return home
 
 

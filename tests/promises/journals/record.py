@@ -3,8 +3,6 @@
 COMMIT=abc1234 python -m pytest tests/promises/journals/record.py
 """
 
-import json
-import lzma
 import os
 from datetime import timedelta
 
@@ -22,7 +20,7 @@ from tests.engine.failpoint_runs import IMAGES, run_in_child, wait_for_status
 from tests.engine.move_helpers import add_targets, request_move
 from tests.promises.journals.stored import dump, outcome
 from tests.promises.long_lived import sitecustomize  # noqa: F401 (for its effect)
-from tests.promises.stored import RECORDINGS_DIR
+from tests.promises.stored import read_recording, recording_path, write_recording
 
 CHANGE_FIELDS = {
     "remove": {"member": "etcd3"},
@@ -143,10 +141,10 @@ class Requests:
 
 @pytest.fixture(scope="module")
 def journals():
-    file = RECORDINGS_DIR / f"journals-{os.environ['COMMIT']}.json.xz"
-    found = json.loads(lzma.decompress(file.read_bytes())) if file.exists() else {}
+    name = f"journals-{os.environ['COMMIT']}"
+    found = read_recording(name) if recording_path(name).exists() else {}
     yield found
-    file.write_bytes(lzma.compress(json.dumps(found).encode()))
+    write_recording(name, found)
 
 
 @pytest.fixture

@@ -1,22 +1,15 @@
 """An operation that an earlier release began ends with the same result today."""
 
-import json
-import lzma
 from functools import cache
 
 import pytest
 
 from tests.promises.journals.stored import load, outcome
-from tests.promises.stored import RECORDINGS_DIR
+from tests.promises.stored import read_recording, recordings
 
+journals = cache(read_recording)
 
-@cache
-def journals(file):
-    return json.loads(lzma.decompress((RECORDINGS_DIR / file).read_bytes()))
-
-
-FILES = sorted(path.name for path in RECORDINGS_DIR.glob("journals-*.json.xz"))
-CASES = [(file, case) for file in FILES for case in journals(file)]
+CASES = [(file, case) for file in recordings("journals") for case in journals(file)]
 
 
 @pytest.mark.sampled(rows=["case", ("file", "moment")])
