@@ -1,6 +1,5 @@
 """Hostile text in the path or query of any GET is refused or finds nothing."""
 
-import re
 from urllib.parse import quote, urlencode
 
 import pytest
@@ -9,7 +8,9 @@ from django.test import Client
 
 from clusters.api.schema import get_openapi_schema
 from tests.limited_tokens import OWN, store_cluster
-from tests.web.test_role_matrix import MATRIX, SAMPLES, is_for_programs
+from tests.routes import CALLS
+from tests.routes.client import PARAMETER, build_url
+from tests.routes.rows import Call
 
 HOSTILE = (
     "a\0b",
@@ -22,7 +23,7 @@ HOSTILE = (
 )
 # The query parameters of pages, which have no schema
 PAGE_FILTERS = ("search", "q", "cluster", "state", "store", "before", "after", "name")
-_PARAMETER = re.compile(r"<(?:(\w+):)?(\w+)>")
+GETS = [Call(call.route, "get") for call in CALLS if call.method == "get"]
 
 
 @pytest.fixture
@@ -39,11 +40,6 @@ def client(db, django_user_model):
         yield client
 
 
-def fill(route, **values):
-    values = SAMPLES | values
-    return "/" + _PARAMETER.sub(lambda found: quote(str(values[found[2]])), route)
-
-
 def server_errors(client, urls):
     """Return the URLs that fail. A 503 only means that no worker runs."""
     return " ".join(url[:120] for url in urls if client.get(url).status_code == 500)
@@ -51,10 +47,10 @@ def server_errors(client, urls):
 
 def test_no_path_parameter_causes_a_server_error(client):
     urls = [
-        fill(route, **{name: text})
-        for route, methods in MATRIX.items()
-        for kind, name in _PARAMETER.findall(route)
-        if "get" in methods and kind in {"", "str", "path"}
+        build_url(call, {name: quote(text)})
+        for call in GETS
+        for kind, name in PARAMETER.findall(call.route)
+        if kind in {"", "str", "path"}
         for text in HOSTILE
     ]
     assert len(urls) > 100
@@ -78,10 +74,10 @@ def test_no_filter_of_an_api_list_causes_a_server_error(client):
 def test_no_filter_of_a_page_causes_a_server_error(client):
     store_cluster(OWN, 20_000)
     urls = [
-        f"/{route}?{urlencode({name: HOSTILE[0]})}"
-        for route, methods in MATRIX.items()
-        if "get" in methods and "<" not in route and not is_for_programs(f"/{route}")
-        if not route.startswith("account")
+        f"/{call.route}?{urlencode({name: HOSTILE[0]})}"
+        for call in GETS
+        if "<" not in call.route and not call.is_for_programs
+        if not call.route.startswith("account")
         for name in PAGE_FILTERS
     ]
     assert server_errors(client, urls) == ""

@@ -1,6 +1,6 @@
 """Accessibility: axe-core checks every page that a superuser can open.
 
-URLs come from the URL configuration, so new pages are checked automatically. Only a new
+URLs come from the rows of tests/routes/, so new pages are checked too. Only a new
 kind of URL parameter needs a sample value here. The Keys tab needs a running cluster to
 show anything, so tests/browser/test_keys.py checks its pages again with keys.
 """
@@ -22,24 +22,24 @@ from clusters.core.text import say
 from clusters.models import ApiToken, Check, Cluster, Place, Rollout
 from clusters.models.authorities import create_authority
 from clusters.queries.exports import FORMATS
-from clusters.web.old_paths import OLD_PATHS
 from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.fake_operation import FakeOperation
-from tests.sampling import chosen, is_sampled, seed
+from tests.routes import CALLS, OLD_PATHS
+from tests.routes.configured import routes
 from tests.stored_alerts import store_alert, store_silence
 from tests.stored_channels import store_failing_channel
 from tests.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 from tests.web.test_cluster_detail import record_degraded
-from tests.web.test_role_matrix import ROUTES, routes
 
 URL_PARAMETER = re.compile(r"<(?:\w+:)?(\w+)>")
-API_PREFIXES = ("new", "api/")
-FILE = "<str:file>"  # a download, not a page
-PAGES = [r for r in ROUTES if not r.startswith(API_PREFIXES) and FILE not in r]
-PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
-PAGES = [r for r in PAGES if "file_id" not in r]  # needs etcd: see test_keys.py
+PAGES = [
+    call.route
+    for call in CALLS
+    if call.method == "get" and call.in_browser and not call.is_for_programs
+    if call.route not in OLD_PATHS  # the same pages again
+]
 PAGES += ["api/v1/docs/"]
 # Skip regex routes (model lists and the catch-all) and the one redirect.
 ADMIN = ["admin/", "admin/clusters/"]
@@ -47,6 +47,11 @@ ADMIN += [
     route
     for route in routes(admin.site.urls[0], "admin/")
     if "(?P" not in route and "content_type_id" not in route
+]
+# One page of each layout.
+MAIN_PAGES = [
+    *("", "clusters/new/", "clusters/<slug:name>/", "clusters/<slug:name>/backups/"),
+    *("hosts/", "alerts/", "audit/", "admin/clusters/cluster/"),
 ]
 
 LIGHT = {"viewport": {"width": 1440, "height": 900}, "color_scheme": "light"}
@@ -152,17 +157,6 @@ def pages(user, routes, samples):
     return list(found.values())
 
 
-def sample_admin_routes(routes, samples):
-    """Sample routes to cover each model and view kind; the admin has few templates."""
-    rows = {}
-    for route in routes:
-        if any(addresses(route, samples)):
-            _, *model_and_kind = route.strip("/").split("/")
-            model, kind = model_and_kind[:2], model_and_kind[2:][-1:]
-            rows[route] = [("model", *model), ("kind", *kind)]
-    return sorted(chosen(rows, seed()))
-
-
 def findings(tab, address):
     """Yield the serious and critical violations with their elements."""
     tab.page.goto(f"{tab.web.url}{address}", wait_until="load")
@@ -173,16 +167,14 @@ def findings(tab, address):
                 yield f"{found['id']}: {node['html']}", address
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended(unless={"routes": MAIN_PAGES})
+@pytest.mark.parametrize("routes", [MAIN_PAGES, PAGES + ADMIN], ids=["main", "all"])
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )
 def test_no_page_has_serious_accessibility_violations(
-    chromium, web, root, samples, display_options
+    chromium, web, root, samples, display_options, routes
 ):
-    routes = PAGES + ADMIN
-    if is_sampled():  # every fifth page, varying with the seed
-        routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
     urls = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(urls) > len(routes) / 2
     tab = Tab(chromium, web, root, **display_options)
@@ -194,7 +186,6 @@ def test_no_page_has_serious_accessibility_violations(
     assert not found, "\n".join(f"{page} {finding}" for finding, page in found.items())
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )

@@ -22,9 +22,10 @@ from clusters.models import Cluster, ExternalCluster
 from clusters.models.operation import Via
 from tests.limited_tokens import token_actor
 from tests.management.test_remote_access import COMMANDS, LOCAL, READS
-from tests.web.audit.objects import CANARY, dump_state, rolled_back
+from tests.routes.clusters import COMPOSE_FILE
+from tests.routes.rows import CANARY
+from tests.web.audit.objects import dump_state, rolled_back
 from tests.web.audit.test_every_route import parameters  # noqa: F401 (a fixture)
-from tests.web.test_role_matrix import FILE
 
 EXEMPT = {
     *READS - {"export_cluster", "export_client_access"},  # these two can give out keys
@@ -119,7 +120,7 @@ def _inputs(db, tmp_path, monkeypatch, settings):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "keys.yaml").write_text(f"a: {CANARY}")
     (tmp_path / "clusters.yaml").write_text("clusters: [name: b]")
-    (tmp_path / "compose.yml").write_text(FILE)
+    (tmp_path / "compose.yml").write_text(COMPOSE_FILE)
     (tmp_path / "key.txt").write_text(CANARY)
     (tmp_path / "url.txt").write_text(f"http://127.0.0.1:9/other/{CANARY}")
 

@@ -5,7 +5,6 @@ from django.core.exceptions import PermissionDenied, SuspiciousOperation
 from django.test import Client
 from django.urls import path
 
-from clusters.web import urls as pages
 from etcdpanel import urls as whole
 from tests.web.conftest import Page
 
@@ -66,21 +65,3 @@ def test_every_form_has_a_csrf_token(visitor, docker):
     for address in ("/", "/clusters/new/", "/hosts/"):
         for form in visitor.get(address).root.all("form", method="post"):
             assert form.all("input", name="csrfmiddlewaretoken"), form["action"]
-
-
-POST_ONLY_VIEWS = {
-    "hands_off",
-    "accept_id",
-    "adopt_members",
-    "operation_cancel",
-    "cluster_preview",
-}
-
-
-def test_post_only_views_reject_get(visitor):
-    for pattern in pages.urlpatterns:
-        if pattern.name in POST_ONLY_VIEWS:
-            address = f"/{pattern.pattern}".replace("<slug:name>", "a").replace(
-                "<uuid:operation_id>", "0" * 8 + "-0000" * 3 + "-" + "0" * 12
-            )
-            assert visitor.get(address).status == 405

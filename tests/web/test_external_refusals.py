@@ -1,7 +1,7 @@
 """Every route and command either works for an external cluster or refuses it.
 
-They come from the URL configuration and the command list, so a new one must refuse
-external clusters unless it is added to a list here.
+A route's row in tests/routes/ says which. Commands come from the command list, so a new
+one must refuse external clusters unless it is added to `ALLOWED_COMMANDS`.
 """
 
 import re
@@ -13,7 +13,7 @@ from django.apps import apps
 from django.contrib import admin
 from django.core.cache import cache
 from django.core.management import load_command_class
-from django.urls import reverse
+from django.urls import resolve, reverse
 from django.utils import timezone
 
 from clusters.core.external.members import ExternalMember
@@ -28,23 +28,18 @@ from clusters.models import Cluster, ExternalCluster, Observation, Operation
 from tests import builders
 from tests.management.conftest import manage  # noqa: F401 (a fixture)
 from tests.management.test_documentation import COMMANDS
+from tests.routes import CALLS, ROWS
+from tests.routes.client import RoleClient
+from tests.routes.rows import Call, External
 from tests.web.markup import parse
-from tests.web.test_role_matrix import MATRIX, ROUTES, Probe, RoleClient
 
 NAME = "a"
 ODD_NAMES = ("CP-1.example.com", 'x/y <b id="planted">{name}%s', "twin", "twin", "")
-# What follows the cluster's name in the routes that apply to every external cluster.
-ALLOWED_PATHS = re.compile(
-    r"|(members|backups|security|activity|settings|space|maintenance|accept-id)/"
-    r"|restore-keys/.*|restore-window/|changes/|maintenance-window/|auto-defragment/"
-    r"|(metrics|delete|disconnect|connection|snapshots|checkup|check-up)/.*"
-)
-# These need a worker, or the permission to write keys; tests/api/test_keys.py and
-# tests/engine/external/test_restore_keys_interfaces.py have them.
-KEY_PATHS = re.compile(r"keys/.*|snapshots/<[^>]*>/(comparison|diff|restore-keys)/")
-# These only list the members, or show and disconnect the cluster.
-REFUSED_METHODS = {"": {"patch"}, "members/": {"post"}}
-MAINTENANCE = re.compile(r"compact|defragment|clear.alarms|free.space(?!-days)|lead")
+CODES = {
+    External.NOT_MANAGED: NOT_MANAGED,
+    External.MAINTENANCE: MAINTENANCE_NOT_ALLOWED,
+}
+MAINTENANCE_COMMANDS = re.compile(r"compact|defragment|clear_alarms|free_space|lead")
 ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore|take_over)_cluster"
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
@@ -110,16 +105,8 @@ def stored_rows():
     }
 
 
-def expected_code(action):
-    return MAINTENANCE_NOT_ALLOWED if MAINTENANCE.search(action) else NOT_MANAGED
-
-
-def cluster_requests():
-    """Yield the method, the route and its end for all routes of one cluster."""
-    for route in ROUTES:
-        # A takeover names a cluster that the panel does not have.
-        if found := re.search(r"clusters/<\w+:name>/(?!take-over/)(.*)", route):
-            yield from ((method, route, found[1]) for method in MATRIX.get(route, ()))
+def expected_code(name):
+    return MAINTENANCE_NOT_ALLOWED if MAINTENANCE_COMMANDS.search(name) else NOT_MANAGED
 
 
 def cluster_commands():
@@ -141,23 +128,18 @@ def test_only_these_operations_apply_to_external_clusters():
 
 def test_routes_work_or_refuse_before_they_read_the_request(cluster, root):
     before, wrong = stored_rows(), []
-    for method, route, end in cluster_requests():
-        is_allowed = ALLOWED_PATHS.fullmatch(end)
-        is_allowed = is_allowed and method not in REFUSED_METHODS.get(end, ())
-        if (is_allowed and method != "get") or KEY_PATHS.fullmatch(end):
+    for call in CALLS:
+        code = CODES.get(call.external)
+        if not code and (call.external, call.method) != (External.WORKS, "get"):
             continue
         cache.clear()  # the rate limit
-        response = root.send(method, route, Probe(0, {"no_such_field": 1}))
-        if is_allowed:
-            is_right = response.status_code in {200, 302, 404}
-        elif route.startswith("api/"):
-            is_right = response.status_code == 409
-            is_right = is_right and response.json()["code"] == expected_code(end)
-        else:
-            is_right = response.status_code == 409
-            is_right = is_right and response.context["code"] == expected_code(end)
+        response = root.send(Call(call.route, call.method, body={"no_such_field": 1}))
+        is_right = response.status_code in ({409} if code else {200, 302, 404})
+        if is_right and code:
+            problem = response.json() if call.is_for_programs else response.context
+            is_right = problem["code"] == code
         if not is_right:
-            wrong.append((method, route, response.status_code))
+            wrong.append((str(call), response.status_code))
     assert not wrong
     assert stored_rows() == before
 
@@ -215,7 +197,12 @@ def test_pages_offer_only_what_works(cluster, root, is_allowed):
     ends = {form.removeprefix(base) for form in forms if form.startswith(base)}
     ends -= {"keys/", "keys/watch/", "keys/space/"}  # these only go to a prefix
     ends -= {"keys/writes/"}  # the permission itself
-    assert all(ALLOWED_PATHS.fullmatch(e) or MAINTENANCE.search(e) for e in ends), ends
+    for end in ends:
+        row = ROWS[resolve(urlsplit(base + end).path).route]
+        assert {call.external for call in row} <= {
+            External.WORKS,
+            External.MAINTENANCE,
+        }, end
     offered = {f"{base}defragment/", f"{base}members/a1/move-leader/"}
     assert offered & seen == (offered if is_allowed else set())
 

@@ -9,14 +9,13 @@ from clusters.core.epochs import needs_active_panel
 from clusters.models import AuditEntry, Host, Installation
 from clusters.models.panel_state import get_panel_state
 from tests import builders
+from tests.routes.client import RoleClient
 from tests.web.audit.test_every_route import (  # noqa: F401 (fixtures)
-    ROUTES,
-    changing_calls,
+    AUDITED,
     parameters,
     root,
     send,
 )
-from tests.web.test_role_matrix import is_for_programs
 
 # Logins and passwords are not actions.
 ACCOUNT_ROUTES = ("accounts/",)
@@ -24,19 +23,18 @@ ACCOUNT_ROUTES = ("accounts/",)
 
 @pytest.mark.guarantee
 def test_no_route_changes_a_host_cluster_or_destination(root, parameters):  # noqa: F811
-    mark_restored()
-    refused, problems = set(), {}
-    for method, route, probe in changing_calls(ROUTES):
-        if route.startswith(ACCOUNT_ROUTES):
+    client, refused, problems = RoleClient(root), set(), {}
+    for call in AUDITED:
+        if call.route.startswith(ACCOUNT_ROUTES):
             continue
-        result = send(root, method, route, probe, parameters)
+        result = send(client, call, parameters, first=mark_restored)
         done = [e.action for e in result.entries if e.outcome == "succeeded"]
         if any(map(needs_active_panel, done)) or (result.has_written and not done):
-            problems[method, route] = f"it changed rows: {done}"
+            problems[str(call)] = f"it changed rows: {done}"
         for entry in (e for e in result.entries if e.code == "awaiting_takeover"):
             refused.add(entry.action.partition(".")[0])
-            if is_for_programs(f"/{route}") and result.status != HTTPStatus.CONFLICT:
-                problems[method, route] = result.status
+            if call.is_for_programs and result.status != HTTPStatus.CONFLICT:
+                problems[str(call)] = result.status
 
     assert not problems
     assert refused >= {

@@ -1,47 +1,22 @@
 """Login and logout; anonymous users see only the login page."""
 
-import uuid
-
 import pytest
 
 from clusters.web.urls import urlpatterns
 from tests import builders
+from tests.routes.client import build_url
+from tests.routes.rows import Call
 from tests.web.conftest import Visitor
 
 PUBLIC_VIEWS = {"theme"}
+ADDRESSES = [
+    pytest.param(build_url(Call(str(pattern.pattern), "get")), id=pattern.name)
+    for pattern in urlpatterns
+    if pattern.name not in PUBLIC_VIEWS
+]
 
 
-def addresses():
-    samples = {
-        "<slug:name>": "a",
-        "<uuid:operation_id>": str(uuid.UUID(int=1)),
-        "<uuid:check_id>": str(uuid.UUID(int=1)),
-        "<uuid:token_id>": str(uuid.UUID(int=1)),
-        "<uuid:snapshot_id>": str(uuid.UUID(int=1)),
-        "<uuid:channel_id>": str(uuid.UUID(int=1)),
-        "<uuid:silence_id>": str(uuid.UUID(int=1)),
-        "<uuid:rollout_id>": str(uuid.UUID(int=1)),
-        "<slug:file_id>": "1f",
-        "<slug:rule>": "slow_disk",
-        "<str:member>": "etcd1",
-        "<slug:form>": "compose",
-        "<str:file>": "compose.yml",
-        "<slug:key>": "pnl_0123456789a",
-        "<int:user_id>": "1",
-        "<slug:serial>": "1f",
-        "<slug:code>": "even_size",
-    }
-    for pattern in urlpatterns:
-        if pattern.name in PUBLIC_VIEWS:
-            continue
-        route = str(pattern.pattern)
-        for placeholder, value in samples.items():
-            route = route.replace(placeholder, value)
-        assert "<" not in route
-        yield pytest.param(f"/{route}", id=pattern.name)
-
-
-@pytest.mark.parametrize("path", list(addresses()))
+@pytest.mark.parametrize("path", ADDRESSES)
 @pytest.mark.parametrize("method", ["get", "post"])
 def test_anonymous_user_is_redirected_to_login(anonymous_visitor, path, method):
     page = getattr(anonymous_visitor, method)(path)

@@ -15,7 +15,8 @@ from django.utils import timezone
 
 from clusters.models import Installation
 from tests import builders
-from tests.web.test_role_matrix import MATRIX, RoleClient, probes
+from tests.routes import CALLS
+from tests.routes.client import RoleClient
 
 PASSWORD = "only lower case letters " * 6  # 144 characters
 # Pages of etcd's users pass a request to a worker through a row, and the first page for
@@ -91,11 +92,11 @@ def test_no_route_takes_a_change_from_a_session_without_the_csrf_token(owner):
     person.browser = person.program = Client(enforce_csrf_checks=True)
     person.browser.force_login(owner)
     accepted = [
-        (method, route)
-        for route in MATRIX.keys() - {"healthz"}
-        for method, probe in probes(route)
-        if method != "get"
-        and person.send(method, route, probe).status_code not in {401, 403}
+        str(call)
+        for call in CALLS
+        if call.method != "get"
+        and call.route != "healthz"
+        and person.send(call).status_code not in {401, 403}
     ]
     assert accepted == []
 
@@ -104,16 +105,15 @@ def test_no_page_changes_the_database_on_get(owner, docker):
     builders.cluster_row("a")
     Installation.mark()  # its row is created on first use
     person, writes = RoleClient(owner), {}
-    for route in MATRIX:
-        probe = dict(probes(route)).get("get")
-        if probe is None or WRITES_ON_GET.search(route):
+    for call in CALLS:
+        if call.method != "get" or WRITES_ON_GET.search(call.route):
             continue
         with CaptureQueriesContext(connection) as queries:
-            person.send("get", route, probe)
+            person.send(call)
         for sql in (query["sql"] for query in queries):
             if (
                 sql.startswith(("INSERT", "UPDATE", "DELETE"))
                 and "auditentry" not in sql
             ):
-                writes[route] = sql[:60]
+                writes[call.route] = sql[:60]
     assert writes == {}

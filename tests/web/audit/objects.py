@@ -27,25 +27,18 @@ from clusters.models import (
 )
 from clusters.models.authorities import create_authority
 from tests import builders
+from tests.routes.rows import CANARY
 from tests.stored_alerts import store_silence
 from tests.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 
-# The value of every secret that these objects have, or that a request sends.
-CANARY = "canary0secret0value"
 # They change with any request, or only carry one to a worker.
 _VOLATILE = {
     *("AuditEntry", "LogEntry", "Session", "AccessAttempt"),
     *("LoginTrial", "Installation"),
 }
 # These are no settings: saving an unchanged form changes them too.
-_BOOKKEEPING = {
-    "last_used",
-    "generation",
-    "is_settled",
-    "due_at",
-    "needs_current_alerts",
-}
+_BOOKKEEPING = ("generation", "is_settled", "due_at", "needs_current_alerts")
 
 
 def store_objects(home):
@@ -95,26 +88,26 @@ def store_objects(home):
     }
 
 
-def dump_state():
+def dump_state(ignored=_BOOKKEEPING):
     """Return every stored row, without the fields that any request changes.
 
     The rows stay as the database returns them: decoding costs more than most requests.
     """
     tables = []
     with connection.cursor() as cursor:
-        for statement in _select_statements():
+        for statement in _select_statements(ignored):
             cursor.execute(statement)
             tables.append(cursor.fetchall())
     return tables
 
 
 @functools.cache
-def _select_statements():
+def _select_statements(ignored):
     statements = []
     for model in apps.get_models():
         if model.__name__ not in _VOLATILE and model._meta.app_label != "knox":
             names = (field.attname for field in model._meta.concrete_fields)
-            kept = [name for name in names if name not in _BOOKKEEPING]
+            kept = [name for name in names if name not in {"last_used", *ignored}]
             rows = model._base_manager.order_by("pk").values_list(*kept)
             statements.append(str(rows.query))
     return statements

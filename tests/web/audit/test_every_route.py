@@ -1,12 +1,12 @@
 """Every route that changes something records its success, and none leaks a secret.
 
-The routes come from the URL configuration and the requests from the role matrix. If a
-new route fails here although its action is audited, its request did not pass the form
-or the schema, or was refused: give it valid values in `FIELDS` or `BODIES`, or a row in
-`successes.py`.
+If a new route fails here although its action is audited, the request of its row in
+tests/routes/ did not pass the form or the schema, or was refused: give it a valid body,
+or a preparation.
 """
 
-import re
+from copy import copy
+from dataclasses import replace
 from http import HTTPStatus
 
 import pytest
@@ -14,123 +14,41 @@ from django.contrib import admin
 from django.contrib.admin.utils import quote
 from django.contrib.auth.models import User
 from django.core import serializers
-from django.core.files.uploadedfile import SimpleUploadedFile
+from django.db import transaction
 from django.test import RequestFactory
 from django.urls import URLResolver, reverse
 
-from clusters.actions import authentication, credentials
-from clusters.actions.discovery import tokens
-from clusters.actions.external import examination
-from clusters.live_reads import reader
 from clusters.models import Restriction
-from tests.samples import sample
-from tests.web.audit.objects import CANARY, dump_state, rolled_back, store_objects
-from tests.web.audit.successes import SUCCESSES, Success, answer_for_the_worker
+from tests.routes import CALLS, OLD_PATHS, ROWS, given
+from tests.routes.client import RoleClient
+from tests.routes.rows import CANARY, LATER_STEP, VIEWER, WEBHOOK, Call
+from tests.web.audit.objects import dump_state, rolled_back, store_objects
 from tests.web.markup import parse
-from tests.web.test_old_paths import RENAMED_PAGES
-from tests.web.test_role_matrix import (
-    MATRIX,
-    UNSAFE,
-    VIEWER,
-    Probe,
-    RoleClient,
-    is_for_programs,
-    probes,
-)
-from tests.web.test_role_matrix import (
-    ROUTES as ALL_ROUTES,
-)
 
-# The role matrix has its own test for a route that it lacks.
-ROUTES = [route for route in ALL_ROUTES if route in MATRIX]
-# Routes that take an unsafe method and need no entry, as regular expressions.
-EXEMPT = {
-    r"healthz|api/v1/\^": "they answer every method and change nothing",
-    r"i18n/setlang/|theme/": "they set a cookie of the browser",
-    r"api/v1/commands/.*": "it carries commands, which call the same actions",
-    r".*/preview/": "dry runs",
-    r".*/(check|look)/": "they only have a worker check something earlier",
-}
-# Later steps of a login or of a second factor's setup. They too must not change rows
-# without an entry; test_logins.py and tests/web/accounts/ check those of their success.
-NEED_PREPARATION = (
-    r"accounts/(set-password/.*|login/code/|oidc/.*)"
-    r"|accounts/second-factor/(|remove/|recovery-codes/)"
-)
-# Routes whose GET hands out data or a credential.
-READS = r".*/(file|discovery/new/?)/?|new/?"
-
+# The old path of a page has the same view as its current one.
+AUDITED = [
+    call
+    for call in CALLS
+    if call.audit and (call.is_for_programs or call.route not in OLD_PATHS)
+]
 # Values for the fields of any form, by name.
 FIELDS = {
     "confirm": "a",
     **dict.fromkeys(("password", "password1", "password2"), CANARY),
     **dict.fromkeys(("new_password1", "new_password2"), f"{CANARY}-2"),
     **dict.fromkeys(("old_password", "access_key", "secret_key"), CANARY),
-    "url": f"http://user:{CANARY}@127.0.0.1:9/other/{CANARY}",
+    "url": WEBHOOK,
     "username": "root",
     "name": "b",
     "user": "app",
 }
-# Further values, by regular expression for the route.
-BODIES = {
-    r"accounts/login/": {"username": "root", "password": CANARY},
-    r"account/tokens/new/": {"name": "b", "days": 90},
-    r"clusters/.*/auth/add-user/": {
-        "name": "b",
-        "password": CANARY,
-        "repeated": CANARY,
-    },
-    r"stores/new/": {"name": "b"},
-    r"users/<int:user_id>/": {"name": "renamed"},
-    r"api/v1/users/<str:user>/": {"role": "look"},
-    r"users/.*/delete/": {"confirm": "app"},
-    r"clusters/.*/(automatic-repair|hands-off)/": {"hands_off": "on"},
-    r"clusters/.*/replace-after/": {"minutes": 5},
-    r"clusters/.*/free-space-days/": {"days": 5},
-    r"clusters/.*/server-names/": {"server_names": "etcd.example.com"},
-    r"clusters/.*/snapshots/schedule/": {"hours": 2},
-    r"clusters/<slug:name>/options/": {"log_level": "warn"},
-    r"clusters/.*/keys/(new|edit|delete|delete-prefix)/": {
-        **dict.fromkeys(("key", "prefix"), "a"),
-        **dict.fromkeys(("mod_revision", "revision", "count"), 1),
-        "value": CANARY,
-    },
-    r"snapshots/.*/pin/": {"pinned": "on"},
-    r"snapshots/.*/restore/": {"way": "in_place", "confirm": "a"},
-    r"api/v1/snapshots/.*/restore/": {"confirm": "a"},
-    r"(destinations|places)/.*/(key|archive)-approval/": {"approved": "yes"},
-    r"destinations/new/": {"name": "b", "address": "/backups/b", "encrypt": "no"},
-    r"api/v1/destinations/.*/(key|archive)-approval/": {"approved": True},
-    r"stores/.*/anonymous/": {"anonymous": "on"},
-    r"alerts/rules/<slug:rule>/": {"enabled": "on"},
-    r"api/v1/alert-rules/<str:rule>/": {"enabled": True},
-    r"alerts/silences/new/": {"all": "on"},
-    r"channels/.*/edit/|api/v1/channels/<str:channel>/": {"name": "renamed"},
-    r"api/v1/channels/": {"name": "b", "url": FIELDS["url"]},
-    r"api/v1/heartbeat/": {"url": FIELDS["url"]},
-    r"add-host/|api/v1/hosts/": {"name": "b", "kind": "process", "worker": "b"},
-    r"hosts/.*/edit/|api/v1/hosts/<str:name>/": {"zone": "b"},
-    r"hosts/.*/accept-key/": {"host_key": "SHA256:invalid"},
-    r"api/v1/discovery/stores/": {"protocol": "v3"},
-    r"api/v1/clusters/.*/(up|down)grade/": {"version": "3.6"},
-}
-# URL parameters of the routes whose `name` is not `a`.
-NAMES = {r".*/drain/": "docker", r".*hosts/.*": "spare", r".*stores/.*": "prod"}
-
-
-def lookup(table, route, default):
-    matching = (value for key, value in table.items() if re.fullmatch(key, route))
-    return next(matching, default)
 
 
 @pytest.fixture
 def parameters(db, settings, tmp_path, monkeypatch):
     """Store the objects. No worker runs, so nothing waits for one."""
     settings.PANEL_HOME = tmp_path
-    for module in (authentication, credentials, tokens, examination):
-        monkeypatch.setattr(module, "MAX_WAIT_SECONDS", 0)
-    monkeypatch.setattr(authentication, "BRIEF_WAIT_SECONDS", 0)
-    monkeypatch.setattr(reader, "FIND_SECONDS", 0)
+    given.wait_for_no_worker(monkeypatch)
     return store_objects(tmp_path)
 
 
@@ -166,93 +84,64 @@ def read_field(field):
     return [field.text if field.tag == "textarea" else field.get("value")]
 
 
-def send(user, method, route, probe, parameters, success=None):
-    """Send a request as a user would, and return the entries and whether it wrote."""
-    success = success if success and success.method in {"", method} else Success()
-    values = parameters | {"name": lookup(NAMES, route, "a")}
-    if route.endswith("/fetch/"):
-        values["snapshot_id"] = values["remote_snapshot_id"]
-    query = success.query.format(**values) or probe.query
-    is_page = not is_for_programs(f"/{route}")
-    with rolled_back() as result:
-        values |= success.prepare(values) or {}
-        client, form = RoleClient(user), {}
-        if is_page and "get" in MATRIX[route] and success.shows_form:
-            form = fill_form(client.send("get", route, Probe(VIEWER), values))
-        body = {**form, **probe.body, **lookup(BODIES, route, {}), **success.body}
-        before = dump_state()
-        if success.uploads:
-            response = upload(client, f"/{route}")
-        else:
-            response = client.send(method, route, Probe(VIEWER, body, query), values)
-        result.has_written = dump_state() != before
-    result.status = response.status_code
+def send(client, call, parameters, first=lambda: None):
+    """Send a request as a user would, and return the entries and whether it wrote.
+
+    `first` runs between the call's preparation and the request.
+    """
+    with transaction.atomic():
+        values, body = parameters | (call.prepare(parameters) or {}), call.body
+        first()
+        has_form = any(each.method == "get" for each in ROWS[call.route])
+        with rolled_back() as result:
+            if has_form and call.fills_form and not call.is_for_programs:
+                page = client.send(Call(call.route, "get", name=call.name), values)
+                body = fill_form(page) | body
+            before = dump_state()
+            result.status = client.send(replace(call, body=body), values).status_code
+            result.has_written = dump_state() != before
+        transaction.set_rollback(True)
     return result
 
 
-def upload(client, path):
-    if is_for_programs(path):
-        return client.program.post(
-            f"{path}?name=b", sample(), "application/octet-stream"
-        )
-    return client.browser.post(path, {"file": SimpleUploadedFile("b.db", sample())})
-
-
-def find_problem(result, *, needs_entry=True):
+def find_problem(result, expected=None):
+    """Return what is wrong with the entries; one must have the `expected` action."""
     if CANARY in serializers.serialize("json", result.entries):
         return "an entry contains a secret"
-    if any(entry.outcome == "succeeded" for entry in result.entries):
-        return ""
-    if result.has_written:
+    done = [entry.action for entry in result.entries if entry.outcome == "succeeded"]
+    if result.has_written and not done:
         return "it changed rows without an entry of success"
-    codes = [entry.code for entry in result.entries]
-    return f"it answered {result.status} {codes}, not success" if needs_entry else ""
-
-
-def changing_calls(routes):
-    return [
-        (method, route, probe)
-        for route in routes
-        for method, probe in probes(route)
-        if (
-            method in UNSAFE
-            or (re.fullmatch(READS, route) and is_for_programs(f"/{route}"))
-        )
-        and not lookup(EXEMPT, route, "")
-        and route not in RENAMED_PAGES  # the same views
-    ]
+    if expected and expected not in done:
+        found = [(entry.action, entry.outcome, entry.code) for entry in result.entries]
+        return f"it answered {result.status} with {found}, not a successful {expected}"
+    return ""
 
 
 @pytest.mark.parametrize("is_api", [False, True], ids=["pages", "rest"])
 def test_every_changing_route_records_its_success(
     is_api, root, parameters, monkeypatch
 ):
-    answer_for_the_worker(monkeypatch)
-    routes = [route for route in ROUTES if is_for_programs(f"/{route}") == is_api]
-    problems = {}
-    for method, route, probe in changing_calls(routes):
-        success = lookup(SUCCESSES, route, None)
-        result = send(root, method, route, probe, parameters, success)
-        needs_entry = not re.fullmatch(NEED_PREPARATION, route)
-        if problem := find_problem(result, needs_entry=needs_entry):
-            problems[f"{method} /{route}"] = problem
+    given.answer_for_the_worker(monkeypatch)
+    client, problems = RoleClient(root), {}
+    for call in (call for call in AUDITED if call.is_for_programs == is_api):
+        expected = None if call.audit == LATER_STEP else call.audit
+        if problem := find_problem(send(client, call, parameters), expected):
+            problems[str(call)] = problem
     assert not problems, "\n".join(map(str, problems.items()))
 
 
-def test_every_refusal_of_a_viewer_leaves_one_entry(ann, parameters):
+def test_every_refusal_of_a_viewer_leaves_one_entry_and_changes_nothing(
+    ann, parameters
+):
     Restriction.objects.create(user=ann)
     client, found = RoleClient(ann), {}
-    for route in ROUTES:
-        for method, probe in (call for call in probes(route) if call[1].least > VIEWER):
-            with rolled_back() as result:
-                client.send(method, route, probe, parameters)
-            found[method, route] = [(e.user_name, e.outcome) for e in result.entries]
+    before = dump_state(ignored=())
+    for call in (call for call in CALLS if call.role > VIEWER):
+        with rolled_back() as result:
+            client.send(call, parameters)
+            assert dump_state(ignored=()) == before, str(call)
+        found[str(call)] = [(e.user_name, e.outcome) for e in result.entries]
     assert {k: v for k, v in found.items() if v != [("ann", "denied")]} == {}
-
-
-def test_every_exemption_matches_a_route():
-    keys = (*EXEMPT, *SUCCESSES)
-    assert [key for key in keys if not any(re.fullmatch(key, r) for r in ROUTES)] == []
 
 
 def admin_pages(patterns):
@@ -283,15 +172,16 @@ def admin_requests(user):
 
 
 def test_every_change_in_the_admin_site_leaves_an_entry(parameters, root):
-    problems = {}
+    problems, browser = {}, RoleClient(root).browser
+    cookies = browser.cookies
     for path, chosen in admin_requests(root):
         with rolled_back() as result:
-            browser, before = RoleClient(root).browser, dump_state()
+            browser.cookies, before = copy(cookies), dump_state()
             page = browser.post(path, chosen) if chosen else browser.get(path)
             if page.status_code in {HTTPStatus.OK, HTTPStatus.METHOD_NOT_ALLOWED}:
                 form = fill_form(page) | chosen
                 page = browser.post(path, form)
             result.has_written, result.status = dump_state() != before, page.status_code
-        if problem := find_problem(result, needs_entry=False):
+        if problem := find_problem(result):
             problems[path, chosen.get("action")] = problem
     assert not problems, "\n".join(map(str, problems.items()))

@@ -19,8 +19,8 @@ from clusters.queries.audit.entries import audit_list
 from clusters.queries.audit.filters import parse_filter
 from tests import builders
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
+from tests.routes.client import RoleClient
 from tests.web.conftest import Visitor
-from tests.web.test_role_matrix import RoleClient
 
 DELETED = uuid.UUID(int=1)
 
