@@ -58,6 +58,10 @@ class ApiTokenAdmin(AuditedDeletionAdmin):
     ) -> bool:
         return False
 
+    def get_fields(self, request: HttpRequest, obj: ApiToken | None = None) -> Any:
+        """Show a stored token with its expiry; only a new one has a number of days."""
+        return super().get_fields(request) if obj is None else self.list_display
+
     def formfield_for_foreignkey(
         self, db_field: Any, request: HttpRequest, **kwargs: Any
     ) -> Any:
