@@ -109,7 +109,6 @@ def assert_inert(page):
     assert "14" not in page.root.one("h1").text if page.root.all("h1") else True
 
 
-@pytest.mark.sampled(one_of=["payload"], least=2)
 def test_payloads_are_inert_on_every_page(addresses, payload):
     user = get_user_model().objects.create_user(payload)
     visitor = Visitor(user)
@@ -121,11 +120,11 @@ def test_payloads_are_inert_on_every_page(addresses, payload):
             assert payload not in page.html
 
 
-@pytest.mark.sampled(one_of=["payload"])
 def test_payloads_in_forms_are_escaped(visitor, docker, payload):
+    answers = visitor.answers()
     for field in ("name", "cluster_token", "member_names", "client_ports", "version"):
-        assert_inert(visitor.create(**{field: payload}))
-        assert_inert(visitor.preview(**{field: payload}))
+        for address in ("/clusters/new/", "/clusters/new/preview/"):
+            assert_inert(visitor.post(address, answers | {field: payload}))
     for field in ("name", "member_url", "ca", "host", "version"):
         form_data = {"kind": "external", "protocol": "v3", field: payload}
         assert_inert(visitor.post("/stores/new/", form_data))
@@ -138,10 +137,9 @@ def test_payloads_in_forms_are_escaped(visitor, docker, payload):
     for field in ("store", "url", "token", "service", "domain", "dns", "addresses"):
         for mode in ("discovery_v2", "discovery_public", "dns_srv"):
             form_data = {"bootstrap": mode, f"discovery.{field}": payload}
-            assert_inert(visitor.preview(**form_data))
+            assert_inert(visitor.post("/clusters/new/preview/", answers | form_data))
 
 
-@pytest.mark.sampled(one_of=["payload"], least=2)
 def test_payloads_in_urls_are_escaped(visitor, docker, payload):
     assert_inert(visitor.get("/", q=payload, after=payload))
     assert_inert(visitor.get("/operations/", state=payload, before=payload))
