@@ -1,0 +1,337 @@
+"""The requests that show what a plain GET of each route does not.
+
+Each visit gets a browser that is logged in as an admin, and its changes are undone.
+"""
+
+from http import HTTPStatus
+from unittest.mock import patch
+
+from django.core.exceptions import PermissionDenied, SuspiciousOperation
+from django.db import OperationalError
+from django.test import override_settings
+from django.utils import timezone
+
+from clusters.actions.takeover import mark_restored
+from clusters.connection_limit import NoFreeConnectionError
+from clusters.core.errors import LimitError
+from clusters.core.oidc import OidcSettings
+from clusters.models import Cluster, Host, Installation, Member, Outage
+from clusters.queries.exports import FORMATS
+from clusters.web.clusters.tabs import TABS
+from tests.second_factors import totp_code
+from tests.web.compose.test_import import compose
+from tests.web.conftest import Page
+from tests.web.pages.browser import CHINESE
+from tests.web.pages.rows.clusters import NO_ENGINE, TRY_AGAIN
+from tests.web.pages.rows.operations import LOG_LINE
+from tests.web.pages.rows.panel import PASSWORD
+from tests.web.pages.worker import DELETED_KEY, KEY
+
+SHOP = "/clusters/shop-eu/"
+INVALID = HTTPStatus.UNPROCESSABLE_ENTITY
+VISITS = []
+
+
+def visit(function):
+    VISITS.append(function)
+    return function
+
+
+def get_all(browser, base, *paths):
+    for path in paths:
+        browser.get(base + path)
+
+
+def empty_lists(browser, _values):
+    get_all(
+        browser,
+        "/",
+        *("", "clusters/new/", "hosts/", "stores/", "tokens/", "snapshots/"),
+        *("destinations/", "operations/", "rollouts/", "channels/"),
+        *("alerts/", "alerts/history/", "alerts/silences/"),
+    )
+
+
+@visit
+def clusters_in_each_state(browser, _values):
+    for name in (
+        *("demo", "k8s", "process-1", "store-v2", "old-release", "restored-1"),
+        *("unchecked-1", "outdated-1", "full-1", "degraded-1", "no-quorum"),
+        *("new-2", "running-1", "paused-1"),
+    ):
+        browser.get(f"/clusters/{name}/")
+    for name in ("demo", "old-release", "outdated-1", "full-1", "auth-1"):
+        cluster = Cluster.objects.get(name=name)
+        browser.get(f"/admin/clusters/cluster/{cluster.pk}/change/")
+    get_all(browser, "/clusters/k8s/", *(t.path for t in TABS[1:] if t.key != "logs"))
+    get_all(browser, "/clusters/no-quorum/", "members/", "activity/")
+    get_all(browser, "/clusters/demo/", "activity/", "security/", "metrics/")
+    get_all(
+        browser,
+        "/clusters/",
+        "dns-1/settings/",
+        "plain-1/settings/",
+        "restored-1/backups/",
+    )
+    browser.get("/?q=no-such&part=live")
+    browser.get(f"{SHOP}metrics/?part=charts")
+    if browser.language == CHINESE:
+        assert "崩溃循环" in browser.get("/clusters/no-quorum/?part=live").text
+    for form in FORMATS:
+        browser.get(f"{SHOP}export/{form}/")
+
+
+@visit
+def changes_of_clusters(browser, values):
+    get_all(
+        browser,
+        SHOP,
+        "resize/?size=5",
+        "resize/?size=4&part=live",
+        "options/?options.log_level=warn",
+        "members/etcd2/move/?hosts=rack-4",
+        "auth/user/?name=web-app",
+        "auth/role/?name=app-keys",
+        "auth/remove-user/?name=web-app",
+        "auth/remove-role/?name=app-keys",
+    )
+    get_all(
+        browser,
+        "/clusters/",
+        "plain-1/enable-tls/",
+        "old-release/upgrade/?version=3.7.4",
+        "degraded-1/sync-members/",
+        "k8s/connection/",
+        "k8s/maintenance/",
+        "k8s/keys/writes/",
+        "k8s/delete/",
+        "other-panel/take-over/",
+        "proxied-1/members/",
+        "auth-1/security/",
+    )
+    browser.get(f"{SHOP}options/?options.log_level=warn&part=live")
+    browser.get(f"{SHOP}members/add/?host=rack-4")
+    browser.post(f"{SHOP}resize/", {"size": 4, "accept": "size_even"}, status=None)
+    browser.post(f"{SHOP}delete/", {"confirm": "shop"}, status=INVALID)
+    browser.get(f"{SHOP}certificates/new/?part=live&issued={values['serial']}")
+
+
+@visit
+def new_clusters(browser, _values):
+    for mode in ("discovery_v2", "discovery_v3", "discovery_public", "dns_srv"):
+        browser.get(f"/clusters/new/?bootstrap={mode}")
+    answers = Page(browser.get("/clusters/new/")).answers | {"name": "new-3"}
+    racks = {"hosts": ["rack-1", "rack-2"], "tls": "on", "server_names": "a.example"}
+    zone = {"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
+    for changes in (racks, zone, {"size": "4", "version": "3.4.45"}):
+        browser.post("/clusters/new/preview/", answers | changes)
+    wrong = {
+        "name": "demo",
+        "size": "4",
+        "hosts": "no-such",
+        "image": "a!",
+        "bind_address": "0.0.0.0",
+        "client_ports": "1,1",
+        "member_names": "a,a,Ü",
+    }
+    refused = browser.post("/clusters/new/", wrong, status=INVALID)
+    assert len(Page(refused).root.all("p", cls="wrong")) >= 5
+    browser.post("/clusters/new/preview/", wrong)
+
+
+@visit
+def imported_and_connected_clusters(browser, _values):
+    service = "\n  web-1:\n    image: nginx\n    environment: [ETCD=etcd1:2379]"
+    token = "ETCD_DISCOVERY=https://discovery.example.com/" + "a" * 32
+    for file in (
+        compose() + service,
+        compose(token, image="quay.io/coreos/etcd:v3.5.36"),
+    ):
+        asked = {"name": "new-3", "host": "docker", "compose": file}
+        browser.post("/clusters/import/preview/", asked)
+    asked = {"name": "new-3", "endpoints": "http://10.0.7.1:2379", "intent": "check"}
+    browser.post("/connect-cluster/", asked)
+    browser.post("/connect-cluster/", asked | {"name": "A B"}, status=INVALID)
+    command = "etcdctl --endpoints=10.0.7.1:2379 --cacert=/etc/ca.crt member list"
+    browser.post("/connect-cluster/", {"command": command})
+
+
+@visit
+def keys(browser, values):
+    base = f"{SHOP}keys/"
+    get_all(
+        browser,
+        base,
+        "?prefix=/app/&revision=40",
+        "?prefix=/none/",
+        f"?prefix=/app/&deleted={DELETED_KEY}&before=34",
+        *(f"{page}/?key={KEY}" for page in ("key", "pane", "edit", "delete", "copy")),
+        f"key/?key={KEY}&compare=30",
+        f"key/?key={DELETED_KEY}",
+        "delete-prefix/?prefix=/app/",
+    )
+    browser.post(f"{base}search/", {"name": "config", "value": "4"})
+    browser.post(f"{base}delete-selected/", {"selected": f"40:{KEY}"})
+    edit = {"key": KEY, "value": "1", "mod_revision": 30, "revision": 30}
+    browser.post(f"{base}edit/?key={KEY}", edit, status=HTTPStatus.CONFLICT)
+    snapshot = f"?snapshot={values['snapshot_id']}"
+    browser.get(f"{SHOP}restore-keys/{snapshot}&prefix=/app/")
+    browser.get(f"/clusters/plain-1/restore-keys/{snapshot}&prefix=/app/")
+    browser.get(f"/clusters/k8s/restore-keys/{snapshot}&prefix=/app/")
+    browser.get(f"{SHOP}restore-keys/diff/{snapshot}&key={KEY}")
+
+
+@visit
+def backups(browser, values):
+    get_all(
+        browser,
+        "/clusters/",
+        "shop-eu/snapshots/point-in-time/?revision=21",
+        "restored-1/undo-restore/",
+        "no-quorum/recover/",
+        "recovered-1/recover/",
+    )
+    gone = f"/snapshots/{values['deleted_cluster_snapshot_id']}/"
+    get_all(browser, gone, "restore/", "restore-keys/", "delete/")
+    browser.post(f"{gone}restore/", {"name": "gone-1", "size": 4}, status=None)
+    external = f"/snapshots/{values['external_snapshot_id']}/"
+    get_all(browser, external, "restore/", "restore-commands/?installer=kubeadm")
+    browser.post(f"{SHOP}snapshots/point-in-time/", {"revision": 999}, status=None)
+    keep_one = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
+    browser.post(f"{SHOP}snapshots/schedule/", keep_one, status=None)
+    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2})
+    browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
+
+
+@visit
+def operations_and_rollouts(browser, values):
+    pages = {
+        name: Page(browser.get(f"/operations/{operation.pk}/")).root
+        for name, operation in values["operations"].items()
+    }
+    if browser.language == CHINESE:
+        assert "所有成员都在服务" in pages["created"].text
+        assert "另一个程序正在监听 127.0.0.1:20000" in pages["crashed"].text
+        assert pages["crashed"].one("div", cls="evidence").text == LOG_LINE
+        evidence = pages["refused"].one("div", cls="evidence")
+        assert "world 上没有网络 net-1" in evidence.text
+    browser.get(f"/operations/{values['operation_id']}/?part=live")
+    browser.get(f"/admin/clusters/operation/{values['operation_id']}/change/")
+    for rollout in values["rollouts"]:
+        browser.get(f"/rollouts/{rollout.pk}/")
+    browser.get("/rollouts/upgrade/?cluster=plain-1&cluster=old-release&in_window=on")
+
+
+@visit
+def hosts_and_stores(browser, _values):
+    for name in ("docker", "local-1", "vm-1", "new-1"):
+        browser.get(f"/hosts/{name}/")
+    browser.get("/stores/store-v3/?part=live")
+    browser.get("/hosts/rack-2/drain/?hosts=rack-4")
+    rack = Host.objects.get(name="rack-4")
+    Member.objects.filter(cluster__name="store-v2").update(host=rack)
+    browser.get("/hosts/rack-4/drain/")
+    browser.post("/add-host/", {"name": "A B"}, status=INVALID)
+    get_all(browser, "/stores/", "store-v3/", "store-down/")
+    browser.post("/stores/store-v2/delete/", {"confirm": "x"}, status=INVALID)
+    for kind in ("managed", "external"):
+        store = {"name": "store-4", "kind": kind, "protocol": "v3", "host": "docker"}
+        browser.post("/stores/new/preview/", store)
+
+
+@visit
+def alerts_and_channels(browser, _values):
+    get_all(browser, "/alerts/", "?q=no-such", "?part=live", "?part=count")
+    browser.post("/channels/new/", {"name": "A B"}, status=INVALID)
+
+
+@visit
+def pages_of_a_viewer(browser, _values):
+    browser.log_in("viewer-1")
+    get_all(browser, "/", "", "snapshots/", "tokens/")
+    get_all(browser, SHOP, "", "keys/", "settings/", "resize/?size=4")
+    browser.get("/users/", status=HTTPStatus.FORBIDDEN)
+
+
+@visit
+def accounts(browser, values):
+    browser.post("/account/tokens/new/", {"name": "ci-2", "days": "30"})
+    browser.post(f"/users/{values['user_id']}/password/")
+    token = {"user": values["user_id"], "name": "ci-3", "days": "30"}
+    browser.post("/admin/clusters/apitoken/add/", token)
+    browser.get("/admin/clusters/")
+    browser.post("/accounts/password/", {"old_password": PASSWORD})
+    browser.log_in("operator-1")
+    codes = "/accounts/second-factor/recovery-codes/"
+    get_all(browser, "", "/account/", "/accounts/second-factor/remove/", codes)
+    browser.post(codes, {"code": totp_code(values["totp_secret"])})
+    browser.log_in("sso-1")
+    browser.get("/account/")
+    browser.client.logout()
+    browser.get("/accounts/set-password/{uidb64}/{token}/".format(**values))
+
+
+@visit
+def logins(browser, _values):
+    browser.client.logout()
+    get_all(browser, "", "/accounts/login/?next=/hosts/", "/admin/login/")
+    browser.post("/accounts/login/", {"username": "operator-1", "password": PASSWORD})
+    wrong = {"username": "root", "password": "wrong"}
+    browser.post("/accounts/login/", wrong)
+    with override_settings(AXES_FAILURE_LIMIT=1):
+        browser.post("/accounts/login/", wrong, status=HTTPStatus.TOO_MANY_REQUESTS)
+
+
+@visit
+def single_sign_on(browser, _values):
+    groups = dict.fromkeys(
+        ("admin_groups", "operator_groups", "viewer_groups"), frozenset({"team-1"})
+    )
+    provider = OidcSettings(
+        issuer="https://id.example.com",
+        client_id="panel",
+        client_secret="secret",
+        name="id.example.com",
+        scopes=("openid",),
+        groups_claim="groups",
+        **groups,
+    )
+    begin_flow = "clusters.web.accounts.oidc_client.begin_flow"
+    with (
+        override_settings(PANEL_OIDC=provider),
+        patch(begin_flow, return_value=provider.issuer),
+    ):
+        browser.client.logout()
+        browser.get("/accounts/login/")
+        browser.post("/accounts/oidc/login/")
+
+
+@visit
+def a_panel_in_trouble(browser, _values):
+    texts = {"cause": NO_ENGINE.as_json(), "next_step": TRY_AGAIN.as_json()}
+    long_ago = timezone.now().replace(year=2020, day=1)
+    Outage.objects.create(component="workers", started_at=long_ago, **texts)
+    Installation.objects.update(epoch=1)
+    mark_restored()
+    get_all(browser, "/", "takeover/", "alerts/")
+
+
+@visit
+def error_pages(browser, _values):
+    browser.get("/nothing/here/", status=HTTPStatus.NOT_FOUND)
+    browser.get("/clusters/n-1/", status=HTTPStatus.NOT_FOUND)
+    with patch.object(browser.client.handler, "enforce_csrf_checks", new=True):
+        browser.post("/clusters/new/", status=HTTPStatus.FORBIDDEN)
+    busy = LimitError(TRY_AGAIN, retry_seconds=1)
+    for error, status in (
+        (SuspiciousOperation(), HTTPStatus.BAD_REQUEST),
+        (PermissionDenied(), HTTPStatus.FORBIDDEN),
+        (RuntimeError(), HTTPStatus.INTERNAL_SERVER_ERROR),
+        (NoFreeConnectionError(busy), HTTPStatus.TOO_MANY_REQUESTS),
+        (OperationalError(), HTTPStatus.SERVICE_UNAVAILABLE),
+    ):
+        with (
+            patch("clusters.web.rollouts.pages.render", side_effect=error),
+            patch.object(browser.client, "raise_request_exception", new=False),
+        ):
+            browser.get("/rollouts/", status=status)
