@@ -7,7 +7,7 @@ UP := $(PYTHON) -m etcdpanel.up
 PRODUCT := $(VENV)/.installed-requirements
 TOOLS := $(VENV)/.installed-requirements-dev
 
-.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak soak-panel screenshots docs lock translations
+.PHONY: help run demo stop demo-clean test test-ci test-all check bench soak soak-panel screenshots docs lock translations
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s%s\n", $$1, $$2 }' Makefile
@@ -24,17 +24,17 @@ stop: $(PRODUCT) ## stop the panel; members keep running
 demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 	@exec $(UP) demo-clean
 
-# The static checks run first, then the suites in parallel; tests report a missing dependency
-# (Docker, PostgreSQL). Slow tests are sampled by tests/seed.txt, or by ETCDPANEL_SEED if set.
-test: $(TOOLS) ## run the tests
-	@exec $(PYTHON) -m tests.run
+# CONTRIBUTING.md explains the tiers. SUBJECT="backups tls" selects suites or files, and
+# RESUME=yes leaves out the tests that passed in the tier's previous run.
+RUN_TIER = exec $(PYTHON) -m tests.run $(if $(RESUME),--resume)
+test: $(TOOLS) ## lint, the quick tests and one real cluster; needs only Python and make
+	@$(RUN_TIER) quick $(SUBJECT)
 
-test-fast: $(TOOLS) ## run the unit tests that need no Docker, etcd or browser
-	@exec $(PYTHON) -m pytest -p no:schemathesis tests/core tests/models tests/actions tests/queries \
-	  $$(grep -rlE --include 'test_*.py' 'tests(\.| import )parts' tests/core | sed 's/^/--ignore=/')
+test-ci: $(TOOLS) ## the other tests that decide a merge; needs the test bed
+	@$(RUN_TIER) ci $(SUBJECT)
 
-test-all: $(TOOLS) ## run all tests with every combination of what is generated
-	@ETCDPANEL_TEST_ALL=yes exec $(PYTHON) -m tests.run
+test-all: $(TOOLS) ## every test, with all versions and hosts; takes SUBJECT and RESUME
+	@$(RUN_TIER) all $(SUBJECT)
 
 # Cheapest first, so that a typo is reported within a second.
 check: $(TOOLS) ## lint, types, import contracts, templates, migrations

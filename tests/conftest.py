@@ -14,7 +14,12 @@ from clusters import actions, queries
 from etcdpanel.frame_stack import with_large_frame_stack
 from tests import builders
 
-pytest_plugins = ("tests.sampling", "tests.time_limits", "tests.database")
+pytest_plugins = (
+    "tests.tiers",
+    "tests.sampling",
+    "tests.time_limits",
+    "tests.database",
+)
 
 # A shell starts background jobs with SIGINT ignored, and child processes inherit that.
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:

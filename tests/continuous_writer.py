@@ -9,11 +9,11 @@ from typing import Any
 from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.etcd.compat import etcdrpc, grpc, open_client
-from tests.sampling import is_sampled
+from tests.tiers import Tier, current_tier
 
-# The pause between writes, and the timeout per member. In `make test`, several clusters
+# The pause between writes, and the timeout per member. In CI, several clusters
 # share the CPU, so their writers are slower.
-PAUSE = 0.06 if is_sampled() else 0.02
+PAUSE = 0.06 if current_tier() is Tier.CI else 0.02
 ANSWER_SECONDS = 1.0
 LOGIN_SECONDS = 10.0
 # New connections show that handshakes work, but one for each write takes a core.

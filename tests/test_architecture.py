@@ -12,6 +12,8 @@ from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.observed import HostFacts
 from clusters.core.spec import MANAGED_KINDS, BootstrapMode
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 MAX_NESTING = 3
 BLOCKS = (

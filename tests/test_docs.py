@@ -13,6 +13,8 @@ from clusters.core.health.diagnosis import ALL_CAUSES
 from clusters.core.health.diagnosis.causes import DISCOVERY_CAUSES
 from clusters.core.spec import BootstrapMode
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 README = (ROOT / "README.md").read_text()

@@ -6,9 +6,13 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
+import pytest
+
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.diagnosis import ALL_CAUSES
 from clusters.core.health.issue import IssueCode
+
+pytestmark = pytest.mark.quick
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/error-codes.md"

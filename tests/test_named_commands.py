@@ -10,6 +10,8 @@ from django.core.management import get_commands
 
 from etcdpanel.completion.parsers import describe_commands
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 # A command line ends where the sentence, a quote, a tag or the pipeline goes on.
 COMMAND_LINE = re.compile(

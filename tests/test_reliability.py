@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = (ROOT / "docs/internals/fault-tests.md").read_text()
 LINES = re.findall(r"^\| ([FP]\d+) \|(.*)\|$", PAGE, re.MULTILINE)

@@ -1,15 +1,19 @@
-"""Any failure fails a run, static checks come first, and the reports are kept."""
+"""Any failure or missing required test fails a run, which can be resumed."""
 
+import re
 from collections import Counter
+from itertools import takewhile
 from xml.etree import ElementTree as ET
 
 import pytest
 
 from tests.run import __main__ as runner
-from tests.run import process, reports
-from tests.run.process import COUNTED, Result
-from tests.run.suites import STATIC, Suite
-from tests.run.summary import is_green, lines
+from tests.run import process, reports, required, suites
+from tests.run.process import Result
+from tests.run.record import Record
+from tests.run.suites import Suite
+from tests.run.summary import is_green, lines, progress
+from tests.tiers import Tier
 
 # It fails once, so it would pass if the runner retried it.
 FAILS_ONCE = """
@@ -22,81 +26,132 @@ def test_that_fails_once():
     assert has_run, "the first run"
 """
 PASSES = "def test_that_passes(): pass"
-ONE = Suite(name="one", paths=())
+SKIPS = "import pytest\ndef test_that_skips(): pytest.skip('no etcd')"
+ONE = Suite("one", ())
 
 
 @pytest.fixture
-def run(tmp_path, monkeypatch):
-    """Run suites of one file each; return the exit code and the run's reports."""
+def run(tmp_path, monkeypatch, pytestconfig):
+    """Run a suite of one file; return the exit code and the run's reports."""
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # for speed
-    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
-    monkeypatch.setattr(process, "ROOT", tmp_path)
+    monkeypatch.setenv("PYTHONPATH", str(pytestconfig.rootpath))
+    for name in ("PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED", "CI"):
+        monkeypatch.setenv(name, "")  # so that the runner's changes are undone
+        monkeypatch.delenv(name)
+    for module in (process, required, suites):
+        monkeypatch.setattr(module, "ROOT", tmp_path)
+    for name in ("SAFETY_TESTS", "FEATURE_TESTS"):
+        monkeypatch.setattr(required, name, tmp_path / "required.txt")
+    monkeypatch.setattr(suites, "SUITES", [Suite("one", ("tests",))])
     monkeypatch.setattr(reports, "REPORTS", tmp_path / "reports")
     monkeypatch.setattr(runner, "prepare", lambda folder: None)
+    (tmp_path / "tests").mkdir()
 
-    def run(sources):
-        for name, source in sources.items():
-            (tmp_path / f"test_{name}.py").write_text(source)
-        suites = [Suite(name=name, paths=(f"test_{name}.py",)) for name in sources]
-        monkeypatch.setattr(runner, "SUITES", suites)
-        code = runner.main([])
+    def run(source, *arguments, pinned=""):
+        (tmp_path / "required.txt").write_text(pinned)
+        (tmp_path / "tests/test_one.py").write_text(source)
+        code = runner.main(["ci", *arguments])
         folder = max(reports.REPORTS.iterdir())
         return code, {file.name: file.read_text() for file in folder.iterdir()}
 
     return run
 
 
-def test_a_failure_is_final_and_its_reports_are_kept(run):
-    code, kept = run({"one": FAILS_ONCE, STATIC: PASSES})
+def test_a_failure_is_final_and_its_reports_are_kept(run, capsys):
+    code, kept = run(FAILS_ONCE + PASSES)
     assert code == 1
-    assert kept.keys() == {"static.xml", "one.xml", "summary.txt"}
+    assert kept.keys() == {"one.xml", "one.record", "summary.txt"}
     assert ET.fromstring(kept["one.xml"]).find(".//failure") is not None
+    assert "`make test-ci` took 0 min" in kept["summary.txt"]
     assert "1 passed, 1 failed, 0 skipped" in kept["summary.txt"]
     *_, test, message = kept["summary.txt"].splitlines()
-    assert test == "  test_one.py::test_that_fails_once"
+    assert test == "  tests/test_one.py::test_that_fails_once"
     assert "the first run" in message
+    assert re.search(r"PYTHONHASHSEED=\d+ ", capsys.readouterr().out)
 
 
-def test_a_failed_static_check_ends_the_run(run, capsys):
-    code, kept = run({"one": PASSES, STATIC: FAILS_ONCE})
-    assert (code, kept.keys()) == (1, {"static.xml", "summary.txt"})
-    assert "no other suite was started" in capsys.readouterr().out
+def test_a_resumed_run_repeats_only_what_has_not_passed(run):
+    pinned = "tests/test_one.py\n  test_that_passes"
+    assert run(FAILS_ONCE + PASSES)[0] == 1
+    for count in (1, 0):
+        code, kept = run(FAILS_ONCE + PASSES, "--resume", pinned=pinned)
+        assert code == 0
+        assert f"\n{count} passed, 0 failed" in kept["summary.txt"]
+    assert "\n2 passed, 0 failed" in run(FAILS_ONCE + PASSES)[1]["summary.txt"]
 
 
-def test_only_the_reports_of_recent_runs_are_kept(run, tmp_path):
-    old = [
-        tmp_path / f"reports/200001{day + 1:02}T000000Z-1"
-        for day in range(reports.KEPT_RUNS)
+@pytest.mark.parametrize(
+    "missing",
+    [
+        "tests/test_one.py\n  test_that_was_renamed",
+        "tests/test_one.py\n  test_that_skips",
+        "tests/test_deleted.py\n  test_that_passes",
+    ],
+    ids=["renamed", "skipped", "deleted"],
+)
+def test_a_required_test_that_did_not_run_fails_the_run(run, missing):
+    code, kept = run(f"{SKIPS}\n{PASSES}", pinned=missing)
+    assert code == 1
+    assert kept["summary.txt"].endswith(f"  {'::'.join(missing.split())}\n")
+
+
+def test_a_skip_fails_only_in_ci(run, monkeypatch):
+    assert run(SKIPS)[0] == 0
+    monkeypatch.setenv("CI", "true")
+    assert run(SKIPS)[0] == 1
+
+
+def test_an_unknown_subject_fails_before_anything_runs(run, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        run(PASSES, "one", "brwoser")
+    assert "has no suite or file 'brwoser'" in capsys.readouterr().err
+    assert not reports.REPORTS.exists()
+
+
+def test_only_the_reports_of_the_tiers_recent_runs_are_kept(run, tmp_path):
+    other, *old = [
+        tmp_path / f"reports/200001{day + 1:02}T000000Z-{'ci' if day else 'all'}"
+        for day in range(reports.KEPT_RUNS + 1)
     ]
-    for folder in old:
+    for folder in (other, *old):
         folder.mkdir(parents=True)
-    assert run({"one": PASSES})[0] == 0
-    assert sorted(reports.REPORTS.iterdir())[:-1] == old[1:]
+    assert run(PASSES)[0] == 0
+    assert sorted(reports.REPORTS.iterdir())[:-1] == [other, *old[1:]]
 
 
-@pytest.mark.parametrize("code", [1, 2, 3, 4, 5, -9])
+@pytest.mark.parametrize("code", [1, 2, 3, 4, -9])
 def test_failed_or_aborted_suite_fails_the_run(code):
     assert not is_green([Result(suite=ONE, code=0), Result(suite=ONE, code=code)])
 
 
-def test_skip_fails_in_ci_except_on_the_bare_machine(monkeypatch):
-    counts = dict.fromkeys(COUNTED, 0) | {"tests": 2, "skipped": 1}
-    here = Result(suite=ONE, code=0, counts=counts)
-    bare = Suite(name="bare", paths=(), on_bare_machine=True)
-    there = Result(suite=bare, code=0, counts=counts)
-    monkeypatch.delenv("CI", raising=False)
-    assert is_green([here, there])
-    monkeypatch.setenv("CI", "true")
-    assert not is_green([here])
-    assert is_green([there])
+def test_the_progress_names_each_running_suite_and_its_failures():
+    running = {"unit": Record(9, {"a": "passed", "b": "failed"}), "data": Record(0, {})}
+    assert progress(running, 2, 75).strip() == (
+        "1 min 15 s  unit 2/9 (1 FAILED), data starting, 2 waiting"
+    )
+
+
+def test_the_summary_lists_the_slowest_tests_of_all_suites():
+    results = [
+        Result(
+            suite=Suite(name, ()),
+            code=0,
+            durations=Counter({f"{name}{n}": n * 1000 for n in numbers}),
+        )
+        for name, numbers in (("odd", range(1, 40, 2)), ("even", range(2, 40, 2)))
+    ]
+    title, *listed = takewhile(bool, lines(Tier.CI, results, 1))
+    assert title.startswith("The 25 slowest tests")
+    assert [line.split()[0] for line in listed] == [str(n) for n in range(39, 14, -1)]
+    assert listed[1].endswith("even38")
 
 
 def test_skips_are_grouped_by_install_command():
     up = "get it with: tests/testbed/up"
     reasons = {f"no etcd 3.7; {up} etcd": 300, f"no etcd 3.5; {up} etcd": 2, "why": 1}
     result = Result(suite=ONE, code=0, left_out=Counter(reasons))
-    assert list(lines([result], 1))[-3:] == [
-        "\nHere 303 tests were left out; what gets them:",
+    assert list(lines(Tier.CI, [result], 1))[-3:] == [
+        "\n303 tests were left out; what gets them:",
         "    302  tests/testbed/up etcd",
         "      1  why",
     ]

@@ -1,7 +1,4 @@
-"""The checks of `make check` pass, so `make test` alone decides a merge.
-
-The runner starts no other suite until these have passed.
-"""
+"""The checks of `make check` pass; tests/test_types.py has the slow one."""
 
 import subprocess
 import sys
@@ -9,13 +6,14 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 BIN = Path(sys.executable).parent
 CHECKS = {
     "lint": [BIN / "ruff", "check", "."],
     "format": [BIN / "ruff", "format", "--check", "."],
     "imports": [BIN / "lint-imports", "--no-logo", "--no-cache"],
-    "types": [BIN / "mypy", "."],
     "templates": [BIN / "djlint", "--quiet", "--lint", "templates"],
     "migrations": [
         *(sys.executable, "manage.py", "makemigrations"),
@@ -24,13 +22,13 @@ CHECKS = {
 }
 
 
-@pytest.mark.parametrize("gate", CHECKS)
-def test_static_check_passes(gate):
+def assert_succeeds(command):
     done = subprocess.run(
-        CHECKS[gate],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=False,
+        command, cwd=ROOT, capture_output=True, text=True, check=False
     )
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("gate", CHECKS)
+def test_static_check_passes(gate):
+    assert_succeeds(CHECKS[gate])

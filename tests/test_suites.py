@@ -1,101 +1,60 @@
-"""Every test file is in a suite, and the bare machine has no dependencies."""
+"""Every test file runs before a merge, and `make test` sees no test dependencies."""
 
 import re
 import shutil
-import threading
 from collections import Counter
-from itertools import takewhile
-from pathlib import Path
 
 import pytest
 
-from tests import dependencies, slow_files
-from tests.run.__main__ import _named, main, run_in_lanes
+from tests import dependencies
+from tests.run import required
 from tests.run.bare import bare_environment
-from tests.run.process import Result
-from tests.run.suites import MACHINES, ROOT, SUITES, Suite
-from tests.run.summary import lines
+from tests.run.suites import ROOT, SUITES, select_suites
+from tests.tiers import Tier
+
+pytestmark = pytest.mark.quick
 
 
-def is_in(file: Path, suite: Suite) -> bool:
-    return any(file.is_relative_to(ROOT / path) for path in suite.paths)
+def files_of(tier, *subjects):
+    suites = select_suites(tier, subjects)
+    return [file for suite in suites if not suite.on_postgres for file in suite.paths]
 
 
-def test_every_test_file_is_in_a_suite():
-    here = [suite for suite in SUITES if not suite.on_bare_machine]
-    files = (ROOT / "tests").rglob("test_*.py")
-    lost = [file for file in files if not any(is_in(file, suite) for suite in here)]
-    assert not lost, "name them, or their folder, in tests/run/suites.py"
+def test_every_test_file_is_in_one_suite_of_make_test_or_of_make_test_ci():
+    files = Counter(str(f.relative_to(ROOT)) for f in ROOT.glob("tests/**/test_*.py"))
+    assert Counter(files_of(Tier.QUICK) + files_of(Tier.CI)) == files
+    assert Counter(files_of(Tier.ALL)) == files
 
 
 @pytest.mark.parametrize("suite", SUITES, ids=lambda suite: suite.name)
 def test_suite_paths_exist(suite):
-    named = (*suite.paths, *suite.read_only)
-    assert [path for path in named if not (ROOT / path).exists()] == []
+    assert [path for path in suite.paths if not (ROOT / path).exists()] == []
 
 
-def test_an_unknown_suite_name_fails_before_anything_runs(capsys):
-    assert main(["engine", "brwoser"]) == 2
-    output = capsys.readouterr()
-    assert "Unknown suite: brwoser." in output.err
-    assert "  browser\n" in output.err
-    assert output.out == ""
+def test_a_subject_is_a_suite_or_part_of_a_path():
+    assert files_of(Tier.QUICK, "static") == ["tests/test_static_checks.py"]
+    assert {
+        "tests/engine/rollouts/test_rollouts.py",
+        "tests/scenarios/members/test_rollouts.py",
+    } <= set(files_of(Tier.ALL, "rollouts"))
 
 
-def test_suites_are_selected_by_name_or_by_part_of_it():
-    suites = [Suite(name=name, paths=()) for name in ("a", "a-x", "b-x")]
-    assert _named(suites, ["a"]) == suites[:1]
-    assert _named(suites, ["x"]) == suites[1:]
+@pytest.mark.parametrize("path", [required.SAFETY_TESTS, required.FEATURE_TESTS])
+def test_required_tests_exist(path):
+    """A run notices this too, but only at its end."""
+    tests = [test.split("::") for test in required.read_list(path)]
+    sources = {file: (ROOT / file).read_text() for file, *_ in tests}
+    assert tests
+    assert [t for t in tests if f"def {t[-1]}(" not in sources[t[0]]] == []
 
 
-def test_only_suites_without_members_run_beside_the_machines():
-    machines, unit, scenarios = suites = [
-        Suite(name=MACHINES, paths=()),
-        Suite(name="unit", paths=(), beside_machines=True),
-        Suite(name="scenarios", paths=()),
-    ]
-    ended, has_unit_ended = [], threading.Event()
-
-    def run(suite):
-        if suite == machines:
-            assert has_unit_ended.wait(60)
-        ended.append(suite)
-        if suite == unit:
-            has_unit_ended.set()
-        return suite.name
-
-    assert run_in_lanes(suites, run) == [suite.name for suite in suites]
-    assert ended == [unit, machines, scenarios]
-    assert run_in_lanes([scenarios], run) == ["scenarios"]
-
-
-def test_no_data_safety_test_is_sampled_away():
-    files = (ROOT / "tests").rglob("test_*.py")
-    safety = [file for file in files if slow_files.is_safety_file(file)]
-    assert safety
-    leaves_out = re.compile(r"mark\.siblings|is_sampled\(")
-    assert [file for file in safety if leaves_out.search(file.read_text())] == []
-
-
-def test_slow_files_exist_and_are_not_about_data_safety():
-    files = [ROOT / file for group in slow_files.GROUPS for file in group]
-    assert [file for file in files if not file.exists()] == []
-    assert [file for file in files if slow_files.is_safety_file(file)] == []
-
-
-def test_the_summary_lists_the_slowest_tests_of_all_suites():
-    results = [
-        Result(
-            suite=Suite(name=name, paths=()),
-            code=0,
-            durations=Counter({f"{name}{n}": n * 1000 for n in numbers}),
-        )
-        for name, numbers in (("odd", range(1, 40, 2)), ("even", range(2, 40, 2)))
-    ]
-    title, *listed = takewhile(bool, lines(results, 1))
-    assert title.startswith("The 25 slowest tests")
-    assert [line.split()[0] for line in listed] == [str(n) for n in range(39, 14, -1)]
-    assert listed[1].endswith("even38")
+def test_each_feature_in_the_readme_has_a_required_test():
+    features = (ROOT / "README.md").read_text().split("## Features")[1].split("## ")[0]
+    text = re.sub(r"\[|\]\(.*?\)", "", features)  # without links
+    beginnings = [" ".join(line.split()[:3]) for line in re.findall(r"\n- (.*)", text)]
+    listed = required.FEATURE_TESTS.read_text()
+    assert beginnings
+    assert [words for words in beginnings if f"\n# {words}" not in listed] == []
 
 
 def test_bare_machine_has_python_and_make_but_no_dependencies(tmp_path, monkeypatch):

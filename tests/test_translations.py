@@ -19,6 +19,8 @@ from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState
 from clusters.queries.codes import translate_code
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parent.parent
 LOCALE = ROOT / "clusters/locale"
 CATALOG = LOCALE / "zh_Hans/LC_MESSAGES/django.po"

@@ -13,6 +13,8 @@ from kombu.serialization import loads, prepare_accept_content
 
 from etcdpanel.celery import app
 
+pytestmark = pytest.mark.quick
+
 ROOT = Path(__file__).resolve().parents[1]
 # Each pattern, with the files that may contain it
 REVIEWED = {

@@ -19,6 +19,8 @@ from clusters.queries.provisioning import previews
 from tests import builders
 from tests.api.conftest import ApiClient, usable_host
 
+pytestmark = pytest.mark.quick
+
 WARNING = Problem(
     field="accept",
     code="risky",

@@ -21,6 +21,8 @@ from clusters.web.members import changes
 from etcdpanel import urls
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 GROW = ClusterAction(
     command="grow_cluster",
     kind="resize",

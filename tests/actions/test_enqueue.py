@@ -14,6 +14,8 @@ from clusters import log_notifications
 from clusters.actions import enqueue
 from tests.up.panels import until
 
+pytestmark = pytest.mark.quick
+
 
 class FakeCeleryApp:
     """Fake Celery app whose broker can fail or hang."""

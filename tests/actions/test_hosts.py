@@ -9,6 +9,8 @@ from clusters.models import Host
 from clusters.models.operation import Via
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 COMMAND_ACTOR = actions.Actor(user=None, via=Via.COMMAND)
 FIRST, SECOND = builders.facts(engine_id="one"), builders.facts(engine_id="two")
 

@@ -13,7 +13,7 @@ from clusters.models import ApiToken, Check, Cluster, Operation
 from tests.builders import make_actor, spec
 from tests.up.panels import until
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 # Preflight checks

@@ -10,7 +10,7 @@ from clusters.models import AuditEntry, Host, Installation
 from clusters.models.operation import Via
 from clusters.models.panel_state import get_panel_state, may_make_changes
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 ACTOR = Actor(user=None, via=Via.COMMAND)
 
 

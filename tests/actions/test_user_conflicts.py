@@ -16,7 +16,7 @@ from clusters.models.operation import Via
 from tests.builders import cluster_row, end, make_actor, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 LEASE = timedelta(seconds=30)
 
 

@@ -23,9 +23,9 @@ from clusters.models import (
     Store,
 )
 from tests.manifests import manifest
-from tests.sampling import chosen, is_full_run, is_sampled, seed
 from tests.stored_alerts import store_alert, store_silence
 from tests.stored_channels import store_channel
+from tests.tiers import is_full_run
 
 # These tests call the application through WSGI; the panel serves it through ASGI.
 pytestmark = pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume")
@@ -60,26 +60,6 @@ fuzz_settings = settings(
 unauthenticated_settings = settings(
     fuzz_settings, max_examples=3 if is_full_run() else 1, phases=(Phase.generate,)
 )
-
-
-def sample_operations(schema, test):
-    """In sampled runs, keep about a quarter of the schema's operations.
-
-    Each gets dozens of requests. The sample covers every method and resource type.
-    """
-    if not is_sampled():
-        return schema
-    rows = {}
-    for found in schema.get_all_operations():
-        method, path = found.ok().method.upper(), found.ok().path
-        _, thing, *_ = path.removeprefix("/api/v1").split("/")
-        rows[f"{test} {method} {path}"] = [("method", method), ("thing", thing)]
-    taken = chosen(rows, seed(), least=len(rows) // 4)
-
-    def is_left_out(at):
-        return f"{test} {at.operation.method.upper()} {at.operation.path}" not in taken
-
-    return schema.exclude(is_left_out)
 
 
 @pytest.fixture
@@ -147,13 +127,13 @@ def send_case(case, token):
     return case.call(headers=headers)
 
 
-@sample_operations(api_schema, "sent").parametrize()
+@api_schema.parametrize()
 @fuzz_settings
 def test_responses_conform_to_the_schema(case, token, known):
     case.validate_response(send_case(case, token), checks=CHECKS)
 
 
-@sample_operations(api_schema.include(path_regex="{"), "exists").parametrize()
+@api_schema.include(path_regex="{").parametrize()
 @fuzz_settings
 def test_responses_for_existing_objects_conform_to_the_schema(case, token, known):
     for name in case.path_parameters:
@@ -163,7 +143,7 @@ def test_responses_for_existing_objects_conform_to_the_schema(case, token, known
 
 
 # tests/web/test_role_matrix.py checks this for every URL.
-@sample_operations(api_schema, "refused").parametrize()
+@api_schema.parametrize()
 @unauthenticated_settings
 def test_unauthenticated_requests_are_rejected(case, db):
     case.headers.clear()

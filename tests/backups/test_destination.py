@@ -56,7 +56,6 @@ def open_error_code(where, passphrase="", **how):
     return refused.value.code
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
 def test_copy_can_be_read_by_another_panel(where, passphrase):
     open_destination(where, passphrase).save(TAKEN, PIECES)
@@ -73,7 +72,6 @@ def test_copy_can_be_read_by_another_panel(where, passphrase):
     assert destination.keys() == frozenset()
 
 
-@pytest.mark.sampled(one_of=["where"])
 def test_encrypted_destination_requires_the_passphrase(where, monkeypatch):
     with monkeypatch.context() as patch:  # a new key needs no slow unlocking
         patch.delattr("clusters.backups.destination.unlock_identity")

@@ -29,7 +29,6 @@ PAGES = ("auth/", "enable-auth/", "auth/user/?name=app", "auth/role/?name=app")
 OVERFLOW = "document.documentElement.scrollWidth - innerWidth"
 
 
-@pytest.mark.sampled(one_of=["display"])
 @pytest.mark.parametrize("display", [LIGHT, DARK], ids=["wide", "phone"])
 def test_the_pages_are_accessible_and_fit(chromium, web, docker, display):
     cluster = builders.cluster_row("a")

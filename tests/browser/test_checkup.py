@@ -7,7 +7,6 @@ from tests import builders
 from tests.browser.test_cluster import PHONE, WIDE
 
 
-@pytest.mark.sampled(one_of=["viewport"])
 @pytest.mark.parametrize("viewport", [WIDE, PHONE], ids=["wide", "phone"])
 def test_an_item_is_opened_dismissed_and_restored(tab_with, docker, viewport):
     builders.record_observations(

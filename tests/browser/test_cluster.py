@@ -22,7 +22,6 @@ WRAPPED_PORTS_JS = """() =>
   range.setEnd(text, text.data.length);
   return range.getClientRects().length > 1 ? [code.textContent] : [];
 })"""
-pytestmark = pytest.mark.siblings
 
 
 def lines(count):

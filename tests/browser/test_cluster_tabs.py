@@ -1,6 +1,5 @@
 """The cluster page in a browser: tabs, the Connect drawer and live updates."""
 
-import pytest
 from playwright.sync_api import expect
 
 from clusters.models import Cluster
@@ -10,7 +9,6 @@ from tests.web.test_cluster_tabs import cluster
 
 __all__ = ["cluster", "lost"]
 
-pytestmark = pytest.mark.siblings
 
 # The visible words outside <code> and <pre> that span two lines.
 BROKEN_WORDS = r"""() => {

@@ -10,7 +10,7 @@ from tests import builders
 from tests.browser.form_helpers import create, open_settings
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
+pytestmark = pytest.mark.usefixtures("web", "docker")
 
 # Must match the delays in the page's script.
 TYPING_DELAY_MS = 300

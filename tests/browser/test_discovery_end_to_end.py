@@ -30,8 +30,6 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
-
 
 @pytest.fixture
 def tab(chromium, panel):

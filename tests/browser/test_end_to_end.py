@@ -126,7 +126,7 @@ def delete(page, name):
     page.get_by_role("button", name="Delete the cluster and its data").click()
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", ["local", "docker"])
 def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     log_in(tab)

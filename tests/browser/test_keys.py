@@ -128,7 +128,6 @@ def test_a_watch_shows_changes_as_text_and_resumes_after_a_pause(shop):
     expect(page.locator("#value-text")).to_have_text(MARKUP)
 
 
-@pytest.mark.sampled(one_of=["width"])
 @pytest.mark.parametrize(("width", "scheme"), [(360, "dark"), (768, "light")])
 def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
     """tests/browser/test_accessibility.py opens these pages without a cluster."""
@@ -180,7 +179,6 @@ def test_keys_that_no_snapshot_has_return_from_a_point_in_time(shop):
     expect(page.get_by_role("link", name="/recent/a", exact=True)).to_be_visible()
 
 
-@pytest.mark.siblings(one_in=1)
 def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_path):
     route = b'{"uri":"\\/page\\/%d","id":9007199254740993}'
     values = {b"/apisix/other/%05d" % n: b"x" for n in range(49_300)}

@@ -9,7 +9,7 @@ from tests.browser.form_helpers import create, open_settings
 from tests.web import discovery_builders
 from tests.web.compose.test_import import compose
 
-pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
+pytestmark = pytest.mark.usefixtures("web", "docker")
 
 
 @pytest.fixture
@@ -245,7 +245,6 @@ def test_export_can_be_viewed_and_downloaded(tab):
     assert waiting.value.suggested_filename == "compose.yml"
 
 
-@pytest.mark.sampled(rows=(), least=3)
 @pytest.mark.parametrize(
     "path",
     [

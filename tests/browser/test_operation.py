@@ -7,8 +7,6 @@ from clusters.core.text import say
 from tests.browser.fake_operation import FakeOperation
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
-
 
 @pytest.fixture
 def running(web, docker):

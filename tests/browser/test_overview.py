@@ -25,7 +25,6 @@ NAMES = (
     *("pricing", "queue", "registry", "search", "sessions", "shipping", "staging"),
     *("stock", "tickets", "vault"),
 )
-pytestmark = pytest.mark.siblings
 
 
 def record_health(cluster, statuses, serving, **overrides):
@@ -75,7 +74,7 @@ def bottom(locator):
     return box["y"] + box["height"]
 
 
-@pytest.mark.sampled
+@pytest.mark.extended(unless={"language": "en", "scheme": "light"})
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize(
     ("locale", "language"), [("en-US", "en"), ("zh-CN", "zh-hans")]

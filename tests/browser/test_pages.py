@@ -12,8 +12,6 @@ from tests.browser.form_helpers import open_settings
 from tests.up.panels import until
 from tests.web.test_cluster_detail import record_degraded
 
-pytestmark = pytest.mark.siblings
-
 
 @pytest.fixture
 def paths(web, docker):
@@ -60,7 +58,6 @@ TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) =>
 }).map((element) => element.outerHTML.slice(0, 200))"""
 
 
-@pytest.mark.sampled(rows=[lambda test: test["width"] > MAX_STACKED_WIDTH])
 @pytest.mark.parametrize("width", [360, 768, 1024, 1280])
 def test_nothing_overflows_at_any_width(tab_with, paths, width):
     tab = tab_with(viewport={"width": width, "height": 800})
@@ -115,7 +112,6 @@ def worst_contrast(page):
     )
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_all_text_has_sufficient_contrast(tab_with, paths, scheme):
     tab = tab_with(color_scheme=scheme)

@@ -27,7 +27,6 @@ def open_and_check_layout(tab):
     return page
 
 
-@pytest.mark.sampled(one_of=["display_name"])
 @pytest.mark.parametrize("display_name", DISPLAYS)
 def test_the_button_works_once_the_name_is_typed(tab_with, lost, display_name):
     page = open_and_check_layout(tab_with(**DISPLAYS[display_name]))
@@ -37,7 +36,6 @@ def test_the_button_works_once_the_name_is_typed(tab_with, lost, display_name):
     until(lambda: Operation.objects.filter(kind="recover").exists())
 
 
-@pytest.mark.sampled(one_of=["display_name"])
 @pytest.mark.parametrize("display_name", DISPLAYS)
 def test_recovery_report_is_readable(tab_with, recovered, display_name):
     page = open_and_check_layout(tab_with(**DISPLAYS[display_name]))

@@ -10,7 +10,7 @@ from tests import builders
 from tests.browser.form_helpers import create, open_settings
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
+pytestmark = pytest.mark.usefixtures("web", "docker")
 
 PHONE, LAPTOP = {"width": 390, "height": 844}, {"width": 1440, "height": 900}
 
@@ -34,7 +34,6 @@ def named(page, name):
     return page.get_by_role("button", name=name, exact=True)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("screen", [PHONE, LAPTOP])
 @pytest.mark.parametrize("has_script", [True, False])
 def test_name_size_host_and_create_are_on_the_first_screen(

@@ -8,6 +8,8 @@ from hypothesis import strategies as st
 
 from clusters.core.audit.redaction import REDACTED, redact_settings, redact_text
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("text", "stored"),

@@ -12,6 +12,8 @@ from clusters.core.request import capabilities_of
 from clusters.core.spec import MANAGED_KINDS, HostKind
 from tests.builders import host_candidate, process_host, spec
 
+pytestmark = pytest.mark.quick
+
 APP = Path(clusters.__file__).parent
 
 

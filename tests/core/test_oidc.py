@@ -4,6 +4,8 @@ import pytest
 
 from clusters.core.oidc import is_secure_url, read_identity
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("claims", "claim", "groups"),

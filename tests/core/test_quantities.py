@@ -10,6 +10,8 @@ from clusters.core.provisioning.versions import resolve_version
 from clusters.core.quantities import DAY, HOUR, MINUTE, parse_duration, parse_size
 from tests.builders import host_candidate
 
+pytestmark = pytest.mark.quick
+
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
 
 

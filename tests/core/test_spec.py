@@ -13,6 +13,8 @@ from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
 from tests.builders import facts, instance, labels, process_host, request, spec
 
+pytestmark = pytest.mark.quick
+
 
 def through_json(value):
     return json.loads(json.dumps(value))

@@ -1,11 +1,14 @@
 import json
 
+import pytest
 from django.utils import translation
 from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.text import NOTHING, Text, quote, say, say_count
 from clusters.queries.texts import translate, translate_stored
+
+pytestmark = pytest.mark.quick
 
 NESTED = say(
     "{host} cannot be used: {reason}", host="docker", reason=say("{n} errors", n=2)

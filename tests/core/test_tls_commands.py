@@ -2,12 +2,16 @@
 
 from dataclasses import replace
 
+import pytest
+
 from clusters.core.etcd.access import Endpoint
 from clusters.core.health.lost_data import save_snapshot_advice
 from clusters.core.health.partitions import find_partition_issues
 from clusters.core.plan.endpoints import compare_endpoints
 from clusters.core.tls.client_files import etcdctl_command
 from tests.builders import spec
+
+pytestmark = pytest.mark.quick
 
 FILES = "--cacert=ca.crt --cert=client.crt --key=client.key"
 

@@ -149,7 +149,7 @@ def test_proxy_stores_no_member_data(line, by_url):
         extra.program.kill()
 
 
-@pytest.mark.sampled
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 @pytest.mark.parametrize(
     "asks",

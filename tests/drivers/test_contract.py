@@ -21,9 +21,9 @@ from tests.drivers.sites import INSTALLATION, by_address, by_fake_or_real, by_ho
 from tests.ports import free_port
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(rows=[by_fake_or_real])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_fake_or_real)
 # For the tests that concern a member's data or identity.
-on_each_kind = pytest.mark.sampled(rows=[by_host_kind])
+on_each_kind = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 UNKNOWN_ID = "f" * 64
 

@@ -17,7 +17,7 @@ from tests.drivers.sites import by_host_kind
 from tests.drivers.test_contract_restore import build_restore_request, never
 
 pytestmark = [
-    pytest.mark.sampled(rows=[by_host_kind]),
+    pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind),
     pytest.mark.parametrize("host_setup", HOST_IDS[1:], indirect=True),
 ]
 # Special characters that neither a shell nor etcdctl may interpret.

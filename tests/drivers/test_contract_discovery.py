@@ -11,7 +11,7 @@ from clusters.etcd.peers import probe_proxy
 from tests.drivers.sites import address_in, by_address, by_host_kind
 from tests.ports import free_port
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 UNKNOWN_ID = "f" * 64
 

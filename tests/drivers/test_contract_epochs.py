@@ -9,7 +9,7 @@ from clusters.engine.epochs import record_on_host
 from clusters.engine.hosts.listings import list_host
 from tests.drivers.sites import by_host_kind
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 def test_a_recorded_epoch_only_rises(host_setup):

@@ -23,7 +23,7 @@ from tests.up.panels import until
 REAL_HOSTS = (
     *("process-3.4", "process-newest", "docker-old", "docker-new", "systemd-newest"),
 )
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 class Follower:

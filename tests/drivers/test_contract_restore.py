@@ -13,7 +13,7 @@ from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from tests.drivers.sites import INSTALLATION, by_host_kind
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 def ignore(_):

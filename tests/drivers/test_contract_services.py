@@ -21,7 +21,7 @@ from tests.drivers.sites import address_in, by_host_kind
 from tests.drivers.test_contract_discovery import get_error_code
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 @pytest.fixture

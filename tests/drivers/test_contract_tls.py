@@ -18,7 +18,7 @@ from tests.drivers.sites import Site, by_host_kind
 from tests.drivers.test_contract_restore import build_restore_request, never
 from tests.drivers.tls_sites import new_ca, now, trust_of, with_tls
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 TIMEOUT = 20.0
 REAL_HOSTS = (

@@ -20,7 +20,7 @@ from tests.etcd.test_snapshots import put
 from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(rows=())
+pytestmark = pytest.mark.sampled(one_of=["line"])
 
 ROOT = EtcdLogin(user="root", password="x")
 WRONG = EtcdLogin(user="root", password="y")

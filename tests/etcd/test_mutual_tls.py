@@ -24,7 +24,7 @@ from tests.drivers.tls_sites import leaf_file, new_ca, now, trust_of, with_tls
 from tests.up.panels import until
 
 pytestmark = [
-    pytest.mark.sampled(rows=()),
+    pytest.mark.sampled(one_of=["line"]),
     pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"]),
 ]
 

@@ -14,7 +14,7 @@ from tests.discovery_services.stores import v2_store
 from tests.ports import free_port
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(rows=())
+pytestmark = pytest.mark.sampled(one_of=["formed"])
 
 
 @pytest.fixture(params=["3.4", "3.5"])

@@ -277,7 +277,7 @@ def enable_auth(member):
         auth.AuthEnable(etcdrpc.AuthEnableRequest())
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_member_with_auth_reports_status_without_credentials(site_with, line):
     site = site_with(line, 1)

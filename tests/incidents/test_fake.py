@@ -33,8 +33,16 @@ OPERATIONS = {
 }
 # An incident strikes when the first of these steps is done.
 MIDWAY = {StepKind.AWAIT_MEMBER, StepKind.AWAIT_HEALTH}
-# Every sample includes this case.
-DEATH = {"dead machine", "upgrade"}
+# Every incident is in one of these pairs.
+HALF = len(INCIDENTS) // 2
+PAIRS_FOR_CI = list(zip(INCIDENTS, list(INCIDENTS)[HALF:], strict=False))
+DURING_OPERATIONS_FOR_CI = [
+    {"operation": "upgrade", "name": "dead machine"},
+    {"operation": "options", "name": "hung majority"},
+    {"operation": "rotation", "name": "corrupt minority"},
+    {"operation": "resize", "name": "lost majority"},
+    {"operation": "restore", "name": "killed majority"},
+]
 
 
 class Interrupted(BaseException):
@@ -98,7 +106,7 @@ def test_the_advice_is_the_mildest_cure(begin, finish, name):
     assert_kept(site, revision)
 
 
-@pytest.mark.sampled(rows=[], least=5)
+@pytest.mark.extended(unless=lambda case: case["pair"] in PAIRS_FOR_CI)
 @pytest.mark.parametrize(
     "pair", list(itertools.combinations(INCIDENTS, 2)), ids=" and ".join
 )
@@ -119,7 +127,7 @@ def test_the_advice_cures_two_incidents_at_once(begin, finish, pair):
         assert_kept(site, revision)
 
 
-@pytest.mark.sampled(rows=["operation", lambda values: set(values.values()) == DEATH])
+@pytest.mark.extended(unless=DURING_OPERATIONS_FOR_CI)
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("name", INCIDENTS)
 def test_the_advice_cures_an_incident_during_an_operation(

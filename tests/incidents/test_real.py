@@ -11,6 +11,8 @@ from tests.sequences.backdating import REPAIRS, backdate
 from tests.sequences.key_model import missing
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 # After these, the next incident meets the same cluster, and so a longer history.
 KEEPS_MACHINES = {
     *("freeze", "kill", "corrupt", "lose"),

@@ -15,6 +15,8 @@ from clusters.models import AlertEvaluation, Host, Operation
 from clusters.models.compiled import compiled_once
 from clusters.tasks import enqueue_pending
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def compilations(monkeypatch):

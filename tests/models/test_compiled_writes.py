@@ -6,6 +6,8 @@ from django.db import IntegrityError, connection, transaction
 from clusters.models import Host
 from clusters.models.compiled_writes import CompiledWrite, parameters, update_statement
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def compiled():

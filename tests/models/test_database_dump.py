@@ -11,6 +11,8 @@ from django.db.migrations.loader import MigrationLoader
 from clusters.models.database_dump import dump_database
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 
 def test_a_current_database_is_dumped_with_the_columns_of_its_migrations(db):
     """The dump reads these from the models, but a later release from the migrations."""

@@ -8,6 +8,8 @@ from clusters.core.discovery_config import ANONYMOUS_ACCESS, StoreAccess
 from clusters.models import Store
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 
+pytestmark = pytest.mark.quick
+
 SECRETS = StoreAccess(
     user="panel", password="hunter2", ca="CA-TEXT", cert="CERT-TEXT", key="KEY-TEXT"
 )

@@ -10,7 +10,7 @@ from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationSta
 from tests.builders import cluster_row, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 LEASE = timedelta(seconds=30)
 PAST, FUTURE = -timedelta(minutes=5), timedelta(minutes=5)
 FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))

@@ -10,6 +10,8 @@ from django.db.utils import ConnectionHandler, OperationalError
 from etcdpanel import database
 from etcdpanel.pooled_sqlite3 import base
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def connect(tmp_path, monkeypatch, django_db_blocker):

@@ -22,7 +22,7 @@ from clusters.models.event import LogLevel, LogLine
 from tests.builders import cluster_row, operation_row, process_host, spec
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 LEASE = timedelta(seconds=30)
 
 

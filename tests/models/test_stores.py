@@ -7,7 +7,7 @@ from clusters.models import DiscoveryToken, Observation, Store
 from tests.builders import cluster_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 URL = "http://s.test:2379"
 
 

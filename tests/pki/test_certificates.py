@@ -17,6 +17,8 @@ from clusters.pki.certificates import (
 )
 from clusters.pki.inspection import describe
 
+pytestmark = pytest.mark.quick
+
 NOW = datetime(2030, 1, 1, tzinfo=UTC)
 CA = create_ca("shop client CA", NOW)
 SERVER = Subject(names=("etcd1", "10.0.0.1"))

@@ -5,6 +5,8 @@ import pytest
 from clusters.pki.chains import find_issuers
 from tests.pki.authorities import authority, leaf
 
+pytestmark = pytest.mark.quick
+
 ROOT = authority("root")
 UPPER = authority("upper", ROOT)
 ISSUING = authority("issuing", UPPER, days=(-1, 3))

@@ -13,6 +13,8 @@ from clusters.pki.name_constraints import name_constraint_problems
 from clusters.pki.supplied import parse_supplied_ca
 from tests.pki.authorities import authority, intermediate
 
+pytestmark = pytest.mark.quick
+
 CA = intermediate()
 NO_CA = x509.BasicConstraints(ca=False, path_length=None)
 NO_INTERMEDIATES = x509.BasicConstraints(ca=True, path_length=0)

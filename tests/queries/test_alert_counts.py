@@ -1,8 +1,12 @@
 """The alert counts in the navigation of every page."""
 
+import pytest
+
 from clusters.actions.takeover import mark_restored
 from clusters.queries.alerts.listing import AlertCounts, AlertFilter, alert_counts
 from tests.stored_alerts import store_alert
+
+pytestmark = pytest.mark.quick
 
 
 def test_an_inactive_panel_is_reported_without_any_alert(db):

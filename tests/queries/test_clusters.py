@@ -12,7 +12,7 @@ from clusters.queries.health.cluster_warnings import FOREIGN_FOLDER_SHOWN
 from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, end, host_row, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def names(**filters):

@@ -11,6 +11,8 @@ from clusters.core.spec import BootstrapMode
 from clusters.queries.clusters.container_access import container_access
 from tests.builders import process_host, spec
 
+pytestmark = pytest.mark.quick
+
 
 def test_members_are_reached_by_name_on_the_cluster_network():
     access = container_access(spec(name="shop", member_aliases={"etcd2": ("kv",)}))

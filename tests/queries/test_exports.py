@@ -7,7 +7,7 @@ from clusters.models import Cluster, Host
 from clusters.queries.exports import FORMATS, export_cluster
 from tests.builders import cluster_row, host_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 @pytest.fixture

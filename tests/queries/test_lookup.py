@@ -7,6 +7,8 @@ from clusters.models import Operation
 from clusters.queries.lookup import find_operation
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def three(db):

@@ -8,6 +8,8 @@ from clusters.core.text import Text
 from clusters.queries.notifications.bodies import alert_message
 from tests.stored_channels import alert_event
 
+pytestmark = pytest.mark.quick
+
 WECOM_LIMIT = 2048
 
 

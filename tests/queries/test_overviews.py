@@ -12,7 +12,7 @@ from clusters.models import Cluster, Observation
 from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def names(**filters):

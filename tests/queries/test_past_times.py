@@ -7,6 +7,8 @@ import pytest
 from clusters.core.errors import SpecError
 from clusters.queries.past_times import parse_past_time
 
+pytestmark = pytest.mark.quick
+
 NOW = datetime(2030, 1, 31, 18, 0, tzinfo=UTC)
 
 

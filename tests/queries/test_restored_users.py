@@ -18,6 +18,8 @@ from tests import builders
 from tests.samples import database
 from tests.stored_snapshots import store_snapshot
 
+pytestmark = pytest.mark.quick
+
 NOW = AuthState(enabled=True, users={"root": ("root",), "new": ("root",)})
 
 

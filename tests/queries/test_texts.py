@@ -7,6 +7,8 @@ from clusters.core.text import say
 from clusters.queries import texts
 from tests.test_translations import catalog_messages, forms, placeholders
 
+pytestmark = pytest.mark.quick
+
 PAIRS = sorted(texts.load_rewordings().items())
 
 

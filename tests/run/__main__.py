@@ -1,90 +1,118 @@
-"""Run all suites, some in parallel: `python -m tests.run [SUITE...]`.
+"""Run the suites of a tier, some in parallel: `python -m tests.run --help`.
 
-The static checks run first, and a failure there ends the run. Each suite's output is
-printed in one piece when it ends. Skipped tests and the commands that enable them are
-summarized at the end. With CI=true, a skip or an expected failure fails the run.
+Each suite's output is printed in one piece when it ends. Skipped tests and the commands
+that enable them are summarized at the end. In the quick tier, and with CI=true, a skip
+or an expected failure fails the run.
 """
 
+import argparse
 import os
+import random
 import sys
 import tempfile
-import threading
 import time
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
 from tests import sampling
 from tests.prepared import prepare
+from tests.run import required
 from tests.run.process import Result, run_suite
-from tests.run.reports import create_report_folder
-from tests.run.suites import MACHINES, MAX_PARALLEL, STATIC, SUITES, Suite
-from tests.run.summary import is_green, lines
+from tests.run.record import PASSED, read_record
+from tests.run.reports import (
+    copy_passed_tests,
+    create_report_folder,
+    latest_report_folder,
+    record_file,
+)
+from tests.run.suites import STATIC, Suite, select_suites
+from tests.run.summary import is_green, lines, progress
+from tests.tiers import Tier
+
+# Tuned for two cores: tests of real services often wait.
+MAX_PARALLEL = 3
+PROGRESS_SECONDS = {Tier.QUICK: 10, Tier.CI: 60, Tier.ALL: 60}
 
 
-def main(wanted: list[str]) -> int:
-    available = [suite for suite in SUITES if suite.is_enabled]
-    unknown = [word for word in wanted if not _named(available, [word])]
-    if unknown:
-        print(f"Unknown suite: {', '.join(unknown)}. The suites are:", file=sys.stderr)
-        print(*(f"  {suite.name}" for suite in available), sep="\n", file=sys.stderr)
-        return 2
-    chosen = _named(available, wanted) if wanted else available
-    began = time.monotonic()
+def main(arguments: list[str]) -> int:
+    options = _parse(arguments)
+    tier, began = options.tier, time.monotonic()
+    suites = select_suites(tier, options.subjects)
     # Panels start hundreds of times, so cache the bytecode.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-    print(f"ETCDPANEL_SEED={sampling.seed()} makes the same choices", flush=True)
-    reports = create_report_folder()
+    hash_seed = os.environ.setdefault("PYTHONHASHSEED", str(random.randrange(2**32)))
+    print(
+        f"ETCDPANEL_SEED={sampling.seed()} PYTHONHASHSEED={hash_seed} repeat this run"
+    )
+    interrupted = latest_report_folder(tier) if options.resume else None
+    reports = create_report_folder(tier)
     print(f"The JUnit files and the summary are kept in {reports}", flush=True)
-    with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as name:
-        results = _run(chosen, Path(name), reports)
-    summary = "\n".join(lines(results, time.monotonic() - began))
+    if interrupted:
+        count = copy_passed_tests(interrupted, reports)
+        print(f"Not repeating the {count} tests that passed in {interrupted.name}")
+    with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as folder:
+        results = _run(suites, tier, Path(folder), reports)
+    records = (read_record(record_file(reports, suite)) for suite in suites)
+    passed = (test for record in records for test in record.tests(PASSED))
+    missing = [] if options.subjects else required.find_missing(tier, passed)
+    summary = "\n".join(lines(tier, results, time.monotonic() - began, missing))
     (reports / "summary.txt").write_text(summary + "\n")
     print("\n" + summary)
-    return 0 if is_green(results) else 1
+    return 0 if is_green(results) and not missing else 1
 
 
-def _run(suites: list[Suite], folder: Path, reports: Path) -> list[Result]:
-    """Run the static checks and, if they pass, the other suites."""
+def _parse(arguments: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python -m tests.run")
+    parser.add_argument("tier", type=Tier, choices=list(Tier))
+    parser.add_argument(
+        "subjects",
+        nargs="*",
+        metavar="SUBJECT",
+        help="a suite of tests/run/suites.py, or part of a test file's path",
+    )
+    parser.add_argument(
+        "--resume",
+        action="store_true",
+        help="leave out the tests that passed in this tier's previous run",
+    )
+    options = parser.parse_intermixed_args(arguments)
+    for subject in options.subjects:
+        if not select_suites(options.tier, [subject]):
+            parser.error(f"`{options.tier.command}` has no suite or file {subject!r}")
+    return options
 
-    def run(suite: Suite) -> Result:
-        return run_suite(suite, folder / suite.name, reports)
 
-    results = [run(suite) for suite in suites if suite.name == STATIC]
-    others = [suite for suite in suites if suite.name != STATIC]
-    if not is_green(results):
-        print("The static checks failed, so no other suite was started.")
-    elif others:
+def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[Result]:
+    """Start the suites in order, and print their progress until all have ended."""
+    began = time.monotonic()
+    workers = ThreadPoolExecutor(max_workers=MAX_PARALLEL)
+
+    def start(suite: Suite) -> Future[Result]:
+        return workers.submit(run_suite, suite, tier, folder / suite.name, reports)
+
+    try:
+        runs = {suite: start(suite) for suite in suites if suite.name == STATIC}
+        print("Preparing the database ...", flush=True)
         prepare(folder / "prepared")
-        results += run_in_lanes(others, run)
-    return results
-
-
-def run_in_lanes(suites: list[Suite], run: Callable[[Suite], Result]) -> list[Result]:
-    """Start the suites in order; those with real members wait for the machines."""
-    machines_ended = threading.Event()
-    if all(suite.name != MACHINES for suite in suites):
-        machines_ended.set()
-
-    def run_in_turn(suite: Suite) -> Result:
-        if suite.name == MACHINES:
-            try:
-                return run(suite)
-            finally:
-                machines_ended.set()
-        if not suite.beside_machines:
-            machines_ended.wait()
-        return run(suite)
-
-    with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
-        return list(workers.map(run_in_turn, suites))
-
-
-def _named(suites: list[Suite], words: list[str]) -> list[Suite]:
-    """A suite's full name selects it alone; part of a name selects all that have it."""
-    parts = set(words) - {suite.name for suite in suites}
-    return [s for s in suites if s.name in words or any(p in s.name for p in parts)]
+        runs |= {suite: start(suite) for suite in suites if suite.name != STATIC}
+        while wait(runs.values(), timeout=PROGRESS_SECONDS[tier]).not_done:
+            running = {
+                suite.name: read_record(record_file(reports, suite))
+                for suite, run in runs.items()
+                if run.running()
+            }
+            left = sum(not run.done() for run in runs.values()) - len(running)
+            print(progress(running, left, time.monotonic() - began), flush=True)
+    finally:
+        # After Ctrl-C, the running suites clean up and no other starts.
+        workers.shutdown(cancel_futures=True)
+    return [run.result() for run in runs.values()]
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    try:
+        sys.exit(main(sys.argv[1:]))
+    except KeyboardInterrupt:
+        sys.exit(
+            "Interrupted. Add RESUME=yes to continue with the tests that are left."
+        )

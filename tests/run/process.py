@@ -15,19 +15,20 @@ from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
 import psutil
+import pytest
 
-from tests import dependencies, sampling
-from tests.prepared import VARIABLE
+from tests import dependencies, prepared, sampling, tiers
+from tests.run import record
 from tests.run.bare import bare_environment
+from tests.run.reports import record_file
 from tests.run.suites import ROOT, Suite
+from tests.tiers import Tier
 
 # For a hang outside a test, where the timeout of each test does not apply.
-SUITE_TIMEOUT = 3600
-# Tests per file on a bare machine; other suites run the same files in full.
-TESTS_PER_FILE = 2
+SUITE_TIMEOUT = {Tier.QUICK: 1800, Tier.CI: 3600, Tier.ALL: 6 * 3600}
 # Only these tests need schemathesis, whose import would cost every other suite a
 # second.
-SCHEMATHESIS_SUITE = "tests/api"
+SCHEMATHESIS_TESTS = "tests/api/test_conformance.py"
 COUNTED = ("tests", "failures", "errors", "skipped")
 
 
@@ -37,6 +38,7 @@ class Result:
 
     suite: Suite
     code: int
+    may_skip: bool = False
     seconds: float = 0
     busy: float = 0  # CPU seconds of all its processes
     load: float = 0  # the share of the whole machine's CPU in use meanwhile
@@ -48,24 +50,29 @@ class Result:
 
     @property
     def is_good(self) -> bool:
-        """Return whether all tests passed; in CI, none may be skipped either."""
-        is_strict = os.environ.get("CI") == "true" and not self.suite.on_bare_machine
-        return self.code == 0 and not (is_strict and self.counts["skipped"])
+        return self.code == 0 and (self.may_skip or not self.counts["skipped"])
 
 
-def run_suite(suite: Suite, folder: Path, reports: Path) -> Result:
-    """Run the suite in a new `folder`, and keep its JUnit file in `reports`."""
+def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
+    """Run the suite in a new `folder`; keep its JUnit file and record in `reports`."""
+    may_skip = tier is not Tier.QUICK and os.environ.get("CI") != "true"
+    result = Result(suite=suite, code=0, may_skip=may_skip)
     if suite.on_postgres and dependencies.postgres_address() is None:
         reason = "PostgreSQL does not answer; get it with: tests/testbed/up postgres"
-        counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, "skipped": 1}
-        return Result(suite=suite, code=0, counts=counts, left_out=Counter([reason]))
+        result.counts |= {"tests": 1, "skipped": 1}
+        result.left_out[reason] = 1
+        return result
     folder.mkdir(parents=True)
     began = time.monotonic()
     output_file, report = folder / "output", reports / f"{suite.name}.xml"
-    command, environment = _command(suite, folder, report), _environment(suite, folder)
+    command = _command(suite, folder, report)
+    environment = _environment(suite, tier, folder)
+    environment[record.VARIABLE] = str(record_file(reports, suite))
     idle = psutil.cpu_times().idle
-    code, busy = _run(command, environment, output_file)
-    result = Result(suite=suite, code=code, busy=busy, seconds=time.monotonic() - began)
+    code, result.busy = _run(command, environment, output_file, SUITE_TIMEOUT[tier])
+    # All of its tests may be in another tier, or have passed before an interruption.
+    result.code = 0 if code == pytest.ExitCode.NO_TESTS_COLLECTED else code
+    result.seconds = time.monotonic() - began
     idle = (psutil.cpu_times().idle - idle) / (psutil.cpu_count() or 1)
     result.load = max(1 - idle / result.seconds, 0)
     _read_report(result, report)
@@ -78,7 +85,7 @@ def run_suite(suite: Suite, folder: Path, reports: Path) -> Result:
 
 
 def _run(
-    command: list[str], environment: dict[str, str], output_file: Path
+    command: list[str], environment: dict[str, str], output_file: Path, timeout: float
 ) -> tuple[int, float]:
     """Run the command and return its exit code and CPU seconds."""
     with output_file.open("wb") as out:
@@ -86,7 +93,7 @@ def _run(
             command, cwd=ROOT, env=environment, stdout=out, stderr=subprocess.STDOUT
         )
         # SIGINT, like Ctrl-C, lets fixtures clean up.
-        end = threading.Timer(SUITE_TIMEOUT, os.kill, (process.pid, signal.SIGINT))
+        end = threading.Timer(timeout, os.kill, (process.pid, signal.SIGINT))
         end.start()
         _, status, used = os.wait4(process.pid, 0)
         end.cancel()
@@ -95,27 +102,23 @@ def _run(
 
 
 def _command(suite: Suite, folder: Path, report: Path) -> list[str]:
-    is_described = any(
-        path == "tests" or path.startswith(SCHEMATHESIS_SUITE) for path in suite.paths
-    )
     return [
         *(sys.executable, "-m", "pytest", "-rfEx", "--durations=5"),
         *(f"--junitxml={report}", f"--override-ini=cache_dir={folder}/cache"),
-        *(() if is_described else ("-p", "no:schemathesis")),
-        *(f"--deselect={path}" for path in suite.read_only),
+        *("-p", tiers.__name__, "-p", record.__name__),
+        *(() if SCHEMATHESIS_TESTS in suite.paths else ("-p", "no:schemathesis")),
         *suite.paths,
     ]
 
 
-def _environment(suite: Suite, folder: Path) -> dict[str, str]:
-    bare = suite.on_bare_machine
-    environment = bare_environment(folder / "machine") if bare else dict(os.environ)
+def _environment(suite: Suite, tier: Tier, folder: Path) -> dict[str, str]:
+    is_bare = tier is Tier.QUICK
+    environment = bare_environment(folder / "machine") if is_bare else dict(os.environ)
     environment["ETCDPANEL_HOME"] = str(folder / "home")
     environment["ETCDPANEL_SEED"] = str(sampling.seed())
-    environment["ETCDPANEL_TEST_SAMPLE"] = "yes"
-    environment[VARIABLE] = os.environ.get(VARIABLE, "")
-    if bare and not sampling.is_full_run():
-        environment["ETCDPANEL_TEST_OF_EACH_FILE"] = str(TESTS_PER_FILE)
+    environment[tiers.VARIABLE] = tier
+    for name in (prepared.VARIABLE, "PYTHONHASHSEED"):
+        environment[name] = os.environ.get(name, "")
     environment.pop("ETCDPANEL_DATABASE_URL", None)
     if suite.on_postgres:
         # Unique per run and thread, because the server may be shared.

@@ -1,151 +1,106 @@
-"""All suites, in start order; some run in parallel."""
+"""The suites: groups of test files that share a pytest process and its fixtures."""
 
-import os
-from dataclasses import dataclass
+from collections.abc import Collection
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from tests.dependencies import postgres_address
-from tests.sampling import is_full_run, seed
+from tests.tiers import Tier, is_quick_file
 
 ROOT = Path(__file__).resolve().parents[2]
 DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
-INTERFACES = ("tests/api", "tests/web", "tests/admin", "tests/management")
-# Engine tests that depend on database sessions and locks; the others are
-# database-independent.
+# Engine tests that depend on database sessions and locks.
 LOCKING_TESTS = (
     "tests/engine/health/test_concurrency.py",
     "tests/engine/operations/test_cancel.py",
     "tests/engine/operations/test_crashes.py",
-    "tests/engine/operations/test_failpoints.py",
     "tests/engine/operations/test_leases.py",
     "tests/engine/provisioning/test_leftover_data.py",
     "tests/engine/test_state_machine.py",
 )
 
-# Both groups work on both databases. Each run uses PostgreSQL, if available, for one
-# and SQLite for the other; a full run uses both for both.
-CHOSEN = DATA_LAYERS if seed() % 2 else LOCKING_TESTS
-ON_POSTGRES = ("tests/engine", *DATA_LAYERS) if is_full_run() else CHOSEN
-POSTGRES_ONLY = CHOSEN if postgres_address() and not is_full_run() else ()
 
-
-def _test_files(pattern: str) -> tuple[str, ...]:
-    return tuple(sorted(str(file.relative_to(ROOT)) for file in ROOT.glob(pattern)))
-
-
-# The scenarios are split up, so that no single suite dominates the run time.
-BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
-MACHINE_SCENARIOS = _test_files("tests/scenarios/machines/test_*.py")
-TLS_SCENARIOS = _test_files("tests/scenarios/tls/test_*.py")
-ALERT_SCENARIOS = _test_files("tests/scenarios/alerts/test_*.py")
-# These run real members, also in the engine's tests.
-EXTERNAL = (
-    *_test_files("tests/scenarios/external/test_*.py"),
-    *_test_files("tests/engine/external/test_*.py"),
-    *_test_files("tests/engine/checkup/test_*.py"),
-)
-LIFECYCLE_SCENARIOS = tuple(
-    file
-    for file in _test_files("tests/scenarios/**/test_*.py")
-    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS
-    and file not in ALERT_SCENARIOS + EXTERNAL
-)
-ENGINE = tuple(
-    file
-    for file in _test_files("tests/engine/**/test_*.py")
-    if file not in POSTGRES_ONLY + EXTERNAL
-)
-FAKE_INCIDENTS = "tests/incidents/test_fake.py"
-TOP_LEVEL_TESTS = _test_files("tests/test_*.py")
-STATIC_CHECKS = "tests/test_static_checks.py"
-
-
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True)
 class Suite:
-    """A group of test files and the settings they run with."""
+    """Test files, or their folders, and the database that they run on."""
 
     name: str
     paths: tuple[str, ...]
-    read_only: tuple[str, ...] = ()  # of these paths: collected, but not run
-    on_postgres: bool = False
+    on_postgres: bool = False  # it repeats files that another suite runs on SQLite
     only_in_test_all: bool = False
-    on_bare_machine: bool = False  # only Python and make
-    beside_machines: bool = False  # it runs no members that could miss an election
-
-    @property
-    def is_enabled(self) -> bool:
-        """Return whether to run the suite.
-
-        A bare machine is simulated only in CI, where all dependencies are installed.
-        """
-        if self.only_in_test_all:
-            return is_full_run()
-        return not self.on_bare_machine or os.environ.get("CI") == "true"
 
 
-# Tuned for two cores: fault and real-engine tests mostly wait.
-MAX_PARALLEL = 3
-# This suite runs first and alone, and its failure ends the run.
+# It needs no database, so it runs while that is prepared for the others.
 STATIC = "static"
-# This suite takes most of the CPU, so the suites with real members wait for its end.
-MACHINES = "machines"
-# First the suites that may run beside it, then the others, longest first: each worker
-# takes the next suite, so all finish at about the same time.
+# In start order. A file belongs to the suite with the longest path that matches it.
 SUITES: tuple[Suite, ...] = (
-    Suite(name=STATIC, paths=(STATIC_CHECKS,)),
-    Suite(name=MACHINES, paths=("tests/scenarios/machines",)),
-    Suite(name="engine", paths=ENGINE, beside_machines=True),
-    Suite(name="incidents-fake", paths=(FAKE_INCIDENTS,), beside_machines=True),
-    Suite(name="interfaces", paths=INTERFACES, beside_machines=True),
-    Suite(name="postgres", paths=ON_POSTGRES, on_postgres=True, beside_machines=True),
+    Suite(STATIC, ("tests/test_static_checks.py", "tests/test_types.py")),
+    Suite("machines", ("tests/scenarios/machines",)),
+    Suite("engine", ("tests/engine",)),
+    Suite("interfaces", ("tests/api", "tests/web", "tests/admin", "tests/management")),
+    Suite("smoke", ("tests/smoke",)),
+    Suite("data", DATA_LAYERS),
+    Suite("unit", ("tests",)),
+    Suite("incidents", ("tests/incidents",)),
+    Suite("postgres", (*DATA_LAYERS, *LOCKING_TESTS), on_postgres=True),
+    Suite("scenarios-backups", ("tests/scenarios/backups",)),
+    Suite("drivers", ("tests/drivers", "tests/etcd", "tests/backups")),
+    Suite("sequences", ("tests/sequences",)),
+    Suite("scenarios-lifecycle", ("tests/scenarios",)),
+    Suite("scenarios-tls", ("tests/scenarios/tls",)),
+    Suite("production", ("tests/production",)),
+    Suite("compatibility", ("tests/promises",)),
+    Suite("browser", ("tests/browser",)),
+    Suite("faults-panel", ("tests/faults/panel",)),
     Suite(
-        name="unit",
-        paths=(
-            "tests/core",
-            "tests/pki",
-            "tests/notifications",
-            *(file for file in TOP_LEVEL_TESTS if file != STATIC_CHECKS),
-            *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
-        ),
-        beside_machines=True,
+        "external",
+        ("tests/scenarios/external", "tests/engine/external", "tests/engine/checkup"),
     ),
+    Suite("faults-outside", ("tests/faults/outside",)),
+    Suite("launcher", ("tests/up",)),
+    Suite("scenarios-alerts", ("tests/scenarios/alerts",)),
+    Suite("discovery", ("tests/discovery_services", "tests/discovery")),
+    Suite("soak", ("tests/soak",)),
+    Suite("testbed", ("tests/machines",)),
+    Suite("clients", ("tests/clients",)),
     Suite(
-        name="bare-machine",
-        paths=("tests",),
-        read_only=(
-            "tests/engine",
-            FAKE_INCIDENTS,
-            "tests/notifications",
-            "tests/up",
-            "tests/promises",
-            *INTERFACES,
-            *DATA_LAYERS,
-            *TOP_LEVEL_TESTS,
-        ),
-        on_bare_machine=True,
-        beside_machines=True,
+        "postgres-engine", ("tests/engine",), on_postgres=True, only_in_test_all=True
     ),
-    # Its machines would starve the scenarios beside it.
-    Suite(
-        name="incidents-real",
-        paths=("tests/incidents/test_real.py",),
-        only_in_test_all=True,
-    ),
-    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
-    Suite(name="drivers", paths=("tests/drivers", "tests/etcd", "tests/backups")),
-    Suite(name="sequences", paths=("tests/sequences",)),
-    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
-    Suite(name="scenarios-tls", paths=TLS_SCENARIOS),
-    Suite(name="production", paths=("tests/production",)),
-    Suite(name="compatibility", paths=("tests/promises",)),
-    Suite(name="browser", paths=("tests/browser",)),
-    Suite(name="faults-panel", paths=("tests/faults/panel",)),
-    Suite(name="external", paths=EXTERNAL),
-    Suite(name="faults-outside", paths=("tests/faults/outside",)),
-    Suite(name="launcher", paths=("tests/up",)),
-    Suite(name="scenarios-alerts", paths=ALERT_SCENARIOS),
-    Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
-    Suite(name="discovery", paths=("tests/discovery_services", "tests/discovery")),
-    Suite(name="soak", paths=("tests/soak",)),
-    Suite(name="testbed", paths=("tests/machines",)),
 )
+
+
+def select_suites(tier: Tier, subjects: Collection[str] = ()) -> list[Suite]:
+    """Return the suites that have files in the tier, each with just those files.
+
+    A subject is the name of a suite, or part of a file's path.
+    """
+    files = sorted(str(f.relative_to(ROOT)) for f in ROOT.glob("tests/**/test_*.py"))
+    selected = []
+    for suite in SUITES:
+        paths = tuple(
+            file
+            for file in files
+            if _has_file(suite, file)
+            and _is_in_tier(suite, file, tier)
+            and (not subjects or any(s == suite.name or s in file for s in subjects))
+        )
+        if paths:
+            selected.append(replace(suite, paths=paths))
+    return selected
+
+
+def _has_file(suite: Suite, file: str) -> bool:
+    rivals = (other for other in SUITES if other.on_postgres == suite.on_postgres)
+    return 0 < _match(suite, file) == max(_match(other, file) for other in rivals)
+
+
+def _match(suite: Suite, file: str) -> int:
+    """Return the length of the suite's longest path that contains the file."""
+    matching = (path for path in suite.paths if f"{file}/".startswith(f"{path}/"))
+    return max(map(len, matching), default=0)
+
+
+def _is_in_tier(suite: Suite, file: str, tier: Tier) -> bool:
+    if tier is Tier.ALL or suite.only_in_test_all:
+        return tier is Tier.ALL
+    is_quick = is_quick_file(ROOT / file) and not suite.on_postgres
+    return is_quick == (tier is Tier.QUICK)

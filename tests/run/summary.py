@@ -1,9 +1,11 @@
-"""The final summary: suite results, and the slowest, skipped and failed tests."""
+"""A run's progress, and its summary with the slowest, skipped and failed tests."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from tests.run.process import Result
+from tests.run.record import FAILED, Record
+from tests.tiers import Tier
 
 INSTALL_HINT = "; get it with: "
 SLOWEST_COUNT = 25
@@ -14,10 +16,28 @@ def is_green(results: list[Result]) -> bool:
     return all(result.is_good for result in results)
 
 
-def lines(results: list[Result], seconds: float) -> Iterator[str]:
+def progress(running: Mapping[str, Record], waiting: int, seconds: float) -> str:
+    """Return one line with the tests that each running suite has finished."""
+    parts = []
+    for name, record in running.items():
+        done = f"{len(record.outcomes)}/{record.selected}"
+        failed = len(record.tests(FAILED))
+        parts.append(
+            f"{name} {done if record.selected else 'starting'}"
+            + (f" ({failed} FAILED)" if failed else "")
+        )
+    if waiting:
+        parts.append(f"{waiting} waiting")
+    return f"{_minutes(seconds):>13}  {', '.join(parts)}"
+
+
+def lines(
+    tier: Tier, results: list[Result], seconds: float, missing: Sequence[str] = ()
+) -> Iterator[str]:
+    """Yield the summary; `missing` are the pinned tests that did not pass."""
     yield from _slowest(results)
     busy = sum(result.busy for result in results)
-    yield f"{len(results)} suites in {seconds:.0f} s, {busy:.0f} s of processor"
+    yield f"`{tier.command}` took {_minutes(seconds)}, and {busy:.0f} s of CPU time"
     yield "          time     CPU  load of the machine"
     for result in results:
         mark = "ok  " if result.is_good else "FAIL"
@@ -25,13 +45,17 @@ def lines(results: list[Result], seconds: float) -> Iterator[str]:
         times = f"{result.seconds:5.0f} s {result.busy:5.0f} s {result.load:5.0%}"
         yield f"  {mark} {times}  {result.suite.name}: {numbers}"
     yield _totals(results)
-    for is_bare in (False, True):
-        some = [r for r in results if r.suite.on_bare_machine == is_bare]
-        title = "On a fresh machine" if is_bare else "Here"
-        yield from _left_out(title, sum((r.left_out for r in some), Counter()))
+    yield from _left_out(sum((result.left_out for result in results), Counter()))
+    if missing:
+        yield f"\n{len(missing)} tests listed in tests/data/*_tests.txt did not pass:"
+        yield from (f"  {test}" for test in missing)
     if failed := sum(len(result.failed) for result in results):
         yield f"\n{failed} failed:"
         yield from (line for result in results for line in _failures(result))
+
+
+def _minutes(seconds: float) -> str:
+    return f"{seconds // 60:.0f} min {int(seconds % 60):2} s"
 
 
 def _slowest(results: list[Result]) -> Iterator[str]:
@@ -47,17 +71,16 @@ def _totals(results: list[Result]) -> str:
     passed = counts["tests"] - counts["failures"] - counts["errors"] - counts["skipped"]
     silent = sum(not r.is_good and not r.failed for r in results)  # died, or skipped
     failed = sum(len(result.failed) for result in results) + silent
-    skipped = sum(r.counts["skipped"] for r in results if not r.suite.on_bare_machine)
-    return f"{passed} passed, {failed} failed, {skipped} skipped"
+    return f"{passed} passed, {failed} failed, {counts['skipped']} skipped"
 
 
-def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
+def _left_out(reasons: Counter[str]) -> Iterator[str]:
     """Group skipped tests by the command that installs what they need."""
     commands: Counter[str] = Counter()
     for reason, number in reasons.items():
         commands[reason.partition(INSTALL_HINT)[2] or reason] += number
     if commands:
-        yield f"\n{title} {commands.total()} tests were left out; what gets them:"
+        yield f"\n{commands.total()} tests were left out; what gets them:"
     for command, number in commands.most_common():
         yield f"  {number:5}  {command}"
 

@@ -18,8 +18,6 @@ from tests.scenarios.stack import BASE, Compose, Stack
 from tests.up.panels import until
 
 LINE = "3.6"
-pytestmark = pytest.mark.siblings
-quick = pytest.mark.siblings(one_in=1)
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +83,6 @@ def list_objects(name):
     return sorted(thing.name for thing in found if thing.name.startswith(name))
 
 
-@quick
 def test_every_service_is_healthy_and_the_first_login_is_in_the_log(compose):
     wanted = {
         "postgres": "healthy",
@@ -104,7 +101,6 @@ def health(compose):
     return {row["Service"]: row["Health"] or row["State"] for row in rows}
 
 
-@quick
 @pytest.mark.parametrize("service", ["web", "worker", "beat"])
 def test_no_process_of_the_panel_runs_as_root(compose, service):
     samples = []
@@ -122,7 +118,6 @@ def owners(compose, service):
     return [row.split()[column] for row in rows if "docker-init" not in row]
 
 
-@quick
 def test_only_the_worker_has_the_docker_socket(compose):
     command = ("sh", "-c", "test -S /var/run/docker.sock && echo yes || echo no")
     found = {
@@ -133,7 +128,6 @@ def test_only_the_worker_has_the_docker_socket(compose):
     assert found == {"web": "no", "worker": "yes", "beat": "no"}
 
 
-@quick
 def test_etcdpanel_command_works_in_the_container(compose):
     inside = ("exec", "-T", "web", "etcdpanel")
 
@@ -169,6 +163,7 @@ def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     assert not on_network(stack.compose.container("worker"), f"{name}-net")
 
 
+@pytest.mark.extended
 def test_recreated_worker_rejoins_its_clusters(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     before = stack.compose.container("worker")
@@ -194,6 +189,7 @@ def test_delete_works_with_a_second_worker_on_the_network(stack, name):
     stack.compose.up("--scale", "worker=1", "--no-recreate", "--no-deps", "worker")
 
 
+@pytest.mark.extended
 def test_members_can_be_named_like_stack_services(stack, name):
     names = ["postgres", "redis", "web"]
     wanted = {"member_names": names, **ports()}
@@ -205,6 +201,7 @@ def test_members_can_be_named_like_stack_services(stack, name):
     assert list_objects(name) == []
 
 
+@pytest.mark.extended
 def test_a_create_that_fails_leaves_the_worker_off_the_network(stack, name):
     taken = stack.compose.port  # the panel's own
     wanted = ports()

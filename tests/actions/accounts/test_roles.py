@@ -16,7 +16,7 @@ from clusters.models import Restriction
 from clusters.models.roles import UserRole, is_viewer, role_of
 from tests.builders import make_actor
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 ROOT = Path(actions.__file__).parents[1]
 # Read-only actions, and one's own API tokens, which have only their user's rights.

@@ -11,7 +11,7 @@ from clusters.models.roles import role_of
 from tests.builders import make_actor, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 PASSWORD = "a long enough one"
 
 

@@ -24,7 +24,7 @@ from tests.alert_evaluation import (
 )
 from tests.builders import end, operation_row, snapshot_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 @pytest.fixture

@@ -28,7 +28,7 @@ from tests.alert_evaluation import (
 from tests.builders import end, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 @pytest.fixture

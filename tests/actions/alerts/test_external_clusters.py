@@ -16,7 +16,7 @@ from tests.alert_evaluation import Evaluations, ago, check_host
 from tests.builders import host_row
 from tests.stored_metrics import store_recent
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 UP = Diagnosis(MemberStatus.STARTED)
 DOWN = Diagnosis(MemberStatus.UNREACHABLE, why=say("It does not answer."))
 UNCHECKED = Diagnosis(MemberStatus.UNKNOWN, "not_reachable")

@@ -27,7 +27,7 @@ from tests.alert_evaluation import (
 )
 from tests.builders import end, host_row, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 SPREAD = ("m1", "m2", "m3")
 
 

@@ -11,7 +11,7 @@ from clusters.core.alerts.panel_outages import CHECK_SECONDS, CONFIRM_SECONDS
 from clusters.models import Alert, AlertEvaluation, Outage
 from clusters.queries.outages import current_outages
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def test_a_new_panel_awaits_its_first_worker():

@@ -25,7 +25,7 @@ from tests.alert_evaluation import (
 from tests.builders import end, operation_row
 from tests.stored_metrics import store_recent
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 MB = 1024**2
 
 

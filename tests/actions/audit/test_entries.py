@@ -33,7 +33,7 @@ from tests.builders import make_actor
 from tests.limited_tokens import token_actor
 from tests.stored_snapshots import store_snapshot
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 SECRET = "hunter2secret"
 LOCAL = make_actor(via=Via.COMMAND)

@@ -16,6 +16,8 @@ from clusters.core.request import StoreRequest
 from clusters.models import AuditEntry
 from tests.builders import make_actor
 
+pytestmark = pytest.mark.quick
+
 URL = "http://127.0.0.1:9"
 
 

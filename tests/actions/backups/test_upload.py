@@ -11,7 +11,7 @@ from clusters.models import Observation, Operation, Snapshot
 from tests import builders
 from tests.samples import KEYS, LINES, REVISION, database, sample, with_checksum
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 @pytest.fixture(autouse=True)

@@ -14,7 +14,7 @@ from clusters.core.request import DiscoveryRequest, StoreRequest
 from clusters.models import Cluster, Operation, PortLease, Store
 from tests.builders import end, make_actor
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 @pytest.fixture

@@ -27,6 +27,8 @@ from tests.stored_channels import (
     store_notified_alert,
 )
 
+pytestmark = pytest.mark.quick
+
 YEAR = 365 * 86_400
 REJECTED = HTTP_500._replace(is_rejected=True)
 

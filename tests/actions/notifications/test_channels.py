@@ -23,7 +23,7 @@ from tests.stored_channels import (
     store_notified_alert,
 )
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def change(**settings):

@@ -14,6 +14,8 @@ from clusters.queries.notifications.heartbeat import heartbeat_row
 from tests.actions.notifications.conftest import SENT, pass_time, tick
 from tests.stored_channels import CLOSED_URL, HTTP_500, PANEL, TOKEN, store_channel
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(autouse=True)
 def _evaluating(db, monkeypatch):

@@ -9,6 +9,8 @@ from clusters.models import ChannelAlert
 from tests.actions.notifications.conftest import drain, pass_time, tick
 from tests.stored_channels import HTTP_500, PANEL, alert_event, store_channel
 
+pytestmark = pytest.mark.quick
+
 NAMES = [f"c{number}" for number in range(200)]
 
 

@@ -9,7 +9,7 @@ from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, end, make_actor, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 UNSUCCESSFUL_STATES = sorted(set(FINAL_STATES) - {"succeeded"})
 

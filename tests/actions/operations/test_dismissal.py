@@ -10,7 +10,7 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from tests.builders import end, make_actor, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def failed_operation(name, minutes=0):

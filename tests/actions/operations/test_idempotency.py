@@ -8,7 +8,7 @@ from clusters.models import Cluster, Operation
 from tests.builders import end, make_actor
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def test_same_key_and_request_return_the_same_operation(create):

@@ -17,7 +17,7 @@ from tests.builders import cluster_row, end, facts, host_row, make_actor, operat
 from tests.builders import request as asked
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 WRITTEN_MODELS = (Cluster, Member, PortLease, Operation, Event)
 
 

@@ -8,7 +8,7 @@ from clusters.models import Cluster, Operation
 from tests.builders import cluster_row, end, make_actor, operation_row
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def test_delete_only_queues_an_operation(delete, docker):

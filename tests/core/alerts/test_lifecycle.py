@@ -11,6 +11,8 @@ from clusters.core.alerts.lifecycle import MAX_UNKNOWN_SECONDS, advance, begin
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.text import NOTHING
 
+pytestmark = pytest.mark.quick
+
 RULE = RULES[RuleName.MEMBER_DOWN]
 DOWN = Condition(
     rule=RULE.name, key="a", subject="a", cause=NOTHING, next_step=NOTHING, path="/"

@@ -3,8 +3,12 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from clusters.core.alerts.rules import RULES
 from clusters.core.quantities import SECOND, parse_duration
+
+pytestmark = pytest.mark.quick
 
 REFERENCE = Path(__file__).resolve().parents[3] / "docs/reference"
 PAGE = (REFERENCE / "alert-rules.md").read_text(encoding="utf-8")

@@ -4,6 +4,8 @@ import pytest
 
 from clusters.core.alerts.silences import Matcher, is_silenced
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("matchers", "clusters", "expected"),

@@ -6,6 +6,8 @@ from hypothesis import strategies as st
 
 from clusters.core.auth.permissions import KeyRange, format_key, parse_key
 
+pytestmark = pytest.mark.quick
+
 
 @given(st.binary() | st.text().map(str.encode) | st.just(rb"\x41\\"))
 def test_every_key_is_shown_as_printable_text_that_reads_back(key):

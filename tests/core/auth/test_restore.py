@@ -8,6 +8,8 @@ from clusters.core.auth.restore import restore_warnings
 from clusters.core.auth.state import AuthState
 from clusters.core.tls_state import TlsMode
 
+pytestmark = pytest.mark.quick
+
 ROLES = {
     "app": (build_permission("/app/", prefix=True),),
     "part": (build_permission("/app/part/", prefix=True),),

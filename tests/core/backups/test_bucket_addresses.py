@@ -6,6 +6,8 @@ from clusters.core.backups.bucket_addresses import parse_address
 from clusters.core.backups.destinations import DestinationAddress
 from clusters.core.errors import SpecError
 
+pytestmark = pytest.mark.quick
+
 EAST, WEST = "us-east-1", "eu-west-1"
 AWS_EAST, AWS_WEST = f"s3.{EAST}.amazonaws.com", f"s3.{WEST}.amazonaws.com"
 CONSOLE = "https://eu-west-1.console.aws.amazon.com/s3"

@@ -9,6 +9,8 @@ from clusters.core.backups.destinations import (
     destination_problems,
 )
 
+pytestmark = pytest.mark.quick
+
 KEY = {"access_key": "id", "secret_key": "secret"}
 
 

@@ -9,6 +9,8 @@ from clusters.core.backups.kubernetes_keys import (
     may_include_kubernetes_keys,
 )
 
+pytestmark = pytest.mark.quick
+
 
 def count(*values, key=b"/other-prefix/secrets/a"):
     tally = KubernetesTally()

@@ -10,7 +10,7 @@ from clusters.core.backups import retention
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.retention import RetentionRule, predict_expiry
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.quick]
 
 HOUR, DAY = 3600, 86_400
 NOW = 1_766_000_000

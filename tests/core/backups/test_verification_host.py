@@ -8,6 +8,8 @@ from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind
 
+pytestmark = pytest.mark.quick
+
 
 def host(name, *versions, pullable=(), usable=True, **known):
     facts = HostFacts(usable=usable, versions=versions, pullable=pullable)

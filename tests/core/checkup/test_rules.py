@@ -15,6 +15,8 @@ from clusters.core.checkup.results import DAY, ItemCode, Severity
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.text import say
 
+pytestmark = pytest.mark.quick
+
 NOW = 1_800_000_000
 MIB = 1024**2
 LOCAL = "http://127.0.0.1:2379"

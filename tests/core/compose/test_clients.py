@@ -5,6 +5,8 @@ import pytest
 from clusters.core.capabilities import DOCKER_HOST, PROCESS_HOST
 from clusters.core.compose.importer import read_compose
 
+pytestmark = pytest.mark.quick
+
 LEFT_OUT = "Not imported: it is not a member of the cluster."
 
 

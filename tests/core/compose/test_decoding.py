@@ -12,6 +12,8 @@ from clusters.core.compose.decoding import (
 )
 from clusters.core.errors import SpecError
 
+pytestmark = pytest.mark.quick
+
 FILE = "services:\n  etcd:\n    image: etcd # größer\n"
 
 

@@ -7,6 +7,8 @@ from clusters.core.compose.importer import read_compose
 from clusters.core.compose.variables import substitute_known
 from clusters.core.errors import SpecError
 
+pytestmark = pytest.mark.quick
+
 VALUES = {
     "TAG": "v3.6.17",
     "EMPTY": "",

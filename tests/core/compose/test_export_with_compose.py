@@ -23,8 +23,6 @@ from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.ports import free_ports
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
-
 
 @pytest.fixture
 def world():

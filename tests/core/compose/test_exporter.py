@@ -28,6 +28,8 @@ from tests.builders import (
     spec,
 )
 
+pytestmark = pytest.mark.quick
+
 STORES = DiscoveryResources(
     stores={
         f"store-{protocol}": StoreCandidate(

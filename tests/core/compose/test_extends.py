@@ -4,6 +4,8 @@ import pytest
 
 from clusters.core.compose.importer import read_compose
 
+pytestmark = pytest.mark.quick
+
 PEERS = "a=http://a:2380,b=http://b:2380"
 BASE_SERVICE = {
     "image": "quay.io/coreos/etcd:v3.6.17",

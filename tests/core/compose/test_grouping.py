@@ -1,7 +1,11 @@
 """Compose files that contain several clusters, and selecting one."""
 
+import pytest
+
 from clusters.core.compose.importer import read_compose
 from tests.core.compose.test_importer import codes, format_lines, member
+
+pytestmark = pytest.mark.quick
 
 
 def cluster(prefix, flags=""):

@@ -13,6 +13,8 @@ from clusters.core.request import DiscoveryRequest
 from clusters.queries.compose.yaml_io import load_compose
 from tests.builders import host_candidate, host_candidates
 
+pytestmark = pytest.mark.quick
+
 FILES = Path(__file__).parents[2] / "data/compose"
 
 

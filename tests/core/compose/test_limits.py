@@ -5,6 +5,8 @@ import pytest
 from clusters.core.capabilities import DOCKER_HOST, PROCESS_HOST
 from clusters.core.compose.importer import read_compose
 
+pytestmark = pytest.mark.quick
+
 IMAGE = "quay.io/coreos/etcd:v3.6.17"
 
 

@@ -2,9 +2,13 @@
 
 from dataclasses import replace
 
+import pytest
+
 from clusters.core.compose.importer import read_compose
 from clusters.core.provisioning.builder import build_spec
 from tests.builders import host_candidate, host_candidates
+
+pytestmark = pytest.mark.quick
 
 
 def test_documented_option_values_are_accepted():

@@ -4,6 +4,8 @@ import pytest
 
 from clusters.core.compose.importer import read_compose
 
+pytestmark = pytest.mark.quick
+
 
 def problems(listed, *flags, **body):
     words = ["etcd", "--name=a", f"--initial-cluster=a={listed}", *flags]

@@ -2,6 +2,8 @@ import pytest
 
 from clusters.core.compose.ports import PublishedPort, read_port
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("written", "read"),

@@ -4,6 +4,8 @@ import pytest
 
 from tests.core.compose.test_importer import codes, format_lines, member, read_services
 
+pytestmark = pytest.mark.quick
+
 BITNAMI = "/opt/bitnami/scripts/etcd"
 
 

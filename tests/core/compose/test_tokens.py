@@ -18,6 +18,8 @@ from clusters.core.request import (
 )
 from clusters.core.spec import HostKind
 
+pytestmark = pytest.mark.quick
+
 HEX = "3e86b59982e49066c5d813af1c2e2579"
 V2_URL = "http://etcd-discovery:2379/v2/keys/discovery/own"
 STORES = DiscoveryResources(

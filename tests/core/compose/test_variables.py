@@ -5,6 +5,8 @@ from hypothesis import strategies as st
 from clusters.core.compose.exporter import escape_dollars
 from clusters.core.compose.variables import interpolate
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("written", "text"),

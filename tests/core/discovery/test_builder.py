@@ -18,6 +18,8 @@ from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCan
 from clusters.core.spec import BootstrapMode, HostKind
 from tests.builders import host_candidate, process_host, request
 
+pytestmark = pytest.mark.quick
+
 TOKEN = "0f" * 16
 BY_NAME = "http://meet:2379"
 

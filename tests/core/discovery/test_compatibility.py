@@ -12,6 +12,8 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.etcd.releases import Version
 from clusters.core.spec import BootstrapMode
 
+pytestmark = pytest.mark.quick
+
 V2, PUBLIC, V3 = "discovery_v2", "discovery_public", "discovery_v3"
 REFUSED = {
     (V2, "3.7"): (

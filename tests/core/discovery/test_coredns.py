@@ -1,7 +1,11 @@
 """Configuration files of the panel-managed name server."""
 
+import pytest
+
 from clusters.core.discovery.dns import Zone, ZoneMember
 from clusters.core.discovery.dns.coredns import corefile, zone_file
+
+pytestmark = pytest.mark.quick
 
 ZONE = Zone(
     domain="ex.test",

@@ -10,6 +10,8 @@ from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCan
 from clusters.core.spec import HostKind
 from tests.builders import host_candidates, machine, request
 
+pytestmark = pytest.mark.quick
+
 kinds = pytest.mark.parametrize("kind", [HostKind.DOCKER, HostKind.SYSTEMD])
 
 

@@ -23,6 +23,8 @@ from tests.builders import (
     request,
 )
 
+pytestmark = pytest.mark.quick
+
 STORE = StoreCandidate(
     name="meet",
     protocol="v2",

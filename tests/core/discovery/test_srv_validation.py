@@ -6,6 +6,8 @@ from clusters.core.discovery.validation import discovery_problems
 from clusters.core.request import DiscoveryRequest, DiscoveryResources
 from tests.builders import host_candidate, host_candidates, process_host, request
 
+pytestmark = pytest.mark.quick
+
 DOMAIN = {"domain": "ex.test"}
 THREE = ("10.213.7.21", "10.213.7.22", "10.213.7.23")
 NET = "10.213.7.0/24"

@@ -16,6 +16,8 @@ from clusters.core.request import (
 from clusters.core.spec import BootstrapMode, ClusterSpec, HostKind, Role
 from tests.builders import host_candidate, host_candidates, process_host, request
 
+pytestmark = pytest.mark.quick
+
 TOKEN = "0f" * 16
 STORE = StoreCandidate(
     name="meet",

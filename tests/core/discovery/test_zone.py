@@ -22,6 +22,8 @@ from clusters.core.discovery_config import AddressRecord, DiscoveryConfig, SrvRe
 from clusters.core.spec import BootstrapMode
 from tests.builders import spec
 
+pytestmark = pytest.mark.quick
+
 ZONE = Zone(
     domain="ex.test",
     members=(

@@ -10,6 +10,8 @@ from clusters.core.discovery_config import SrvRecord
 from clusters.core.findings import FindingLevel
 from clusters.core.text import say
 
+pytestmark = pytest.mark.quick
+
 PEERS = "_etcd-server._tcp.ex.test"
 HTTPS = "_etcd-server-ssl._tcp.ex.test"
 CLIENTS = "_etcd-client._tcp.ex.test"

@@ -5,6 +5,8 @@ import pytest
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import NEWEST
 
+pytestmark = pytest.mark.quick
+
 FIELD = "auto_compaction_retention"
 BY_REVISION = {"auto_compaction_mode": "revision"}
 

@@ -4,6 +4,8 @@ from hypothesis import strategies as st
 
 from clusters.core.etcd.ids import as_hex, cluster_id, member_id
 
+pytestmark = pytest.mark.quick
+
 # Seen with real containers of etcd 3.4.23, 3.5.36, 3.6.17 and 3.7.4.
 TUTORIAL = {
     "http://etcd1:2380": "ade526d28b1f92f7",

@@ -8,6 +8,8 @@ from clusters.core.etcd.images import (
 )
 from clusters.core.etcd.releases import Version
 
+pytestmark = pytest.mark.quick
+
 DIGEST = "sha256:" + "0" * 64
 LONG_DIGEST = "sha512:" + "0" * 128
 

@@ -12,6 +12,8 @@ from clusters.core.etcd.releases import (
     newest_known,
 )
 
+pytestmark = pytest.mark.quick
+
 numbers = st.tuples(*[st.integers(min_value=0, max_value=99)] * 3)
 
 

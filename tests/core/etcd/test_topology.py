@@ -10,6 +10,8 @@ from clusters.core.etcd.topology import (
     quorum,
 )
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("voters", "needed", "survived"),

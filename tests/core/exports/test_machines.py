@@ -9,6 +9,8 @@ from clusters.core.exports.systemd import export_units
 from clusters.core.spec import HostKind
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 
 def spread(kind):
     return builders.spec(

@@ -1,10 +1,14 @@
 import shlex
 from dataclasses import replace
 
+import pytest
+
 from clusters.core.discovery_config import DiscoveryConfig
 from clusters.core.exports.shell import export_commands
 from clusters.core.spec import BootstrapMode
 from tests.builders import host_candidate, process_host, spec
+
+pytestmark = pytest.mark.quick
 
 
 def lines(definition):

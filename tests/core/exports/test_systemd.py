@@ -3,6 +3,8 @@ import pytest
 from clusters.core.exports.systemd import export_units, format_exec_line
 from tests.builders import host_candidate, process_host, spec
 
+pytestmark = pytest.mark.quick
+
 
 def test_process_unit_has_its_own_user_and_state_directory():
     units = export_units(spec(process_host(), size=1, version="3.6.17"))

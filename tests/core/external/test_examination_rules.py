@@ -13,6 +13,8 @@ from clusters.core.external.survey import EndpointAnswer, build_survey
 from clusters.core.external.warnings import permission_warnings
 from clusters.core.observed import ListedMember, MemberReport
 
+pytestmark = pytest.mark.quick
+
 ROOT = Admission(user="root", has_auth=True, is_root=True)
 
 

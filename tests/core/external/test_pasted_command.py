@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 from clusters.core.errors import SpecError
 from clusters.core.external.pasted_command import PastedCommand, parse_pasted_command
 
+pytestmark = pytest.mark.quick
+
 URLS = ("https://10.0.0.1:2379", "https://10.0.0.2:2379")
 LIST = ",".join(URLS)
 PATHS = {"ca": "/pki/ca.crt", "certificate": "/pki/c.crt", "key": "/pki/c.key"}

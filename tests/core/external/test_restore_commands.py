@@ -14,6 +14,8 @@ from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.external.snapshots import describe_source, recorded_members
 from tests.manifests import manifest
 
+pytestmark = pytest.mark.quick
+
 
 def member(number, name, **known):
     urls = {

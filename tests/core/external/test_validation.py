@@ -19,6 +19,8 @@ from clusters.core.external.validation import (
 )
 from clusters.pki import certificates
 
+pytestmark = pytest.mark.quick
+
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 CA = certificates.create_ca("ca", NOW)
 CLIENT = certificates.issue(CA, certificates.Subject(common_name="app", names=()), NOW)

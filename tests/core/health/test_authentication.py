@@ -7,6 +7,8 @@ from clusters.core.health.summary import summarize_health
 from tests.builders import member_states
 from tests.core.health.test_detection import uniform_reports
 
+pytestmark = pytest.mark.quick
+
 
 def auth_issue(*, has_login=False, is_lost=False, **overrides):
     (found,) = find_auth_issues(

@@ -9,6 +9,8 @@ from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
 from tests.builders import member_states
 
+pytestmark = pytest.mark.quick
+
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE
 STOPPED, LOST, LOOP = MemberStatus.UNSTARTED, MemberStatus.LOST, MemberStatus.CRASH_LOOP
 

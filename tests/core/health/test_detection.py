@@ -10,6 +10,8 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import MemberReport
 from tests.builders import process_host, report, reports, spec, unreachable_report
 
+pytestmark = pytest.mark.quick
+
 MIB = 1024**2
 SPEC = spec(process_host(), cluster_token="etcd-cluster")
 KNOWN = SPEC.predicted_cluster_id()

@@ -12,6 +12,8 @@ from clusters.core.health.diagnosis import (
     without_stacks,
 )
 
+pytestmark = pytest.mark.quick
+
 
 def line(level="fatal", **fields):
     return json.dumps({"level": level, "ts": "2026-11-22T18:00:00Z", **fields})

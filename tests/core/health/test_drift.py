@@ -17,6 +17,8 @@ from clusters.core.observed import (
 )
 from tests.builders import spec as build_spec
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def spec():

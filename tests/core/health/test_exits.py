@@ -6,6 +6,8 @@ from clusters.core.health.diagnosis.exits import describe_exit, format_exit_time
 from clusters.core.observed import RunState
 from tests.builders import instance
 
+pytestmark = pytest.mark.quick
+
 
 def ended(**given):
     return instance("a-etcd1", RunState.EXITED, **given)

@@ -10,6 +10,8 @@ import pytest
 
 from clusters.core.health.diagnosis.log_lines import read_line, read_lines
 
+pytestmark = pytest.mark.quick
+
 LOGS = Path(__file__).parents[2] / "data/logs"
 EVERY = sorted(LOGS.glob("*.txt"))
 

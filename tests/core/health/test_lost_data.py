@@ -8,6 +8,8 @@ from clusters.core.health.lost_data import (
     describe_next_start,
 )
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("voters", "serving", "lost", "cure"),

@@ -12,6 +12,8 @@ from clusters.core.health.partitions import (
 )
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 SPEC = builders.spec(*map(builders.machine, (1, 2, 3)), accept=("no_tls",))
 REPORTS = builders.reports(SPEC)
 METRICS = """\

@@ -6,6 +6,8 @@ import pytest
 
 from clusters.core.health.diagnosis import explain_log
 
+pytestmark = pytest.mark.quick
+
 KERNEL = "exec /usr/local/bin/etcd: exec format error"
 BOTH = "/usr/local/bin/etcd is a program for arm64, the engine's processor is amd64"
 SINCE = "etcd on unsupported architecture since ETCD_UNSUPPORTED_ARCH is"

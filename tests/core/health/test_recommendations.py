@@ -19,6 +19,8 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 UNREACHABLE, CRASH_LOOP = MemberStatus.UNREACHABLE, MemberStatus.CRASH_LOOP
 LOST = MemberStatus.LOST

@@ -11,6 +11,8 @@ from clusters.core.health.space import (
 )
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 MB = 1_000_000
 QUOTA = 2_000 * MB
 BEGIN = 1_767_225_600  # 2026-01-01

@@ -7,6 +7,8 @@ from clusters.core.observed import MemberReport, RunState
 from clusters.core.outcome import Done, Failed, NotYet
 from tests.builders import instance, report, reports, spec, unreachable_report
 
+pytestmark = pytest.mark.quick
+
 SPEC = spec(cluster_token="etcd-cluster")
 STARTED = MemberStatus.STARTED
 

@@ -10,6 +10,8 @@ from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
 from tests.builders import member_states
 
+pytestmark = pytest.mark.quick
+
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE
 UNSTARTED, LOST = MemberStatus.UNSTARTED, MemberStatus.LOST
 FULL = HealthIssue(

@@ -24,6 +24,8 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 SERVES = {"status": MemberStatus.STARTED, "serves": True}
 NO_LEADER = {"status": MemberStatus.STARTED}
 AWAY = {"status": MemberStatus.UNREACHABLE, "cause": HOST_UNREACHABLE}

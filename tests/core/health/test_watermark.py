@@ -4,6 +4,8 @@ import pytest
 
 from clusters.core.health.watermark import RevisionWatermark
 
+pytestmark = pytest.mark.quick
+
 BEFORE = RevisionWatermark(revision=4711, seen_at="14:03")
 FELL = RevisionWatermark(revision=4711, seen_at="14:03", fell_to=12, fell_at="14:05")
 

@@ -5,7 +5,7 @@ import pytest
 from clusters.core.health.write_blockers import CORRUPT, NOSPACE, Alarm, obsolete_alarms
 from tests.core.health.test_detection import MIB, SPEC, detect, uniform_reports
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.quick]
 
 MEMBER = SPEC.predicted_member_id(SPEC.member("etcd2"))
 

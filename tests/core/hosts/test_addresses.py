@@ -9,6 +9,8 @@ from clusters.core.hosts.settings import build_settings, derive_name, guess_kind
 from clusters.core.spec import HostKind
 from tests.host_credentials import PRIVATE_KEY, TLS
 
+pytestmark = pytest.mark.quick
+
 SYSTEMD, DOCKER = HostKind.SYSTEMD, HostKind.DOCKER
 
 

@@ -17,6 +17,8 @@ from clusters.core.spec import BootstrapMode
 from clusters.drivers.docker import container_specs
 from tests.builders import spec
 
+pytestmark = pytest.mark.quick
+
 MADE = Container(
     name="a-etcd1",
     image="quay.io/coreos/etcd:v3.6.17",

@@ -13,6 +13,8 @@ from clusters.core.hosts.container_settings import (
 )
 from tests.builders import host_candidate, host_candidates, process_host, request, spec
 
+pytestmark = pytest.mark.quick
+
 GIB = 1024**3
 MIB = 1024**2
 

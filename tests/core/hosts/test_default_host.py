@@ -13,6 +13,8 @@ from tests.builders import (
     unusable_host,
 )
 
+pytestmark = pytest.mark.quick
+
 BARE = request(hosts=())
 
 

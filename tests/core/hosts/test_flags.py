@@ -3,6 +3,8 @@ import pytest
 from clusters.core.hosts.flags import member_flags, relocate_flag_paths
 from tests.builders import process_host, spec
 
+pytestmark = pytest.mark.quick
+
 BOOTSTRAP = ("--initial-cluster=etcd1=http://etcd1:2380", "--initial-cluster-state=new")
 
 

@@ -22,6 +22,8 @@ from tests.host_credentials import (
     public_line_of,
 )
 
+pytestmark = pytest.mark.quick
+
 RSA = rsa.generate_private_key(65537, 2048)
 ECDSA = ec.generate_private_key(ec.SECP256R1())
 DIGEST = FINGERPRINT.removeprefix("SHA256:")

@@ -1,5 +1,9 @@
+import pytest
+
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
+
+pytestmark = pytest.mark.quick
 
 
 def test_host_facts_round_trip_through_json():

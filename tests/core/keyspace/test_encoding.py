@@ -6,6 +6,8 @@ from hypothesis import strategies as st
 
 from clusters.core.keyspace.encoding import key_from_text, key_to_text, prefix_range
 
+pytestmark = pytest.mark.quick
+
 
 @given(st.binary() | st.text(st.sampled_from(" \\x41é\n\u202e")).map(str.encode))
 def test_every_key_survives_its_text_form(key):

@@ -13,6 +13,8 @@ from clusters.core.keyspace import documents
 from clusters.core.keyspace.export_formats import FORMATS, ExportFormat
 from clusters.core.keyspace.import_formats import KeyFile
 
+pytestmark = pytest.mark.quick
+
 HEADER = SimpleNamespace(cluster_id=255, member_id=1, revision=9, raft_term=2)
 TRICKY = st.text(" \t\r\n\x85\u2028\ufeff#:-|>'\"\\{}[]&*!%@`no01.é😀", max_size=12)
 BYTES = st.binary(max_size=12) | TRICKY.map(str.encode)

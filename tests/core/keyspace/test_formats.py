@@ -11,6 +11,8 @@ from clusters.core.keyspace.formats import MAX_HEX_BYTES, format_value, preview
 from clusters.core.keyspace.kubernetes import KubernetesObject
 from clusters.core.keyspace.results import KeyValue
 
+pytestmark = pytest.mark.quick
+
 
 def field(number, content):
     return bytes([number << 3 | 2, len(content)]) + content

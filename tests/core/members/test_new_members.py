@@ -15,6 +15,8 @@ from clusters.core.plan.membership import plan_membership_change
 from clusters.core.spec import HostKind
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 KINDS = pytest.mark.parametrize("kind", [HostKind.DOCKER, HostKind.SYSTEMD])
 SERVING = ObservedMembers(serving=frozenset(f"etcd{n}" for n in range(1, 8)))
 

@@ -7,6 +7,8 @@ from clusters.core.reconfiguration.options import (
     plan_option_rounds,
 )
 
+pytestmark = pytest.mark.quick
+
 
 def timing(heartbeat, election):
     return {"heartbeat_interval": heartbeat, "election_timeout": election}

@@ -9,6 +9,8 @@ from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.spec import BootstrapMode, Role
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 CANDIDATES = {
     name: builders.host_candidate(name) for name in ("one", "two", "three", "four")
 }

@@ -11,6 +11,8 @@ from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.series import Series
 from tests.metric_pages import FSYNC, metrics_page
 
+pytestmark = pytest.mark.quick
+
 PAGE = metrics_page(0xAB, requests=7, fsyncs=[0.003], round_trips={2: [0.01], 3: []})
 SIZE = "etcd_mvcc_db_total_size_in_bytes 40960"
 

@@ -11,6 +11,8 @@ from clusters.core.metrics.series import Series
 from clusters.core.metrics.tracking import Attempt, MemberState, track
 from tests.metric_pages import metrics_page
 
+pytestmark = pytest.mark.quick
+
 PEERS = {1: "a", 2: "b", 3: "c"}
 GAUGES = {Series.SIZE, Series.IN_USE, Series.QUOTA, Series.MEMORY}
 BUSY = {"requests": 9000, "failed": 40, "leader_changes": 9, "fsyncs": [2.0] * 9}

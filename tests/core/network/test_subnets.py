@@ -14,6 +14,8 @@ from clusters.core.network.subnets import (
     subnet_problem,
 )
 
+pytestmark = pytest.mark.quick
+
 WIDE = (IPv4Network("10.213.0.0/16"), IPv4Network("172.30.0.0/16"))
 NETWORKS = [net for wide in WIDE for net in wide.subnets(new_prefix=24)]
 ALL = [str(net) for net in NETWORKS]

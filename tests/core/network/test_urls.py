@@ -14,6 +14,8 @@ from clusters.core.network.urls import (
     url_problem,
 )
 
+pytestmark = pytest.mark.quick
+
 TOKEN = "0123456789abcdef0123456789abcdef"
 
 HOSTILE = (

@@ -3,10 +3,14 @@
 import inspect
 from types import CodeType
 
+import pytest
+
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.step_rules import STEPS
 from clusters.engine.operations.timeouts import DEFAULT_STEP_TIMEOUT
+
+pytestmark = pytest.mark.quick
 
 
 def read_names(code):

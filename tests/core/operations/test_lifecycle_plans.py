@@ -24,6 +24,8 @@ from tests.builders import (
     spec,
 )
 
+pytestmark = pytest.mark.quick
+
 FIRST = "everything is checked before the first change"
 FORMED = "restarts automatically once the cluster has formed"
 INSIDE = "the panel runs in a container on this engine and connects to members by name"

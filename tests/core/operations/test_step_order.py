@@ -26,6 +26,8 @@ from tests.builders import (
     spec,
 )
 
+pytestmark = pytest.mark.quick
+
 VOLUMES = [observed_resource(f"a-etcd{n}-data") for n in (1, 2, 3)]
 STOPPED = [instance(f"a-etcd{n}", RunState.EXITED) for n in (1, 2, 3)]
 DEFINITIONS = {

@@ -16,6 +16,8 @@ from clusters.core.outcome import Failed
 from clusters.core.plan.turns import RolloutProgress, Turn
 from clusters.core.text import say
 
+pytestmark = pytest.mark.quick
+
 BROKEN = Failed(code="disk_full", why=say("The disk is full."))
 FIRST, TOUCHED, KEPT, RETRY = (
     {},

@@ -8,6 +8,8 @@ from clusters.core.plan.turns import RolloutProgress, split_into_turns
 from clusters.core.text import say
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 CAUSE = say("requested")
 
 

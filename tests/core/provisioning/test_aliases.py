@@ -7,6 +7,8 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
 from tests.builders import host_candidate, process_host, request, spec
 
+pytestmark = pytest.mark.quick
+
 NAMES = {"etcd1": ("store", "kv_1", "Kv.example.test"), "etcd2": ("store",)}
 
 

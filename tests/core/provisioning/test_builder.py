@@ -8,6 +8,8 @@ from clusters.core.provisioning.builder import build_spec, default_version
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, host_candidates, process_host, request, spec
 
+pytestmark = pytest.mark.quick
+
 
 def ports(made):
     return [(m.host, m.client_port, m.peer_port) for m in made.members]

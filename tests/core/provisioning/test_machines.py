@@ -15,6 +15,8 @@ from clusters.core.provisioning.validation import request_problems
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, host_candidates, machine, request, spec
 
+pytestmark = pytest.mark.quick
+
 THREE = machine(1), machine(2), machine(3)
 ACCEPT = ("no_tls",)
 

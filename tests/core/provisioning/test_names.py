@@ -13,6 +13,8 @@ from clusters.core.names import (
     volume_name,
 )
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     "name", ["a", "etcd1", "a-b", "a--b", "x" * 40, *sorted(RESERVED)]

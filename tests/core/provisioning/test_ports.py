@@ -1,6 +1,10 @@
+import pytest
+
 from clusters.core.provisioning.ports import can_reallocate_ports, reallocate_ports
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, request, spec
+
+pytestmark = pytest.mark.quick
 
 EVERY_PORT = range(1024, 32768)
 

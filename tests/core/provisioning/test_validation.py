@@ -13,6 +13,8 @@ from tests.builders import (
     unusable_host,
 )
 
+pytestmark = pytest.mark.quick
+
 LABEL = (
     "Use at most 40 characters: a-z, 0-9 and hyphens. Begin with a letter and do not "
     "end with a hyphen."

@@ -15,6 +15,8 @@ from clusters.core.errors import SpecError
 from clusters.core.request import DiscoveryRequest
 from tests import builders
 
+pytestmark = pytest.mark.quick
+
 SRV = {"bootstrap": "dns_srv", "discovery": DiscoveryRequest(domain="ex.test")}
 
 

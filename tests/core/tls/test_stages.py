@@ -27,6 +27,8 @@ from clusters.core.tls.stage_validation import mixed_release_problems, stage_pro
 from clusters.core.tls.stages import Stage, available_stages, next_state, plan_rounds
 from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode
 
+pytestmark = pytest.mark.quick
+
 NAMES = ("etcd1", "etcd2", "etcd3")
 MIXED = replace(INITIAL_TLS, mode=TlsMode.MIXED)
 ROTATING = replace(INITIAL_TLS, trusted=(1, 2))

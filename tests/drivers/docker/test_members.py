@@ -14,7 +14,7 @@ from clusters.core.observed import RunState
 from tests.drivers.docker_world import REPOSITORY, docker_world, flags
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.sampled(one_of=["world"]), pytest.mark.siblings]
+pytestmark = pytest.mark.sampled(one_of=["world"])
 
 
 @pytest.fixture(params=["old", "new"])
@@ -130,7 +130,6 @@ def test_anonymous_volume_is_removed_with_the_container(world):
     assert world.driver.find_volume(launch.volume) is not None
 
 
-@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_data_outlives_the_container(world):
     launch = world.launch()
     instance = world.run(launch)
@@ -144,7 +143,6 @@ def test_data_outlives_the_container(world):
     assert '"added member"' not in log
 
 
-@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_member_without_its_volume_is_not_recreated(world):
     launch = world.launch()
     world.driver.create_network(launch.network, world.labels)

@@ -16,7 +16,7 @@ from tests.drivers.sites import Site, build_cluster_spec
 from tests.drivers.test_contract_restore import build_restore_request, never
 from tests.drivers.tls_sites import with_tls
 
-pytestmark = pytest.mark.sampled(rows=())
+pytestmark = pytest.mark.sampled(one_of=["site_as"])
 
 UID = 1234
 

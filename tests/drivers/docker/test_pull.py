@@ -15,7 +15,7 @@ from tests.drivers.docker_world import docker_world
 from tests.offline import REPOSITORY
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.sampled(one_of=["world", "hasty"]), pytest.mark.siblings]
+pytestmark = pytest.mark.sampled(one_of=["world", "hasty"])
 
 TIMEOUT = 60.0
 STALL_SECONDS = 4.0

@@ -11,7 +11,7 @@ from clusters.drivers.docker import DockerDriver, panel_container
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.ports import free_ports
 
-pytestmark = [pytest.mark.sampled(one_of=["world"]), pytest.mark.siblings]
+pytestmark = pytest.mark.sampled(one_of=["world"])
 
 INSTALLATION = f"{LABEL}.installation"
 
@@ -87,7 +87,6 @@ def test_foreign_volume_keeps_its_labels(world):
     assert not found.belongs_to(world.name, world.name)
 
 
-@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_a_volume_in_use_is_kept(world):
     launch = world.launch()
     instance = world.create(launch)

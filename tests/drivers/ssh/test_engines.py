@@ -127,7 +127,6 @@ def test_a_socket_path_stays_text_in_the_diagnosis(over_ssh, machine):
     assert not machine.succeeds("test -e ~admin/injected")
 
 
-@pytest.mark.siblings(one_in=1)
 def test_a_connection_lost_during_a_call_is_not_a_missing_volume(over_ssh, machine):
     driver = over_ssh()
     driver.create_volume("data", {})

@@ -74,7 +74,6 @@ def parent(monkeypatch):
         yield Path(folder)
 
 
-@pytest.mark.siblings(one_in=1)
 def test_only_the_folders_of_ended_processes_are_removed(parent):
     living = SocketFolder()
     (parent / "etcdpanel-ssh-deadbeef").mkdir()

@@ -136,7 +136,6 @@ def test_removed_or_damaged_etcd_is_uploaded_again(site, member, machine):
     site.await_service(member)
 
 
-@pytest.mark.siblings(one_in=1)
 def test_unused_releases_and_leftovers_are_removed_by_the_host_check(
     site, member, machine, open_driver
 ):

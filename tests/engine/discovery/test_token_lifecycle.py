@@ -12,8 +12,6 @@ from clusters.models import Cluster, DiscoveryToken
 from tests.engine.conftest import ACTOR
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 TOKEN = "0f" * 16
 OWN_TOKEN_URL = f"http://meet:2379/v2/keys/discovery/{TOKEN}"
 V2 = {"bootstrap": "discovery_v2", "version": "3.5.36"}

@@ -207,7 +207,6 @@ def test_faults_are_named_although_the_two_tls_libraries_differ(tmp_path):
         assert "whose CA CN=old is valid only" in problem(leaf(issuing, ip), **files)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_a_plain_port_for_http_only_is_named(tmp_path, line):
     url = f"http://127.0.0.1:{free_ports(1)[0]}"
@@ -242,7 +241,6 @@ def test_other_programs_are_not_taken_for_etcd():
         assert survey.answers[0].problem.code == "endpoint_silent"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_credentials_are_tested_and_never_sent_to_another_cluster(
     tmp_path, plain, line

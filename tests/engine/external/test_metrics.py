@@ -5,6 +5,7 @@ import json
 import socketserver
 from contextlib import suppress
 from dataclasses import replace
+from operator import itemgetter
 
 import pytest
 
@@ -45,7 +46,7 @@ def connect(name, settings) -> Cluster:
     return cluster
 
 
-@pytest.mark.sampled
+@pytest.mark.sampled(one_of=["line"], each=itemgetter("line"))
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 @pytest.mark.parametrize("is_secured", [False, True], ids=["plain", "tls-and-auth"])
 def test_each_version_gives_its_series_and_a_restart_no_spike(

@@ -14,8 +14,6 @@ from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR, set_step_timeout
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 
 def names():
     return list(Member.objects.order_by("ordinal").values_list("name", flat=True))
@@ -35,7 +33,6 @@ def test_member_is_added(cluster, change):
     assert new.client_port == third.client_port + 1
 
 
-@pytest.mark.siblings(one_in=1)
 def test_a_voter_that_answers_slowly_rejects_no_change(cluster, change, monkeypatch):
     probe, missed = FakeConnection.probe, []
 
@@ -67,7 +64,6 @@ def test_leadership_is_moved_before_the_leader_is_removed(cluster, change, world
     assert verbs.index("unset_restart_policy") < verbs.index("member_remove")
 
 
-@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_data_of_a_removed_member_is_kept(cluster, change, world, delete, finish):
     change("remove", "etcd3", accept=["size_even"])
     assert "a-etcd3-data" in world.things()["volumes"]

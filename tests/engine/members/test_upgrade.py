@@ -11,8 +11,6 @@ from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 OLD, NEW, NEWEST = "3.5.36", "3.6.17", "3.7.4"
 
 

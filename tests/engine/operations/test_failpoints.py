@@ -4,6 +4,7 @@ The matrix is generated from StepKind, so new kinds are covered automatically.
 """
 
 from collections import Counter
+from itertools import product
 
 import pytest
 from django.db import connection
@@ -11,7 +12,7 @@ from django.db import connection
 from clusters.core.plan import StepKind
 from clusters.engine import failpoints
 from tests.engine.failpoint_runs import FailpointRuns, get_exclusion_reason
-from tests.sampling import is_full_run
+from tests.tiers import is_full_run
 
 # A full run uses both databases. On PostgreSQL it repeats only the modes whose behavior
 # depends on the database.
@@ -32,6 +33,18 @@ def combinations():
         for mode in MODES
         for border in borders(kind, mode)
     ]
+
+
+def is_fault_for_ci(case):
+    """Give each step kind one fault in turn, so that CI has every kind and fault."""
+    faults = list(product(failpoints.MODES, failpoints.BOUNDARIES))
+    turn = list(StepKind).index(case["kind"]) % len(faults)
+    first = next(
+        (mode, border)
+        for mode, border in faults[turn:] + faults[:turn]
+        if border in borders(case["kind"], mode)
+    )
+    return (case["mode"], case["border"]) == first
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -69,7 +82,7 @@ def make_runs(world, tmp_path, failpoint_helpers):
     failpoints._ARMED.clear()
 
 
-@pytest.mark.sampled(rows=["kind", ("mode", "border")])
+@pytest.mark.extended(unless=is_fault_for_ci)
 @pytest.mark.parametrize(("kind", "mode", "border"), combinations())
 def test_operation_recovers_from_the_fault(kind, mode, border, make_runs):
     make_runs(kind).go(border, mode)

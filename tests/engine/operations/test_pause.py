@@ -19,8 +19,6 @@ from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import run_in_child, wait_for_status
 from tests.racing import run_concurrently
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 OLD, NEW = "3.5.36", "3.6.17"
 DEFAULT_CHANGES = {
     "upgrade": {"version": NEW},

@@ -143,7 +143,6 @@ def test_finishing_a_rotation_lists_the_certificates_that_stop_working(form, suc
     ],
     ids=lambda row: row[0],
 )
-@pytest.mark.sampled(rows=())
 def test_other_operations_go_on_between_the_stages(
     form, succeed, finish, world, change_of_state
 ):

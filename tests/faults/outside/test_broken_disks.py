@@ -32,7 +32,6 @@ from tests.up.panels import until
 SMALL = "size=40m,mode=0700"
 LOCAL = dependencies.etcd_dir("3.7").name
 VERSIONS = {"docker": "3.6.17", "local": LOCAL}
-pytestmark = pytest.mark.siblings
 
 
 @contextmanager
@@ -52,6 +51,7 @@ def data_folder(driven, name, host):
     return folder
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F37")
 @pytest.mark.parametrize("host", VERSIONS)
 def test_full_disk_is_reported_and_the_create_is_rolled_back(

@@ -15,7 +15,6 @@ VERSION = "3.6.17"
 IMAGE = f"{REPOSITORY}:v{VERSION}"
 LOCAL = dependencies.etcd_dir("3.7").name
 VERSIONS = {"docker": VERSION, "local": LOCAL}
-pytestmark = pytest.mark.siblings
 
 
 def create(driven, name, host="docker", size=1, **wanted):
@@ -73,7 +72,6 @@ def test_existing_foreign_name_is_rejected(outside, name, create_foreign, kind):
 
 
 @pytest.mark.fault("F35")
-@pytest.mark.siblings(one_in=1)
 def test_name_taken_during_create_causes_a_rollback(
     outside, hold_points, name, create_foreign, kind
 ):
@@ -141,6 +139,7 @@ def images_of(name):
         return [container.attrs["Image"] for container in found]
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F34")
 def test_tag_moved_during_create_does_not_change_the_image(
     outside, hold_points, name, moving_tag

@@ -16,8 +16,6 @@ from tests.faults.outside.helpers import (
 )
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
-
 
 @pytest.mark.fault("F39")
 def test_removed_container_is_recreated_with_its_data(outside, name, record_property):
@@ -34,7 +32,6 @@ def test_removed_container_is_recreated_with_its_data(outside, name, record_prop
 
 
 @pytest.mark.fault("F39", "F48")
-@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_members_without_data_are_lost_and_never_started_empty(outside, name):
     first, second, third = create_and_list_members(outside, name, size=3)
     etcdctl(third["endpoint"], "put", "kept", "yes")
@@ -72,6 +69,7 @@ def lose(name, member):
         client.volumes.get(f"{name}-{member['name']}-data").remove()
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F39")
 def test_drift_is_reported_but_not_fixed_while_repair_is_paused(outside, name):
     create_and_list_members(outside, name)

@@ -19,7 +19,6 @@ from tests.up.panels import until
 # Two health checks, plus slack for a busy machine.
 NOTICED_SECONDS = 20.0
 WRITTEN_SECONDS = 20.0
-pytestmark = pytest.mark.siblings
 
 
 def kill_process(driven, name, member):

@@ -20,7 +20,6 @@ from tests.up.panels import alive, until
 # An idle machine responds in 0.1 s, and a request waits at most 0.3 s for the broker.
 MAX_RESPONSE_SECONDS = 5.0
 MANY = 8
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
@@ -71,8 +70,8 @@ def kill_broker(panel, *, with_its_file):
         shutil.rmtree(panel.panel.home.broker / "appendonlydir")
 
 
+@pytest.mark.extended(unless={"with_its_file": True})
 @pytest.mark.fault("F19")
-@pytest.mark.sampled(one_of=["with_its_file"])
 @pytest.mark.parametrize("with_its_file", [False, True])
 def test_a_killed_broker_loses_no_operation(embedded, with_its_file, time_limits):
     panel = embedded
@@ -93,6 +92,7 @@ def assert_all_continue(panel, running, queued):
         panel.assert_not_taken_over(operation, HELD)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F20")
 def test_operations_complete_without_a_broker(panel, record_property, time_limits):
     web = psutil.Process(panel.panel.pids()["web"])
@@ -111,6 +111,7 @@ def test_operations_complete_without_a_broker(panel, record_property, time_limit
     check_all_done(panel, operations)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F20")
 def test_late_broker_is_used_and_nothing_runs_twice(
     panel, redis_server, record_property
@@ -155,8 +156,8 @@ def test_temporary_broker_outage_loses_no_operation(
     assert_all_continue(panel, running, queued)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F21")
-@pytest.mark.sampled(one_of=["either"])
 def test_operation_runs_if_its_message_dies_with_a_worker(either, time_limits):
     panel = either
     name, operation, worker = lose_task_message(panel)

@@ -47,8 +47,8 @@ def odd(production, tmp_path):
     return SkewedWorker(production, tmp_path / "ahead")
 
 
+@pytest.mark.extended(unless={"is_odd": True})
 @pytest.mark.fault("F26")
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize(
     ("seconds", "is_odd"),
     [(HOUR, True), (-HOUR, True), (HOUR, False)],

@@ -16,7 +16,6 @@ from tests.up.panels import NEVER, until
 
 LOCKED = 4.0
 STARTED = "start_member.after_call"
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
@@ -33,8 +32,8 @@ def panel(tmp_path_factory, server):
         yield panel
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
-@pytest.mark.sampled(one_of=["failpoint"])
 @pytest.mark.parametrize("failpoint", [HELD, STARTED])
 def test_create_resumes_after_a_database_crash(
     panel, server, failpoint, record_property
@@ -88,6 +87,7 @@ def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
     panel.remove(name)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_create_survives_repeated_database_crashes(panel, server, record_property):
     name = unique("a")
@@ -103,6 +103,7 @@ def test_create_survives_repeated_database_crashes(panel, server, record_propert
     panel.remove(name)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_locked_database_file_is_waited_for(embedded, record_property):
     panel, name, late = embedded, unique("s"), unique("m")
@@ -126,6 +127,7 @@ def test_locked_database_file_is_waited_for(embedded, record_property):
     panel.remove(late)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F23")
 def test_requests_get_503_while_the_database_is_down(panel, server, record_property):
     name, running = unique("u"), unique("v")

@@ -11,8 +11,9 @@ from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, is_monitor, until
 
+pytestmark = pytest.mark.extended
 
-@pytest.mark.sampled(one_of=["either"])
+
 def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
     panel, name = either, unique("m")
     panel.succeeded(panel.begin(name))

@@ -11,7 +11,7 @@ from tests.faults.panel.injection import frozen
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
+pytestmark = pytest.mark.extended
 
 
 def stop_a_member(panel, name):
@@ -31,7 +31,6 @@ def await_repair(panel, name, size):
 
 
 @pytest.mark.fault("F15")
-@pytest.mark.sampled(one_of=["either"])
 def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
     either, record_property
 ):

@@ -21,7 +21,6 @@ AFTER = "create_member.after_call"
 HELD = "create_volume.before_call"
 FAILPOINTS = [f"{failpoint}=hang" for failpoint in (BEFORE, AFTER, HELD)]
 SHORT = {"ETCDPANEL_LEASE_SECONDS": str(LEASE)}
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
@@ -71,8 +70,10 @@ def count_lease_losses(panel):
     return log.read_text().count("is lost; this worker stops")
 
 
+@pytest.mark.extended(
+    unless={"panel": "on_postgres", "failpoint": "create_member.after_call"}
+)
 @pytest.mark.fault("F10")
-@pytest.mark.sampled
 @pytest.mark.parametrize("failpoint", [BEFORE, AFTER])
 def test_worker_frozen_beyond_its_lease_is_fenced_off(
     panel, failpoint, record_property
@@ -124,8 +125,8 @@ def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property
     until(panel.is_worker_ready, TIMEOUT)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F10")
-@pytest.mark.sampled(one_of=["panel"])
 def test_slow_worker_keeps_its_operation(panel):
     """The heartbeat renews the lease, so a slow worker is not considered frozen."""
     name = unique("s")

@@ -27,7 +27,6 @@ uvicorn.run(asgi.application, port=int(sys.argv[1]), lifespan="off")
 """
 AFTER_COMMIT = "submission.enqueue_operation"
 BEFORE_COMMIT = "submission.Event.first"
-pytestmark = pytest.mark.siblings
 
 
 def submit_to_dying_process(panel, name, key, where):
@@ -46,8 +45,8 @@ def answers(port):
     return False
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F13")
-@pytest.mark.sampled(one_of=["either"])
 def test_committed_but_not_enqueued_operation_is_picked_up(either, time_limits):
     panel, name, key = either, unique("c"), str(uuid.uuid4())
     submit_to_dying_process(panel, name, key, AFTER_COMMIT)

@@ -9,7 +9,7 @@ from clusters.queries.compose.import_preview import ImportLine, read_import
 from clusters.queries.exports import export_cluster
 from tests.builders import cluster_row, host_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 FILES = Path(__file__).parents[2] / "data/compose"
 
 

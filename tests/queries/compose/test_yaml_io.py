@@ -12,6 +12,8 @@ from clusters.queries.compose.yaml_io import (
     load_compose,
 )
 
+pytestmark = pytest.mark.quick
+
 
 def read_error(text):
     with pytest.raises(SpecError) as error:

@@ -13,7 +13,7 @@ from clusters.models import Cluster, DiscoveryToken, Observation, Store
 from clusters.queries import store_list, store_page, token_list, token_row
 from tests.builders import cluster_row, end, host_row, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 URL = "http://meet:2379/v2/keys/_etcd/registry/"
 
 

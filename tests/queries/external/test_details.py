@@ -12,7 +12,7 @@ from clusters.core.external.settings import ConnectionSettings
 from clusters.core.spec import HostKind
 from clusters.models import Cluster, ExternalCluster
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 URL = "https://[::1]:2379"
 SETTINGS = ConnectionSettings(

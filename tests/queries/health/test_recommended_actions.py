@@ -1,5 +1,7 @@
 """The recommended action for a cluster, derived from its stored state."""
 
+import pytest
+
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import summarize_health
@@ -8,6 +10,8 @@ from clusters.core.text import say
 from clusters.models import Observation
 from clusters.queries import cluster_list, cluster_page
 from tests import builders
+
+pytestmark = pytest.mark.quick
 
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 

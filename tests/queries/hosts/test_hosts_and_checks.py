@@ -14,7 +14,7 @@ from clusters.models import Check
 from clusters.queries.hosts.candidates import host_candidates
 from tests.builders import cluster_row, host_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 # Hosts

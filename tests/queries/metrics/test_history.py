@@ -13,6 +13,8 @@ from clusters.queries.metrics.history import metric_history
 from tests import builders
 from tests.stored_metrics import TYPICAL, store_history
 
+pytestmark = pytest.mark.quick
+
 HOUR, DAY = 3600, 86_400
 RANGES = [HOUR, 6 * HOUR, DAY, 7 * DAY, 30 * DAY]
 

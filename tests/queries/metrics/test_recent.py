@@ -9,7 +9,7 @@ from clusters.queries.metrics.recent import recent_metrics
 from tests import builders
 from tests.stored_metrics import store_problem, store_recent
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def test_all_clusters_are_read_in_one_query(django_assert_num_queries):

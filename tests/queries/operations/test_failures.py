@@ -8,7 +8,7 @@ from django.utils import timezone
 from clusters import queries
 from tests.builders import end, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def finished_operation(name, state, minutes=0, **columns):

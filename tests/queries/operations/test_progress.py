@@ -11,7 +11,7 @@ from clusters.models.event import LogLevel, LogLine
 from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, end, operation_row
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 

@@ -5,7 +5,7 @@ from clusters.core.errors import SpecError
 from clusters.models import Check, Cluster, Installation, Operation, PortLease
 from tests.builders import cluster_row, end, host_row, make_actor, request
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def codes(cluster_request):

@@ -32,7 +32,7 @@ def panel(tmp_path_factory, hold_points):
         "ETCDPANEL_METRICS_INTERVAL": "1",
     }
     is_root = os.geteuid() == 0 or None
-    dependencies.require(is_root, "only root can mount a disk", "sudo make test")
+    dependencies.require(is_root, "only root can mount a disk", "sudo make test-ci")
     started = Panel(home_of(tmp_path_factory.mktemp("alerts")), free_port(), **settings)
     with own_disk(started.home.path / "hosts/local"):
         try:

@@ -15,7 +15,7 @@ from tests.scenarios.alerts.on_call import SECONDS
 from tests.tls_clients import issue
 from tests.up.panels import is_monitor, until
 
-pytestmark = pytest.mark.siblings(one_in=2)
+pytestmark = pytest.mark.extended
 
 
 def test_retries_keep_the_delivery_id_across_a_killed_worker(panel, on_call, name):

@@ -32,7 +32,7 @@ def etcdutl(*arguments):
     return json.loads(done.stdout) if "json" in arguments else None
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_downloaded_snapshot_contains_the_written_data(
@@ -60,6 +60,10 @@ def test_downloaded_snapshot_contains_the_written_data(
     result = etcdutl("hashkv", database, "--rev", revision, "-w", "json")
     assert result["hash"] == snapshot["manifest"]["hash_kv"]
 
+    # A panel writes these in the background once it has a cluster, and they stay.
+    own = {(str(folder), "FOLDER_ID"), (str(folder), "SCHEDULES")}
+    until(lambda: own <= files_in(folder))
+
     # The snapshot outlives the cluster, and its manifest can create a similar one.
     driven.succeeded(driven.delete(name))
     assert not driven.get(f"/snapshots/{snapshot['id']}/")["is_there"]
@@ -69,10 +73,10 @@ def test_downloaded_snapshot_contains_the_written_data(
     assert status == 200, plan
     status, _ = driven.ask("DELETE", f"/snapshots/{snapshot['id']}/")
     assert status == 204
-    until(lambda: files_in(folder) <= others)
+    until(lambda: files_in(folder) - others - own, holds=lambda left: not left)
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, name):
@@ -91,7 +95,7 @@ def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, 
     driven.succeeded(driven.delete(name))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_altered_value_is_detected_despite_a_valid_checksum(

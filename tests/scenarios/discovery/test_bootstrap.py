@@ -27,6 +27,8 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 SECRET = "unmistakable-staple"
 MODES = {
     "static": "3.7",
@@ -35,7 +37,6 @@ MODES = {
     "discovery_v3": "3.7",
     "dns_srv": "3.6",
 }
-pytestmark = pytest.mark.siblings
 
 
 def create(discovery_panel, mode, host, name, **wanted):
@@ -53,7 +54,6 @@ def formed(discovery_panel, name, answer):
 
 
 # test_compatibility.py covers every mode.
-@pytest.mark.sampled(rows=["size"])
 @pytest.mark.parametrize("size", [1, 5])
 @pytest.mark.parametrize("mode", MODES)
 def test_every_mode_forms_clusters_of_every_size(discovery_panel, mode, size, name):
@@ -69,7 +69,6 @@ def test_every_mode_forms_clusters_of_every_size(discovery_panel, mode, size, na
     discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
 def test_a_fourth_member_on_a_token_for_three_becomes_a_proxy(
     discovery_panel, host, name
@@ -138,7 +137,6 @@ def test_extra_members_are_rejected_without_proxy_support(discovery_panel, name)
     assert answer["errors"]["extra_members"][0]["code"] == "proxies_gone"
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("mode", ["discovery_v2", "discovery_v3"])
 def test_used_token_is_rejected(discovery_panel, mode, name):
     line, token = MODES[mode], uuid.uuid4().hex
@@ -271,7 +269,6 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
     assert discovery_panel.driven.ask("GET", address)[0] == 404
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
 def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, name):
     store_name = unique("secured")

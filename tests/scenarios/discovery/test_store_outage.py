@@ -19,6 +19,8 @@ from tests.scenarios.discovery_setup import (
 from tests.scenarios.panels import find_member_processes, unique
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 LINES = ("3.6", "3.7")
 SLOW = "slow3"
 # Bootstrap timeout: long enough for two members to register, and later for three to
@@ -98,7 +100,6 @@ def registered_store(discovery_panel, mode, store):
     return name
 
 
-@pytest.mark.sampled(one_of=["mode"])
 def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
     discovery_panel, mode, late, store, registered_store
 ):

@@ -11,8 +11,6 @@ from tests.scenarios.discovery_setup import version
 from tests.scenarios.panels import engine_client
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 LINE = "3.6"
 # With a member name in front, this exceeds the length limit of a host name.
 DOMAIN = "production.eu-central-1.compute.internal.example-company.test"
@@ -94,7 +92,7 @@ def stopped(discovery_panel, name, page):
     client.close()
 
 
-@pytest.mark.sampled(one_of=["mode"])
+@pytest.mark.extended(unless={"mode": "static"})
 def test_exported_cluster_keeps_its_data_and_cluster_id(
     discovery_panel, name, page, text, stopped, tmp_path
 ):
@@ -112,7 +110,7 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
     compose(file, "down", "--volumes")
 
 
-@pytest.mark.sampled(one_of=["mode"])
+@pytest.mark.extended
 def test_exported_file_imports_to_the_same_definition(
     discovery_panel, name, mode, page, text
 ):

@@ -11,8 +11,6 @@ from tests.discovery_services.public_service import public_service
 from tests.discovery_services.stores import v2_store, v3_store
 from tests.scenarios.panels import unique
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 PORTS = {"client_ports": [22379] * 3, "peer_ports": [22380] * 3}
 DOMAIN = "machines.test"
 PROBES = {
@@ -71,7 +69,7 @@ def test_a_docker_network_that_covers_another_machine_is_named(site):
     assert f"a Docker network on m1 uses the subnet {subnet}" in done["explanation"]
 
 
-@pytest.mark.sampled(one_of=["kind"])
+@pytest.mark.extended
 def test_a_failed_create_is_rolled_back_on_every_machine(site):
     name = unique("broken")
     # Only the panel reaches this name server, so the checks pass and the members exit.
@@ -156,7 +154,7 @@ MODES = {
 }
 
 
-@pytest.mark.sampled(one_of=["kind", "mode"])
+@pytest.mark.extended
 @pytest.mark.parametrize("mode", MODES)
 def test_bootstrap_mode_forms_a_cluster_across_machines(site, mode):
     """Two of the members share a machine, which a machine's address must allow."""

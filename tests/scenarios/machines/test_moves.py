@@ -70,7 +70,7 @@ def test_draining_the_leaders_machine_loses_no_write(site):
     site.assert_nothing_left(name)
 
 
-@pytest.mark.sampled(one_of=["size"])
+@pytest.mark.extended(unless={"size": 1})
 @pytest.mark.parametrize("size", [1, 3])
 @pytest.mark.parametrize("kind", ["systemd"], indirect=True)
 def test_a_member_on_loopback_moves_with_authentication_enabled(site, size):

@@ -9,7 +9,7 @@ from tests.scenarios.tls import renewing
 from tests.tls_clients import etcdctl, issue, revoke
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
+pytestmark = pytest.mark.extended
 
 
 def test_a_machine_that_was_away_gets_its_files_when_it_returns(site):

@@ -12,7 +12,8 @@ from tests.scenarios.machines.test_exports import export, run_instructions
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
+pytestmark = pytest.mark.extended
+
 TLS = {"tls": True, "accept": []}
 
 
@@ -24,7 +25,6 @@ def assert_all_accept_writes(endpoints, files):
         until(lambda at=endpoint: put(at).returncode == 0, 90)
 
 
-@pytest.mark.sampled(one_of=["kind", "mode"])
 @pytest.mark.parametrize("mode", MODES)
 def test_bootstrap_mode_forms_a_tls_cluster_across_machines(site, mode):
     """Two members share a machine, so Docker hides their address from each other."""
@@ -37,7 +37,6 @@ def test_bootstrap_mode_forms_a_tls_cluster_across_machines(site, mode):
     site.assert_nothing_left(name)
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_a_blocked_path_is_named_before_a_tls_member_starts(site):
     first, second = site.machines[:2]
     second.block_port(22380, first, reject=True)
@@ -47,7 +46,6 @@ def test_a_blocked_path_is_named_before_a_tls_member_starts(site):
     ]
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_exported_commands_run_with_the_files_of_the_key_script(site):
     name = site.create_cluster(**TLS)
     endpoints, files = site.endpoints(name), tls_clients.issue(site.client, name)

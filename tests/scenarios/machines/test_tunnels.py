@@ -6,7 +6,7 @@ from tests import dependencies
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.siblings, pytest.mark.sampled(one_of=["kind"])]
+pytestmark = pytest.mark.extended
 
 
 def reach_through(site, machine, jump):
@@ -44,7 +44,6 @@ def test_a_cluster_spans_machines_of_which_one_is_behind_a_jump_host(site):
     site.assert_nothing_left(name)
 
 
-@pytest.mark.sampled(one_of=["kind", "protocol"])
 @pytest.mark.parametrize("protocol", ["v2", "v3"])
 def test_a_cluster_and_its_store_work_on_the_loopback_of_one_machine(site, protocol):
     machine, store = site.machines[1], unique("store")

@@ -14,13 +14,10 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings(one_in=2)
 
-
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-@pytest.mark.siblings(one_in=1)
 def test_resize_from_one_to_five_and_back_loses_no_write(
     discovery_panel, line, host, name, record_property
 ):
@@ -64,7 +61,7 @@ def _running(driven, name):
     )
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_members_stop_start_and_restart_with_other_options(

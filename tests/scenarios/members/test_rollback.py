@@ -16,7 +16,6 @@ from tests.up.panels import until
 OLD, NEW = (dependencies.etcd_dir(line).name for line in ("3.6", "3.7"))
 # At startup, etcd reserves as much memory as its quota.
 WRONG_QUOTA = 2 * MAX_MEMORY
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture

@@ -4,20 +4,18 @@ import pytest
 
 from tests.continuous_writer import ContinuousWriter
 from tests.faults.outside.helpers import await_state
-from tests.sampling import is_full_run
 from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import KINDS, version
 from tests.scenarios.panels import etcdctl
+from tests.tiers import is_full_run
 from tests.up.panels import until
-
-pytestmark = pytest.mark.siblings(one_in=2)
 
 FULL_PATH = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
 PARTIAL_PATHS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize(
     "way", [FULL_PATH] if is_full_run() else PARTIAL_PATHS, ids="-".join
 )

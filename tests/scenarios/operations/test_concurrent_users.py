@@ -96,7 +96,6 @@ def test_stale_form_is_shown_again_after_a_change(browser, program, create, fini
     assert not Operation.objects.filter(kind="delete").exists()
 
 
-@pytest.mark.sampled(one_of=["interface"])
 @pytest.mark.parametrize("interface", ["form", "rest"])
 def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
     interface, browser, program, create, finish, world
@@ -116,7 +115,6 @@ def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
     assert not Cluster.objects.exists()
 
 
-@pytest.mark.sampled(one_of=["interface"])
 @pytest.mark.parametrize("interface", ["form", "rest"])
 def test_delete_preempts_a_pending_repair(
     interface, browser, program, repairing, finish, world

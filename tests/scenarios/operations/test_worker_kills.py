@@ -29,7 +29,6 @@ POOL_SIZE = 2
 # Longer than a test waits for an operation, so recovery cannot rely on its expiry.
 LEASE = 600
 NEWEST = "3.7"
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +73,7 @@ def assert_processes(driven, count, name=""):
     until(lambda: len(find(with_temporary=True)) == count)
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended(unless={"attempt": 0, "kill": kill_group})
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_create_finishes_by_itself(embedded, dice, kill, attempt, time_limits):
@@ -111,7 +110,7 @@ def losing(embedded):
     embedded.succeeded(embedded.delete(name))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended(unless={"attempt": 0, "kill": kill_child})
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_replacement_finishes_by_itself(
@@ -137,7 +136,7 @@ def test_a_killed_replacement_finishes_by_itself(
     assert_processes(driven, len(members))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_resize_finishes_by_itself(
@@ -161,7 +160,7 @@ def test_a_killed_resize_finishes_by_itself(
     assert_processes(driven, len(members))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_upgrade_finishes_by_itself(

@@ -19,6 +19,8 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import Panel
 
+pytestmark = pytest.mark.extended
+
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):
@@ -77,7 +79,6 @@ def name():
     remove_containers(chosen)
 
 
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", ["docker", "local"])
 @pytest.mark.parametrize("is_asked", [True, False], ids=["asked", "newest"])
 def test_members_of_a_future_patch_release_serve(driven, program, name, host, is_asked):

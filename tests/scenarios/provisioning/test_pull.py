@@ -24,6 +24,8 @@ from tests.scenarios.panels import (
 from tests.scenarios.throttled_proxy import run_throttled_proxy
 from tests.up.panels import Panel, until
 
+pytestmark = pytest.mark.extended
+
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 1_000_000
@@ -31,7 +33,6 @@ RATE = 1_000_000
 STALL_COUNT = 4
 PORTION = MEGABYTES * 1_000_000 // (STALL_COUNT + 1)
 CANCEL_SECONDS = 2.0
-pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")

@@ -106,6 +106,7 @@ def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, li
     succeeds(etcdctl(line, urls, other, "get", "key-1"))
 
 
+@pytest.mark.extended
 @one_line
 @each_line
 def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
@@ -149,6 +150,7 @@ def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     assert succeeds(run(ROOT_LOGIN, "user", "list")).split() == ["etcdpanel", "root"]
 
 
+@pytest.mark.extended
 @one_line
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_the_panel_keeps_access_while_tls_is_enabled_later(embedded, name, line):

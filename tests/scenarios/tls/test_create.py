@@ -4,6 +4,7 @@ import ssl
 import urllib.request
 from contextlib import closing, suppress
 from itertools import groupby
+from operator import itemgetter
 
 import pytest
 from cryptography import x509
@@ -52,7 +53,7 @@ def fetch(endpoint, path, files):
     return ""
 
 
-@pytest.mark.sampled(rows=["mode", "host"])
+@pytest.mark.sampled(one_of=["line", "host"], each=itemgetter("host"))
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line"), CELLS)
 def test_every_mode_forms_a_cluster_that_needs_a_certificate(
@@ -73,7 +74,8 @@ def test_every_mode_forms_a_cluster_that_needs_a_certificate(
     assert plain.returncode != 0
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.extended(unless={"mode": "discovery_v2"})
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("mode", ["static", "discovery_v2"])
 def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host, mode):
@@ -83,7 +85,7 @@ def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host,
     until(lambda: "etcdserver" in fetch(proxy["endpoint"], "/version", files))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name, line):
     excluded = x509.NameConstraints(None, [x509.DNSName("forbidden.test")])

@@ -13,8 +13,9 @@ from tests.scenarios.panels import engine_client
 from tests.scenarios.tls.test_create import create
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 LINE = "3.6"
-pytestmark = pytest.mark.siblings(one_in=2)
 
 
 def export(client, name, query):

@@ -11,6 +11,8 @@ from tests.web.pages.leftovers import find_leftovers
 from tests.web.pages.routes import sample_url
 from tests.web.pages.template_trace import TemplateTrace
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def trace(tmp_path):

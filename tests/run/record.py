@@ -1,0 +1,75 @@
+"""pytest plugin that records a suite's progress, and the reader of its file.
+
+The file has the number of selected tests, and then a line for each test that has ended.
+The runner shows its progress from it, checks that the required tests ran, and resumes
+an interrupted run.
+"""
+
+import os
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from tests.tiers import deselect
+
+VARIABLE = "ETCDPANEL_TEST_RECORD"
+SELECTED, PASSED, FAILED, SKIPPED = "selected", "passed", "failed", "skipped"
+
+
+@dataclass(frozen=True)
+class Record:
+    """What a suite has done so far."""
+
+    selected: int
+    outcomes: dict[str, str]  # by node ID
+
+    def tests(self, outcome: str) -> list[str]:
+        return [test for test, its in self.outcomes.items() if its == outcome]
+
+
+def read_record(file: Path) -> Record:
+    selected, outcomes = 0, {}
+    text = file.read_text() if file.exists() else ""
+    for line in text.split("\n")[:-1]:  # the last one is empty or still being written
+        word, _, rest = line.partition(" ")
+        if word == SELECTED:
+            selected = int(rest)
+        else:
+            outcomes[rest] = word
+    return Record(selected, outcomes)
+
+
+def append(file: Path, word: str, values: Iterable[object]) -> None:
+    with file.open("a") as out:
+        out.writelines(f"{word} {value}\n" for value in values)
+
+
+class Recorder:
+    """Appends to the file, and leaves out the tests that it already lists as passed."""
+
+    def __init__(self, file: Path) -> None:
+        self._file = file
+        self._outcome = PASSED
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(
+        self, config: pytest.Config, items: list[pytest.Item]
+    ) -> None:
+        passed = set(read_record(self._file).tests(PASSED))
+        append(self._file, SELECTED, [len(items)])
+        deselect(config, items, {item for item in items if item.nodeid in passed})
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if report.when == "setup":
+            self._outcome = PASSED
+        if self._outcome != FAILED and not report.passed:
+            self._outcome = report.outcome
+        if report.when == "teardown":
+            append(self._file, self._outcome, [report.nodeid])
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # Removed from the environment, because some tests start pytest themselves.
+    config.pluginmanager.register(Recorder(Path(os.environ.pop(VARIABLE))))
