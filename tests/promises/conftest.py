@@ -1,4 +1,6 @@
-"""Fixtures that run management commands against the fake world."""
+"""Fixtures for the recorded homes, and for commands against the fake world."""
+
+import pytest
 
 from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
 from tests.management.conftest import (  # noqa: F401 (fixtures)
@@ -7,3 +9,19 @@ from tests.management.conftest import (  # noqa: F401 (fixtures)
     manage,
     worker,
 )
+from tests.promises.opening import open_home
+
+
+def pytest_generate_tests(metafunc):
+    if "opened" in metafunc.fixturenames:
+        metafunc.parametrize("opened", metafunc.module.HOMES, indirect=True)
+
+
+@pytest.fixture(scope="package")
+def opened(request):
+    """Run the current panel on each of a test file's `HOMES`, once for all files.
+
+    `test_home.py` compares the whole home with its recording, so it must come first.
+    """
+    with open_home(request.param) as driven:
+        yield driven

@@ -8,24 +8,59 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
+from uuid import UUID
 
 from tests.promises.external import running_external
 from tests.promises.home import (
     DESTINATION,
     MOVED_PATH,
+    WEBHOOK_PORT,
     TokenClient,
     lock_home,
     panel_at,
     stop_members,
 )
-from tests.promises.stored import RECORDINGS_DIR, SAFE_EXTRACT, read_recording
+from tests.promises.stored import (
+    RECORDINGS_DIR,
+    SAFE_EXTRACT,
+    read_recording,
+    recordings,
+)
+from tests.up.panels import Panel
+from tests.webhook_receiver import WebhookReceiver
+
+
+class OpenedHome(TokenClient):
+    """Client of a panel on a recorded home, with the receiver of its channel."""
+
+    def __init__(
+        self, panel: Panel, recorded: dict[str, Any], receiver: WebhookReceiver
+    ) -> None:
+        super().__init__(panel, recorded["api_token"])
+        self.recorded, self.receiver = recorded, receiver
+
+
+def homes_with(part: str) -> list[str]:
+    """Return the homes whose recording has this part, the most complete first.
+
+    Each release records all parts of the earlier ones, so a home has the same position
+    in every list. That is how pytest groups the tests of several files by home.
+    """
+    parts = {name: read_recording(name).keys() for name in recordings("home")}
+    ordered = sorted(parts, key=lambda name: -len(parts[name]))
+    return [name for name in ordered if part in parts[name]]
 
 
 @contextmanager
-def open_home(name: str) -> Iterator[TokenClient]:
+def open_home(name: str) -> Iterator[OpenedHome]:
     """Start a panel on a moved copy of the home, using the recorded API token."""
     recorded = read_recording(name)
-    with lock_home(), ExitStack() as external:
+    with (
+        lock_home(),
+        WebhookReceiver(port=WEBHOOK_PORT) as receiver,
+        ExitStack() as external,
+    ):
         _remove()
         with tarfile.open(RECORDINGS_DIR / f"{name}.tar.xz") as packed:
             packed.extractall(MOVED_PATH, **SAFE_EXTRACT)
@@ -33,10 +68,12 @@ def open_home(name: str) -> Iterator[TokenClient]:
         if "backups" in recorded:
             (MOVED_PATH / "destination").rename(DESTINATION)
             _date_restore_today(panel.home.database)
+            for pk in _find_expiring_snapshots(panel.home.database):
+                recorded["backups"]["snapshots"].pop(pk, None)
         try:
             if "access" in recorded:
                 external.enter_context(running_external(MOVED_PATH / "external"))
-            yield TokenClient(panel.start(), recorded["api_token"])
+            yield OpenedHome(panel.start(), recorded, receiver)
         finally:
             panel.command("stop")
             panel.end()
@@ -60,3 +97,14 @@ def _date_restore_today(database: Path) -> None:
             " SET old_data = today(old_data), earlier = today(earlier)"
             " WHERE old_data != '[]'"
         )
+
+
+def _find_expiring_snapshots(database: Path) -> list[str]:
+    """Return the snapshots of a restore that are older than the 7 guaranteed days."""
+    with closing(sqlite3.connect(database)) as conn:
+        rows = conn.execute(
+            "SELECT id FROM clusters_snapshot"
+            " WHERE taken_at < datetime('now', '-7 days') AND"
+            " json_extract(manifest, '$.reason') IN ('before_restore', 'after_restore')"
+        )
+        return [str(UUID(pk)) for (pk,) in rows]

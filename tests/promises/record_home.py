@@ -1,9 +1,9 @@
 """Recorder of a panel home: `python -m tests.promises.record_home NAME`.
 
-Creates a home with clusters, a discovery store, tokens, backups, history and all of
-`record_access`, stops it cleanly, and archives it with the other recordings, along with
-its REST responses. Needs GNU cp and tar: etcd preallocates 64 MB for nearly empty logs,
-which are archived as sparse files.
+Creates a home with clusters, a discovery store, tokens, backups, history and what the
+other `record_*` modules add, stops it cleanly, and archives it with the other
+recordings, along with its REST responses. Needs GNU cp and tar: etcd preallocates 64 MB
+for nearly empty logs, which are archived as sparse files.
 """
 
 import os
@@ -27,6 +27,7 @@ from tests.promises.home import (
     RECORDED_PATH,
     WEBHOOK_PORT,
     audit_entries,
+    change,
     describe_home,
     etcdctl,
     lock_home,
@@ -36,6 +37,9 @@ from tests.promises.home import (
 )
 from tests.promises.long_lived import sitecustomize
 from tests.promises.record_access import record_access
+from tests.promises.record_change_log import describe_segments, record_change_log
+from tests.promises.record_epoch import record_epoch, restore_and_take_over
+from tests.promises.record_rollouts import finish_rollout, record_rollouts
 from tests.promises.stored import RECORDINGS_DIR, write_recording
 from tests.scenarios.panels import PanelClient
 from tests.up.panels import until
@@ -69,6 +73,7 @@ def main(name: str) -> None:
             panel.command("stop")
             panel.end()
             stop_members(panel, signal.SIGTERM)
+        recording["change_log"]["segments"] = describe_segments(panel)
         _remove_token_expiry(panel.home.database)
         write_recording(f"home-{name}", recording)
         _pack(name)
@@ -77,14 +82,21 @@ def main(name: str) -> None:
 
 def _record(driven: PanelClient) -> dict[str, Any]:
     _fill(driven)
+    restore_and_take_over(driven)
+    finish_rollout(driven)
+    change_log = record_change_log(driven)
     write_certificates(EXTERNAL / "pki")
     with running_external(EXTERNAL) as files, WebhookReceiver(port=WEBHOOK_PORT):
         access = record_access(driven, files)
         backups = _back_up(driven)
+        rollouts = record_rollouts(driven)
         return describe_home(driven) | {
             "api_token": driven.token,
             "keys": KEYS,
             "backups": backups,
+            "change_log": change_log,
+            "rollouts": rollouts,
+            "epoch": record_epoch(driven),
             "access": access | {"audit": audit_entries(driven)},
             "recorded_at": datetime.now(UTC).isoformat(),
         }
@@ -94,15 +106,15 @@ def _fill(driven: PanelClient) -> None:
     options = {"heartbeat_interval": 150, "election_timeout": 1500}
     driven.succeeded(_create(driven, "shop", 3, FIRST_PORT, options=options))
     driven.succeeded(_create(driven, "watched", 1, FIRST_PORT + 6))
-    _change(driven, "PATCH", "/clusters/watched/", {"hands_off": True})
+    change(driven, "PATCH", "/clusters/watched/", {"hands_off": True})
     store = {"name": "meet", "protocol": "v2", "host": "local", **ACCEPT_WARNING}
     ports = {"client_port": FIRST_PORT + 8, "peer_port": FIRST_PORT + 9}
-    made = _change(driven, "POST", "/discovery/stores/", store | ports)
+    made = change(driven, "POST", "/discovery/stores/", store | ports)
     driven.succeeded(made["operation"])
     until(lambda: driven.get("/discovery/stores/meet/")["usable"])
     discovery_fields = {"bootstrap": "discovery_v2", "discovery": {"store": "meet"}}
     driven.succeeded(_create(driven, "met", 1, FIRST_PORT + 10, **discovery_fields))
-    _change(driven, "POST", "/discovery/tokens/", {"store": "meet", "size": 3})
+    change(driven, "POST", "/discovery/tokens/", {"store": "meet", "size": 3})
     # History: one deleted, one failed and one cancelled cluster.
     driven.succeeded(_create(driven, "gone", 1, FIRST_PORT + 12))
     driven.succeeded(driven.delete("gone"))
@@ -111,7 +123,7 @@ def _fill(driven: PanelClient) -> None:
     )
     unwanted = _create(driven, "unwanted", 3, FIRST_PORT + 14, options=NO_LEADER)
     until(lambda: driven.operation(unwanted)["steps_done"])
-    _change(driven, "POST", f"/operations/{unwanted}/cancel/", None)
+    change(driven, "POST", f"/operations/{unwanted}/cancel/", None)
     assert _ended(driven, unwanted) == "cancelled"
     endpoint = driven.get("/clusters/shop/")["endpoints"][0]
     for key, value in KEYS.items():
@@ -127,7 +139,7 @@ def _back_up(driven: PanelClient) -> dict[str, Any]:
         "address": str(DESTINATION),
         "passphrase": PASSPHRASE,
     }
-    _change(driven, "POST", "/places/", destination)
+    change(driven, "POST", "/places/", destination)
     _with_authentication(driven)
     restore = _resized_and_restored(driven)
     until(lambda: all(row["places"] for row in snapshots(driven).values()))
@@ -146,9 +158,9 @@ def _with_authentication(driven: PanelClient) -> None:
     etcdctl(endpoint, "put", "/vault/key", "kept")
     etcdctl(endpoint, "user", "add", "{user}:{password}".format(**LOGIN))
     etcdctl(endpoint, "auth", "enable")
-    _change(driven, "PUT", "/clusters/vault/login/", LOGIN)
+    change(driven, "PUT", "/clusters/vault/login/", LOGIN)
     pinned = _snapshot(driven, "vault")
-    _change(driven, "PATCH", f"/snapshots/{pinned}/", {"pinned": True})
+    change(driven, "PATCH", f"/snapshots/{pinned}/", {"pinned": True})
 
 
 def _resized_and_restored(driven: PanelClient) -> dict[str, Any]:
@@ -191,7 +203,7 @@ def _snapshot(driven: PanelClient, name: str) -> str:
 
 
 def _operate(driven: PanelClient, path: str, body: Any) -> None:
-    driven.succeeded(_change(driven, "POST", path, body)["operation"])
+    driven.succeeded(change(driven, "POST", path, body)["operation"])
 
 
 def _create(
@@ -206,12 +218,6 @@ def _ended(driven: PanelClient, operation: str) -> str:
     state = driven.ended(operation)["state"]
     assert state in {"failed", "cancelled"}, driven.operation(operation)
     return state
-
-
-def _change(driven: PanelClient, method: str, path: str, body: Any) -> Any:
-    status, answer = driven.ask(method, path, body)
-    assert status < 300, answer
-    return answer
 
 
 def _remove_token_expiry(database: Any) -> None:

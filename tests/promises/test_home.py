@@ -10,26 +10,18 @@ from tests.promises.home import (
     etcdctl,
     instances,
 )
-from tests.promises.opening import open_home
-from tests.promises.stored import RECORDINGS_DIR, read_recording
+from tests.promises.opening import homes_with
 from tests.scenarios.data_loss import lose_process, may_be_replaced
 from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
-HOMES = sorted(path.name.split(".")[0] for path in RECORDINGS_DIR.glob("home-*.tar.xz"))
-
-
-@pytest.fixture(scope="module", params=HOMES)
-def left(request):
-    """Return the REST responses recorded with the home."""
-    return read_recording(request.param) | {"home": request.param}
+HOMES = homes_with("clusters")
 
 
 @pytest.fixture(scope="module")
-def opened(left):
-    """Run the current panel on the home, using the recorded API token."""
-    with open_home(left["home"]) as driven:
-        yield driven
+def left(opened):
+    """Return the REST responses recorded with the home."""
+    return opened.recorded
 
 
 @pytest.fixture(scope="module")

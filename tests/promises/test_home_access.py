@@ -5,40 +5,21 @@ import hmac
 
 import pytest
 
-from tests.promises.home import WEBHOOK_PORT, TokenClient, audit_entries, etcdctl
-from tests.promises.opening import open_home
+from tests.promises.home import TokenClient, audit_entries, etcdctl
+from tests.promises.opening import homes_with
 from tests.promises.sessions import CODE, LOGIN, Session
-from tests.promises.stored import read_recording, recordings
 from tests.promises.test_home_backups import download, operate
 from tests.scenarios.panels import is_healthy
 from tests.second_factors import totp_code
 from tests.tls_clients import ClientFiles, issue
 from tests.up.panels import until
-from tests.webhook_receiver import WebhookReceiver
 
-HOMES = [name for name in recordings("home") if "access" in read_recording(name)]
-
-
-@pytest.fixture(scope="module", params=HOMES)
-def home(request):
-    return request.param
+HOMES = homes_with("access")
 
 
 @pytest.fixture
-def access(home):
-    return read_recording(home)["access"]
-
-
-@pytest.fixture(scope="module")
-def receiver():
-    with WebhookReceiver(port=WEBHOOK_PORT) as receiver:
-        yield receiver
-
-
-@pytest.fixture(scope="module")
-def driven(home, receiver):
-    with open_home(home) as driven:
-        yield driven
+def access(opened):
+    return opened.recorded["access"]
 
 
 def write_files(folder, contents):
@@ -55,50 +36,49 @@ def read_key(member, files, seconds=50):
     return etcdctl(url, *files.etcdctl_flags, *timeouts, *get).strip()
 
 
-def test_issued_and_revoked_certificates_keep_their_effect(driven, access, tmp_path):
+def test_issued_and_revoked_certificates_keep_their_effect(opened, access, tmp_path):
     tls = access["tls"]
     valid, revoked = (write_files(tmp_path / n, tls[n]) for n in ("valid", "revoked"))
 
-    members = driven.await_check("secure", is_healthy)["members"]
+    members = opened.await_check("secure", is_healthy)["members"]
 
     assert [read_key(member, valid) for member in members] == ["kept"] * 3
     with pytest.raises(AssertionError, match="deadline exceeded"):
         read_key(members[0], revoked, seconds=2)
     listed = {
         row["serial"]: row
-        for row in driven.get("/clusters/secure/certificates/")["results"]
+        for row in opened.get("/clusters/secure/certificates/")["results"]
     }
     for row in tls["certificates"]:
         assert row.items() <= listed[row["serial"]].items()
 
 
-def test_the_stored_ca_issues_certificates_that_members_accept(driven, access):
-    member, *_ = driven.await_check("secure", is_healthy)["members"]
+def test_the_stored_ca_issues_certificates_that_members_accept(opened, access):
+    member, *_ = opened.await_check("secure", is_healthy)["members"]
 
-    files = issue(driven, "secure", "new")
+    files = issue(opened, "secure", "new")
 
     assert files.ca.read_text() == access["tls"]["valid"]["ca.crt"]
     assert read_key(member, files) == "kept"
 
 
-def test_the_external_cluster_is_backed_up_with_its_stored_credentials(driven):
-    assert not driven.await_check("legacy", is_healthy)["is_managed"]
+def test_the_external_cluster_is_backed_up_with_its_stored_credentials(opened):
+    assert not opened.await_check("legacy", is_healthy)["is_managed"]
     path = "/clusters/legacy/snapshots/"
-    before = {row["id"] for row in driven.get(path)["results"]}
+    before = {row["id"] for row in opened.get(path)["results"]}
 
-    operate(driven, "legacy", "snapshots")
+    operate(opened, "legacy", "snapshots")
 
-    newest = driven.get(path)["results"][0]["id"]
+    newest = opened.get(path)["results"][0]["id"]
     assert newest not in before
-    assert b"/legacy/key" in download(driven, newest)
+    assert b"/legacy/key" in download(opened, newest)
 
 
-def test_the_channel_sends_to_its_url_and_signs_with_its_secret(
-    driven, access, receiver
-):
+def test_the_channel_sends_to_its_url_and_signs_with_its_secret(opened, access):
+    receiver = opened.receiver
     earlier = len(receiver.requests)
 
-    status, answer = driven.ask("POST", "/channels/on-call/test/")
+    status, answer = opened.ask("POST", "/channels/on-call/test/")
 
     assert status == 202, answer
     request, *_ = until(
@@ -112,8 +92,8 @@ def test_the_channel_sends_to_its_url_and_signs_with_its_secret(
 
 
 @pytest.mark.parametrize("factor", ["totp", "recovery code"])
-def test_the_user_needs_and_can_use_the_second_factor(driven, access, factor):
-    user, session = access["user"], Session(driven.panel)
+def test_the_user_needs_and_can_use_the_second_factor(opened, access, factor):
+    user, session = access["user"], Session(opened.panel)
     session.submit(LOGIN, **user["login"])
     assert session.user() is None
 
@@ -123,8 +103,8 @@ def test_the_user_needs_and_can_use_the_second_factor(driven, access, factor):
     assert session.user() == user["login"]["username"]
 
 
-def test_the_limited_token_only_reads_its_cluster(driven, access):
-    limited = TokenClient(driven.panel, access["limited_token"])
+def test_the_limited_token_only_reads_its_cluster(opened, access):
+    limited = TokenClient(opened.panel, access["limited_token"])
 
     assert [row["name"] for row in limited.get("/clusters/")["results"]] == ["secure"]
     assert limited.get("/clusters/secure/")["tls"]
@@ -132,10 +112,10 @@ def test_the_limited_token_only_reads_its_cluster(driven, access):
     assert limited.ask("POST", "/clusters/secure/snapshots/")[0] == 403
 
 
-def test_audit_entries_are_kept_and_new_ones_follow(driven, access):
-    assert driven.ask("POST", "/users/", {"name": "new", "role": "viewer"})[0] == 201
+def test_audit_entries_are_kept_and_new_ones_follow(opened, access):
+    assert opened.ask("POST", "/users/", {"name": "new", "role": "viewer"})[0] == 201
 
-    today = {entry["id"]: entry for entry in audit_entries(driven)}
+    today = {entry["id"]: entry for entry in audit_entries(opened)}
 
     assert {"succeeded", "denied"} <= {entry["outcome"] for entry in access["audit"]}
     for entry in access["audit"]:

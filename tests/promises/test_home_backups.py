@@ -6,32 +6,25 @@ import urllib.request
 import pytest
 
 from tests.promises.home import etcdctl, snapshots
-from tests.promises.opening import open_home
-from tests.promises.stored import read_recording, recordings
+from tests.promises.opening import homes_with
 from tests.scenarios.panels import is_healthy
 from tests.up.panels import TIMEOUT_SECONDS, until
 
 pytestmark = pytest.mark.guarantee
 
-HOMES = [name for name in recordings("home") if "backups" in read_recording(name)]
-
-
-@pytest.fixture(scope="module", params=HOMES)
-def home(request):
-    return request.param
+HOMES = homes_with("backups")
 
 
 @pytest.fixture
-def backups(home):
-    return read_recording(home)["backups"]
+def backups(opened):
+    return opened.recorded["backups"]
 
 
 @pytest.fixture(scope="module")
-def driven(home):
-    with open_home(home) as driven:
-        for name in ("orders", "vault"):
-            driven.await_check(name, is_healthy)
-        yield driven
+def driven(opened):
+    for name in ("orders", "vault"):
+        opened.await_check(name, is_healthy)
+    return opened
 
 
 def operate(driven, name, path, body=None):
