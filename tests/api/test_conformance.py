@@ -48,8 +48,10 @@ CHECKS = (
 api_schema = schemathesis.openapi.from_dict(get_openapi_schema())
 api_schema.app = get_wsgi_application()
 
+# The explicit phase tries every boundary value: dozens of requests for each operation.
 fuzz_settings = settings(
-    max_examples=20 if is_full_run() else 6,
+    max_examples=20 if is_full_run() else 4,
+    phases=tuple(Phase) if is_full_run() else (Phase.generate, Phase.shrink),
     deadline=None,
     derandomize=True,
     database=None,
@@ -58,7 +60,7 @@ fuzz_settings = settings(
 
 # Unauthenticated requests are rejected before their input is read.
 unauthenticated_settings = settings(
-    fuzz_settings, max_examples=3 if is_full_run() else 1, phases=(Phase.generate,)
+    fuzz_settings, max_examples=3, phases=(Phase.generate,)
 )
 
 
@@ -127,9 +129,16 @@ def send_case(case, token):
     return case.call(headers=headers)
 
 
-@api_schema.parametrize()
+@api_schema.exclude(path_regex="{").parametrize()
 @fuzz_settings
 def test_responses_conform_to_the_schema(case, token, known):
+    case.validate_response(send_case(case, token), checks=CHECKS)
+
+
+@pytest.mark.extended
+@api_schema.include(path_regex="{").parametrize()
+@fuzz_settings
+def test_responses_for_random_objects_conform_to_the_schema(case, token, known):
     case.validate_response(send_case(case, token), checks=CHECKS)
 
 
@@ -143,6 +152,7 @@ def test_responses_for_existing_objects_conform_to_the_schema(case, token, known
 
 
 # tests/web/test_role_matrix.py checks this for every URL.
+@pytest.mark.extended
 @api_schema.parametrize()
 @unauthenticated_settings
 def test_unauthenticated_requests_are_rejected(case, db):

@@ -167,7 +167,7 @@ def findings(tab, address):
                 yield f"{found['id']}: {node['html']}", address
 
 
-@pytest.mark.extended(unless={"routes": MAIN_PAGES})
+@pytest.mark.extended(unless={"routes": MAIN_PAGES, "display_options": LIGHT})
 @pytest.mark.parametrize("routes", [MAIN_PAGES, PAGES + ADMIN], ids=["main", "all"])
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]

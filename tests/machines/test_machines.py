@@ -12,6 +12,8 @@ from tests.machines.private import start_machines
 from tests.offline import REPOSITORY
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 OWNER = """
 import os
 from tests.machines.private import start_machines
@@ -106,7 +108,6 @@ def test_sshd_can_be_reconfigured_and_get_a_new_key(machines):
     assert ssh(machines, "guest", "true").returncode == 0
 
 
-@pytest.mark.sampled(one_of=["engine"])
 @pytest.mark.parametrize("engine", ["old", "new"])
 def test_a_container_serves_on_the_machine_address_again_after_a_reboot(engine):
     image = f"{REPOSITORY}:v{dependencies.etcd_dir('3.6').name}"

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tiers import deselect
+from tests.tiers import deselect, function_id
 
 VARIABLE = "ETCDPANEL_TEST_RECORD"
 SELECTED, PASSED, FAILED, SKIPPED = "selected", "passed", "failed", "skipped"
@@ -51,7 +51,7 @@ class Recorder:
 
     def __init__(self, file: Path) -> None:
         self._file = file
-        self._outcome = PASSED
+        self._test, self._outcome = "", PASSED
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(
@@ -59,15 +59,23 @@ class Recorder:
     ) -> None:
         passed = set(read_record(self._file).tests(PASSED))
         append(self._file, SELECTED, [len(items)])
-        deselect(config, items, {item for item in items if item.nodeid in passed})
+        deselect(config, items, {item for item in items if _test_id(item) in passed})
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        self._test, self._outcome = _test_id(item), PASSED
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if report.when == "setup":
-            self._outcome = PASSED
         if self._outcome != FAILED and not report.passed:
             self._outcome = report.outcome
         if report.when == "teardown":
-            append(self._file, self._outcome, [report.nodeid])
+            append(self._file, self._outcome, [self._test])
+
+
+def _test_id(item: pytest.Item) -> str:
+    """Return the node ID, with the case that schemathesis puts only in the name."""
+    _, bracket, case = item.name.partition("[")
+    return function_id(item.nodeid) + bracket + case
 
 
 def pytest_configure(config: pytest.Config) -> None:

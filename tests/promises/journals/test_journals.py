@@ -12,7 +12,7 @@ journals = cache(read_recording)
 CASES = [(file, case) for file in recordings("journals") for case in journals(file)]
 
 
-@pytest.mark.sampled(rows=["case", ("file", "moment")])
+@pytest.mark.extended(unless={"moment": "halfway"})
 @pytest.mark.usefixtures("world")
 @pytest.mark.parametrize("moment", ["planned", "halfway"])
 @pytest.mark.parametrize(("file", "case"), CASES)

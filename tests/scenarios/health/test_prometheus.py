@@ -211,6 +211,7 @@ class Comparison:
             self.pending[series, name] = pair
 
 
+@pytest.mark.extended
 def test_charts_agree_with_prometheus(site):
     eventually(Comparison(site).differences)
 

@@ -56,6 +56,7 @@ def test_a_blocked_path_is_named_and_the_create_succeeds_once_it_is_open(site):
     site.assert_nothing_left(name)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["docker"], indirect=True)
 def test_a_docker_network_that_covers_another_machine_is_named(site):
     first, _, third = site.machines[:3]
