@@ -25,8 +25,8 @@ demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 	@exec $(UP) demo-clean
 
 # CONTRIBUTING.md explains the tiers. SUBJECT="backups tls" selects suites or files, and
-# RESUME=yes leaves out the tests that passed in the tier's previous run.
-RUN_TIER = exec $(PYTHON) -m tests.run $(if $(RESUME),--resume)
+# RESUME=yes leaves out the tests that passed in the previous such run.
+RUN_TIER = exec $(PYTHON) -m tests.run $(if $(filter yes,$(RESUME)),--resume)
 test: $(TOOLS) ## lint, the quick tests and one real cluster; needs only Python and make
 	@$(RUN_TIER) quick $(SUBJECT)
 

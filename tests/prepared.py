@@ -4,6 +4,7 @@ They take as long as the rest of a panel's startup. Tests of the first start use
 empty home instead.
 """
 
+import fcntl
 import os
 import shutil
 import sqlite3
@@ -17,6 +18,7 @@ from etcdpanel.home import ROOT, Home
 
 VARIABLE = "ETCDPANEL_TEST_PREPARED"
 TABLES = "tables.sqlite3"
+POSTGRES_DUMP = "tables.sql"
 TOKEN = "token-of-tests"
 # Password of the user admin in each panel.
 PASSWORD = "correct horse battery staple"
@@ -59,6 +61,24 @@ def put_tables(database: str) -> bool:
         return False
     shutil.copy(Path(source) / TABLES, database)
     return True
+
+
+def put_postgres_tables(url: str) -> None:
+    """Fill an empty PostgreSQL database from a dump, which the first caller makes."""
+    source = os.environ.get(VARIABLE)
+    if not source:
+        return
+    dump = Path(source) / POSTGRES_DUMP
+    with dump.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not dump.exists():
+            own = {"ETCDPANEL_HOME": source, "ETCDPANEL_DATABASE_URL": url}
+            migrate = [sys.executable, "manage.py", "migrate", "--verbosity=0"]
+            subprocess.run(migrate, env=os.environ | own, cwd=ROOT, check=True)
+            dump.write_bytes(subprocess.check_output(["pg_dump", "--no-owner", url]))
+            return
+    options = ("--no-psqlrc", "--single-transaction", "--set=ON_ERROR_STOP=1")
+    subprocess.check_output(["psql", *options, f"--file={dump}", url])
 
 
 def prepared(home: Path) -> Path:

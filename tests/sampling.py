@@ -20,14 +20,12 @@ MARKER = (
     "combination of the others. each: a function of the parameters, each of whose "
     "results must occur too"
 )
-# The names under which tests take an etcd version, a Docker engine or a kind of host.
-VERSIONS_AND_HOSTS = frozenset(
-    {
-        *("line", "store", "formed", "run"),
-        *("engine", "world", "hasty", "contained", "site_as", "which"),
-        *("host", "host_setup", "demo_host", "kind"),
-    }
-)
+# The names of the parameters and fixtures that may be sampled.
+VERSIONS_AND_HOSTS = {
+    *("line", "store", "formed", "run"),  # an etcd version
+    *("engine", "world", "hasty", "contained", "site_as", "which"),  # a Docker engine
+    *("host", "host_setup", "demo_host", "kind"),  # a kind of host
+}
 SEED_FILE = Path(__file__).with_name("seed.txt")
 
 

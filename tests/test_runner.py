@@ -67,15 +67,19 @@ def test_a_failure_is_final_and_its_reports_are_kept(run, capsys):
     *_, test, message = kept["summary.txt"].splitlines()
     assert test == "  tests/test_one.py::test_that_fails_once"
     assert "the first run" in message
-    assert re.search(r"PYTHONHASHSEED=\d+ ", capsys.readouterr().out)
+    assert re.search(r"PYTHONHASHSEED=\d+", capsys.readouterr().out)
 
 
 def test_a_resumed_run_repeats_only_what_has_not_passed(run):
     pinned = "tests/test_one.py\n  test_that_passes"
     assert run(FAILS_ONCE + PASSES)[0] == 1
+    assert (
+        run(PASSES, "one")[0] == 0
+    )  # a run of other subjects is not the one to resume
     for count in (1, 0):
         code, kept = run(FAILS_ONCE + PASSES, "--resume", pinned=pinned)
         assert code == 0
+        assert kept["summary.txt"].startswith(f"{2 - count} tests passed in ")
         assert f"\n{count} passed, 0 failed" in kept["summary.txt"]
     assert "\n2 passed, 0 failed" in run(FAILS_ONCE + PASSES)[1]["summary.txt"]
 
@@ -86,8 +90,9 @@ def test_a_resumed_run_repeats_only_what_has_not_passed(run):
         "tests/test_one.py\n  test_that_was_renamed",
         "tests/test_one.py\n  test_that_skips",
         "tests/test_deleted.py\n  test_that_passes",
+        "tests/test_one.py\n  test_that_passes[docker]",
     ],
-    ids=["renamed", "skipped", "deleted"],
+    ids=["renamed", "skipped", "deleted", "no such case"],
 )
 def test_a_required_test_that_did_not_run_fails_the_run(run, missing):
     code, kept = run(f"{SKIPS}\n{PASSES}", pinned=missing)
@@ -96,9 +101,18 @@ def test_a_required_test_that_did_not_run_fails_the_run(run, missing):
 
 
 def test_a_skip_fails_only_in_ci(run, monkeypatch):
-    assert run(SKIPS)[0] == 0
+    assert run(f"{SKIPS}\n{PASSES}")[0] == 0
     monkeypatch.setenv("CI", "true")
-    assert run(SKIPS)[0] == 1
+    assert run(f"{SKIPS}\n{PASSES}")[0] == 1
+
+
+@pytest.mark.parametrize(
+    "source",
+    ["", f"{PASSES}\ndef test_that_exits(): __import__('os')._exit(0)"],
+    ids=["no test", "early exit"],
+)
+def test_exit_code_0_is_not_enough(run, source):
+    assert run(source)[0] == 1
 
 
 def test_an_unknown_subject_fails_before_anything_runs(run, capsys):
@@ -125,7 +139,10 @@ def test_failed_or_aborted_suite_fails_the_run(code):
 
 
 def test_the_progress_names_each_running_suite_and_its_failures():
-    running = {"unit": Record(9, {"a": "passed", "b": "failed"}), "data": Record(0, {})}
+    running = {
+        "unit": Record(9, {"a": "passed", "b": "failed"}),
+        "data": Record(None, {}),
+    }
     assert progress(running, 2, 75).strip() == (
         "1 min 15 s  unit 2/9 (1 FAILED), data starting, 2 waiting"
     )

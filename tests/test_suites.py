@@ -1,4 +1,4 @@
-"""Every test file runs before a merge, and `make test` sees no test dependencies."""
+"""Every test file is in one suite, and `make test` sees no test dependencies."""
 
 import re
 import shutil
@@ -10,7 +10,7 @@ from tests import dependencies
 from tests.run import required
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, SUITES, select_suites
-from tests.tiers import Tier
+from tests.tiers import Tier, current_tier, function_id
 
 pytestmark = pytest.mark.quick
 
@@ -42,7 +42,7 @@ def test_a_subject_is_a_suite_or_part_of_a_path():
 @pytest.mark.parametrize("path", [required.SAFETY_TESTS, required.FEATURE_TESTS])
 def test_required_tests_exist(path):
     """A run notices this too, but only at its end."""
-    tests = [test.split("::") for test in required.read_list(path)]
+    tests = [function_id(test).split("::") for test in required.read_list(path)]
     sources = {file: (ROOT / file).read_text() for file, *_ in tests}
     assert tests
     assert [t for t in tests if f"def {t[-1]}(" not in sources[t[0]]] == []
@@ -57,14 +57,19 @@ def test_each_feature_in_the_readme_has_a_required_test():
     assert [words for words in beginnings if f"\n# {words}" not in listed] == []
 
 
-def test_bare_machine_has_python_and_make_but_no_dependencies(tmp_path, monkeypatch):
+def test_only_the_tests_of_make_test_have_a_short_timeout(request):
+    timeouts = [mark.args for mark in request.node.iter_markers("timeout")]
+    assert timeouts == ([(60,)] if current_tier() is Tier.QUICK else [])
+
+
+def test_bare_machine_has_make_but_no_dependencies(tmp_path, monkeypatch):
     environment = bare_environment(tmp_path)
     for name in ("CI", "ETCDPANEL_TEST_REDIS_URL", "ETCDPANEL_TEST_POSTGRES_URL"):
         assert name not in environment
         monkeypatch.delenv(name, raising=False)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    assert all(shutil.which(name) for name in ("python3", "make", "sh"))
+    assert all(shutil.which(name) for name in ("make", "sh"))
     for name in ("docker", "etcd", "redis-server", "postgres", "chromium", "dnsmasq"):
         assert shutil.which(name) is None
     for part in (

@@ -108,7 +108,7 @@ def test_other_runs_leave_out_nothing(collect, tier):
     ("mark", "error"),
     [
         ('sampled(one_of=["mode"])', "only versions and hosts are sampled"),
-        ('extended(unless={"mode": "renamed"})', "`unless` matches no case"),
+        ('extended(unless=[{"mode": "a"}, {"mode": "renamed"}])', "no case matches"),
     ],
 )
 def test_a_mark_that_would_hide_a_feature_is_refused(collect, mark, error):
@@ -129,11 +129,6 @@ def test_a_whole_file_is_quick_or_not(tmp_path, text, is_quick):
     file = tmp_path / "test_file.py"
     file.write_text(f"import pytest\n\n{text}\n")
     assert tiers.is_quick_file(file) is is_quick
-
-
-@pytest.mark.quick
-def test_a_quick_test_has_a_short_timeout(request):
-    assert request.node.get_closest_marker("timeout").args == (60,)
 
 
 @pytest.mark.parametrize("seed", range(20))

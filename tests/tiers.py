@@ -7,7 +7,7 @@ ETCDPANEL_TEST_TIER; plain pytest runs every test that it is given.
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from enum import StrEnum
 from pathlib import Path
 
@@ -23,7 +23,6 @@ MARKERS = (
     ),
 )
 Parameters = Mapping[str, object]
-Cases = Parameters | Sequence[Parameters] | Callable[[Parameters], bool]
 
 
 class Tier(StrEnum):
@@ -72,7 +71,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.get_closest_marker("quick") and not item.get_closest_marker("timeout"):
+    if current_tier() is Tier.QUICK and not item.get_closest_marker("timeout"):
         item.add_marker(pytest.mark.timeout(QUICK_TIMEOUT_SECONDS))
 
 
@@ -82,28 +81,31 @@ def pytest_collection_modifyitems(
 ) -> None:
     if current_tier() not in {Tier.QUICK, Tier.CI}:
         return
-    extended = {item for item in items if _is_extended(item)}
-    functions: defaultdict[str, set[pytest.Item]] = defaultdict(set)
+    tests: defaultdict[str, list[pytest.Item]] = defaultdict(list)
     for item in items:
-        functions[function_id(item.nodeid)].add(item)
-    for name, cases in functions.items():
-        mark = next(iter(cases)).get_closest_marker("extended")
-        if mark and "unless" in mark.kwargs and cases <= extended:
-            raise pytest.UsageError(f"{name}: `unless` matches no case")
+        if item.get_closest_marker("extended"):
+            tests[function_id(item.nodeid)].append(item)
+    extended = {item for cases in tests.values() for item in _extended(cases)}
     deselect(config, items, extended)
 
 
-def _is_extended(item: pytest.Item) -> bool:
-    mark = item.get_closest_marker("extended")
-    if mark is None:
-        return False
-    parameters = item.callspec.params if hasattr(item, "callspec") else {}
-    return not _matches(mark.kwargs.get("unless", ()), parameters)
+def _extended(cases: list[pytest.Item]) -> set[pytest.Item]:
+    """Return the cases of one extended test that its `unless` does not name."""
+    mark = cases[0].get_closest_marker("extended")
+    unless = mark.kwargs.get("unless", []) if mark else []
+    left = set(cases)
+    for wanted in unless if isinstance(unless, list) else [unless]:
+        named = {case for case in cases if _matches(wanted, case)}
+        if not named:
+            raise pytest.UsageError(f"{cases[0].nodeid}: no case matches {wanted}")
+        left -= named
+    return left
 
 
-def _matches(cases: Cases, parameters: Parameters) -> bool:
-    if callable(cases):
-        return cases(parameters)
-    if isinstance(cases, Mapping):
-        return all(parameters[name] == value for name, value in cases.items())
-    return any(_matches(case, parameters) for case in cases)
+def _matches(
+    wanted: Parameters | Callable[[Parameters], bool], case: pytest.Item
+) -> bool:
+    parameters = case.callspec.params if hasattr(case, "callspec") else {}
+    if callable(wanted):
+        return wanted(parameters)
+    return all(parameters[name] == value for name, value in wanted.items())

@@ -245,6 +245,7 @@ def test_export_can_be_viewed_and_downloaded(tab):
     assert waiting.value.suggested_filename == "compose.yml"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "path",
     [

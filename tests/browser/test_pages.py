@@ -58,6 +58,7 @@ TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) =>
 }).map((element) => element.outerHTML.slice(0, 200))"""
 
 
+@pytest.mark.extended(unless={"width": 360})
 @pytest.mark.parametrize("width", [360, 768, 1024, 1280])
 def test_nothing_overflows_at_any_width(tab_with, paths, width):
     tab = tab_with(viewport={"width": width, "height": 800})
@@ -112,6 +113,7 @@ def worst_contrast(page):
     )
 
 
+@pytest.mark.extended(unless={"scheme": "dark"})
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_all_text_has_sufficient_contrast(tab_with, paths, scheme):
     tab = tab_with(color_scheme=scheme)

@@ -30,7 +30,7 @@ from tests.run.summary import is_green, lines, progress
 from tests.tiers import Tier
 
 # Tuned for two cores: tests of real services often wait.
-MAX_PARALLEL = 3
+MAX_PARALLEL = 4
 PROGRESS_SECONDS = {Tier.QUICK: 10, Tier.CI: 60, Tier.ALL: 60}
 
 
@@ -41,24 +41,27 @@ def main(arguments: list[str]) -> int:
     # Panels start hundreds of times, so cache the bytecode.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     hash_seed = os.environ.setdefault("PYTHONHASHSEED", str(random.randrange(2**32)))
-    print(
-        f"ETCDPANEL_SEED={sampling.seed()} PYTHONHASHSEED={hash_seed} repeat this run"
-    )
-    interrupted = latest_report_folder(tier) if options.resume else None
-    reports = create_report_folder(tier)
+    seeds = f"ETCDPANEL_SEED={sampling.seed()} PYTHONHASHSEED={hash_seed}"
+    print(f"To repeat this run, set {seeds}")
+    kind = "-".join([tier, *sorted(options.subjects)])
+    previous = latest_report_folder(kind) if options.resume else None
+    reports = create_report_folder(kind)
     print(f"The JUnit files and the summary are kept in {reports}", flush=True)
-    if interrupted:
-        count = copy_passed_tests(interrupted, reports)
-        print(f"Not repeating the {count} tests that passed in {interrupted.name}")
+    notes = []
+    if previous:
+        count = copy_passed_tests(previous, reports)
+        notes.append(f"{count} tests passed in {previous.name} and were not repeated.")
     with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as folder:
         results = _run(suites, tier, Path(folder), reports)
     records = (read_record(record_file(reports, suite)) for suite in suites)
-    passed = (test for record in records for test in record.tests(PASSED))
+    passed = [test for record in records for test in record.tests(PASSED)]
+    if not passed:
+        notes.append(f"`{tier.command}` has passed no test.")
     missing = [] if options.subjects else required.find_missing(tier, passed)
-    summary = "\n".join(lines(tier, results, time.monotonic() - began, missing))
-    (reports / "summary.txt").write_text(summary + "\n")
-    print("\n" + summary)
-    return 0 if is_green(results) and not missing else 1
+    notes += lines(tier, results, time.monotonic() - began, missing)
+    (reports / "summary.txt").write_text("\n".join(notes) + "\n")
+    print("", *notes, sep="\n")
+    return 0 if passed and is_green(results) and not missing else 1
 
 
 def _parse(arguments: list[str]) -> argparse.Namespace:
@@ -73,7 +76,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument(
         "--resume",
         action="store_true",
-        help="leave out the tests that passed in this tier's previous run",
+        help="leave out the tests that passed in the previous run of these subjects",
     )
     options = parser.parse_intermixed_args(arguments)
     for subject in options.subjects:

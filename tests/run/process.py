@@ -76,6 +76,11 @@ def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
     idle = (psutil.cpu_times().idle - idle) / (psutil.cpu_count() or 1)
     result.load = max(1 - idle / result.seconds, 0)
     _read_report(result, report)
+    if (
+        not result.code
+        and not record.read_record(record_file(reports, suite)).is_complete
+    ):
+        result.code = pytest.ExitCode.INTERRUPTED  # a test ended the process
     failed = folder / "cache/v/cache/lastfailed"
     result.failed = tuple(json.loads(failed.read_text())) if failed.exists() else ()
     status = "passed" if result.is_good else "FAILED"

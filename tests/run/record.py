@@ -22,15 +22,19 @@ SELECTED, PASSED, FAILED, SKIPPED = "selected", "passed", "failed", "skipped"
 class Record:
     """What a suite has done so far."""
 
-    selected: int
+    selected: int | None  # until pytest has collected the tests
     outcomes: dict[str, str]  # by node ID
 
+    @property
+    def is_complete(self) -> bool:
+        return self.selected is not None and len(self.outcomes) >= self.selected
+
     def tests(self, outcome: str) -> list[str]:
-        return [test for test, its in self.outcomes.items() if its == outcome]
+        return [test for test in self.outcomes if self.outcomes[test] == outcome]
 
 
 def read_record(file: Path) -> Record:
-    selected, outcomes = 0, {}
+    selected, outcomes = None, {}
     text = file.read_text() if file.exists() else ""
     for line in text.split("\n")[:-1]:  # the last one is empty or still being written
         word, _, rest = line.partition(" ")

@@ -1,5 +1,6 @@
 """The pinned data safety and feature tests, which must pass before a merge."""
 
+from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -22,12 +23,18 @@ def read_list(path: Path) -> list[str]:
 
 
 def find_missing(tier: Tier, passed: Iterable[str]) -> list[str]:
-    """Return the tier's pinned tests of which no case has passed."""
-    ran = set(map(function_id, passed))
+    """Return the tier's pinned tests of which no case has passed.
+
+    `test_name[text]` requires a case whose ID starts with that text.
+    """
+    cases = defaultdict(list)
+    for case in passed:
+        cases[function_id(case)].append(case)
     return [
         test
         for test in dict.fromkeys(read_list(SAFETY_TESTS) + read_list(FEATURE_TESTS))
-        if test not in ran and tier in {Tier.ALL, _tier_of(test)}
+        if tier in {Tier.ALL, _tier_of(test)}
+        and not any(c.startswith(test.rstrip("]")) for c in cases[function_id(test)])
     ]
 
 

@@ -8,6 +8,7 @@ import redis
 
 from tests import dependencies
 from tests.ports import FIRST, free_port
+from tests.prepared import put_postgres_tables
 from tests.scenarios.discovery_setup import start_discovery_panel
 from tests.scenarios.panels import (
     PASSWORD,
@@ -73,6 +74,7 @@ def production(tmp_path_factory):
         "ETCDPANEL_REDIS_URL": broker,
     }
     try:
+        put_postgres_tables(outside["ETCDPANEL_DATABASE_URL"])
         yield from driven_panel(tmp_path_factory.mktemp("production"), outside)
     finally:
         _empty(broker)

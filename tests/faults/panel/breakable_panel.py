@@ -19,6 +19,7 @@ import psycopg
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.ports import free_port
+from tests.prepared import put_postgres_tables
 from tests.scenarios.panels import (
     PASSWORD,
     PanelClient,
@@ -261,6 +262,8 @@ def breakable(
     """
     breaks = folder / "breaks"
     breaks.mkdir()
+    if database:
+        put_postgres_tables(database)
     outside = {"ETCDPANEL_DATABASE_URL": database, "ETCDPANEL_REDIS_URL": broker}
     panel = Panel(
         home_of(folder),

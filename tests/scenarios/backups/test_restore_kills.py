@@ -140,9 +140,9 @@ def wait_for_random_step(driven, operation, dice):
 
 @pytest.mark.extended(
     unless=[
-        {"act": "restore", "moment": 2},
-        {"act": "undo", "moment": 4},
-        {"act": "recover", "moment": 3},
+        {"act": restore, "moment": 2},
+        {"act": undo, "moment": 4},
+        {"act": recover, "moment": 3},
     ]
 )
 @pytest.mark.parametrize("act", [restore, undo, recover])

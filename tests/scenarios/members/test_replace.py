@@ -23,7 +23,7 @@ MODES_BY_VERSION = {
 CASES = [(line, mode) for line in LINES for mode in MODES_BY_VERSION[line]]
 
 
-@pytest.mark.extended(unless={"mode": "static"})
+@pytest.mark.extended(unless=[{"mode": "static"}, {"mode": "discovery_v3"}])
 @pytest.mark.sampled(one_of=["line", "host"], each=itemgetter("host"))
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("line", "mode"), CASES)
