@@ -54,6 +54,7 @@ def click(page, name, role="link"):
 
 
 def save(page, value):
+    page.locator(".cm-editor").first.wait_for()  # it replaces the textarea
     # `fill` selects before it focuses, and the editor may restore its own selection.
     page.get_by_label("Value", exact=True).press("ControlOrMeta+a")
     page.keyboard.insert_text(value)
@@ -128,6 +129,7 @@ def test_a_watch_shows_changes_as_text_and_resumes_after_a_pause(shop):
     expect(page.locator("#value-text")).to_have_text(MARKUP)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("width", "scheme"), [(360, "dark"), (768, "light")])
 def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
     """tests/browser/test_accessibility.py opens these pages without a cluster."""
@@ -257,6 +259,25 @@ def test_typing_replaces_a_selection_beyond_the_visible_lines(shop):
     page.locator(".cm-content").press("Control+a")
     page.keyboard.type("ab")
     expect(page.locator("#id_value")).to_have_value("ab")
+
+
+def test_typing_continues_when_the_editor_loads_late(shop):
+    page, held = shop.open(), []
+
+    def hold(route):
+        held.append(route)
+
+    page.route("**/codemirror.min*.js", hold)
+    with page.expect_request("**/codemirror.min*.js"):
+        click(page, "New key")
+    page.get_by_label("Key", exact=True).fill("/app/late")
+    page.locator("#id_value").press_sequentially("ear")
+    (route,) = held
+    route.continue_()
+    page.locator(".cm-editor").first.wait_for()
+    page.keyboard.type("ly")
+    click(page, "Save", "button")
+    expect(page.locator("#value-text")).to_have_text("early")
 
 
 def test_format_leaves_a_template_alone(shop):

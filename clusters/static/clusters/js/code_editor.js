@@ -119,8 +119,11 @@ export function enableCodeEditor(textarea) {
   });
   label.removeAttribute("for");
   label.addEventListener("click", () => editor.focus());
+  // On a slow connection, the user may already be typing in the textarea.
+  const hadFocus = document.activeElement === textarea;
+  if (hadFocus) editor.dispatch({ selection: { anchor: textarea.selectionStart, head: textarea.selectionEnd } });
   textarea.hidden = true;
   part("tools").hidden = false;
   chooseSyntax();
-  if (textarea.autofocus) editor.focus();
+  if (hadFocus || textarea.autofocus) editor.focus();
 }
