@@ -9,7 +9,7 @@ import pytest
 from tests import dependencies
 from tests.run import required
 from tests.run.bare import bare_environment
-from tests.run.suites import ROOT, SUITES, select_suites
+from tests.run.suites import ROOT, SUITES, Suite, choose_next, select_suites
 from tests.tiers import Tier, current_tier, function_id
 
 pytestmark = pytest.mark.quick
@@ -29,6 +29,14 @@ def test_every_test_file_is_in_one_suite_of_make_test_or_of_make_test_ci():
 @pytest.mark.parametrize("suite", SUITES, ids=lambda suite: suite.name)
 def test_suite_paths_exist(suite):
     assert [path for path in suite.paths if not (ROOT / path).exists()] == []
+
+
+def test_one_in_process_suite_runs_beside_the_others():
+    first, second = (Suite(name, (), in_process=True) for name in ("first", "second"))
+    real = Suite("real", ())
+    assert choose_next([real, first, second], []) == first
+    assert choose_next([second, real], [first]) == real
+    assert choose_next([second], [first, real]) == second
 
 
 def test_a_subject_is_a_suite_or_part_of_a_path():

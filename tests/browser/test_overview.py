@@ -107,12 +107,14 @@ FITS_CELL_JS = """(element) => {
 }"""
 
 
+@pytest.mark.extended
 def test_a_screen_holds_many_clusters(tab_with, thirty_clusters):
     page = tab_with(viewport=WIDE).open("/")
     lines = page.locator("tbody tr").all()
     assert sum(bottom(line) <= WIDE["height"] for line in lines) >= ROWS
 
 
+@pytest.mark.extended
 def test_the_list_uses_a_large_screen(tab_with, thirty_clusters):
     page = tab_with(viewport={"width": 1920, "height": 1080}).open("/")
     assert page.locator("#clusters").bounding_box()["width"] > 1800
@@ -126,6 +128,7 @@ def test_page_title_counts_unhealthy_clusters_live(tab, thirty_clusters):
     expect(page.locator("tbody tr").nth(1)).to_have_attribute("data-key", "payments")
 
 
+@pytest.mark.extended
 def test_failures_banner_expands_stays_open_and_can_be_dismissed(
     tab_with, thirty_clusters
 ):

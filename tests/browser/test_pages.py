@@ -113,7 +113,7 @@ def worst_contrast(page):
     )
 
 
-@pytest.mark.extended(unless={"scheme": "dark"})
+@pytest.mark.extended
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_all_text_has_sufficient_contrast(tab_with, paths, scheme):
     tab = tab_with(color_scheme=scheme)

@@ -11,7 +11,7 @@ import random
 import sys
 import tempfile
 import time
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
 from tests import sampling
@@ -25,12 +25,13 @@ from tests.run.reports import (
     latest_report_folder,
     record_file,
 )
-from tests.run.suites import STATIC, Suite, select_suites
+from tests.run.suites import STATIC, Suite, choose_next, select_suites
 from tests.run.summary import is_green, lines, progress
 from tests.tiers import Tier
 
-# Tuned for two cores: tests of real services often wait.
-MAX_PARALLEL = 4
+# Tuned for two cores. Panels and members use CPU time even while their tests wait, so
+# more suites at once make a run slower.
+MAX_PARALLEL = 3
 PROGRESS_SECONDS = {Tier.QUICK: 10, Tier.CI: 60, Tier.ALL: 60}
 
 
@@ -86,30 +87,35 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
 
 
 def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[Result]:
-    """Start the suites in order, and print their progress until all have ended."""
-    began = time.monotonic()
-    workers = ThreadPoolExecutor(max_workers=MAX_PARALLEL)
+    """Run the suites, and print their progress until all have ended."""
+    began, waiting = time.monotonic(), list(suites)
+    runs: dict[Suite, Future[Result]] = {}
 
-    def start(suite: Suite) -> Future[Result]:
-        return workers.submit(run_suite, suite, tier, folder / suite.name, reports)
+    def start(suite: Suite) -> None:
+        waiting.remove(suite)
+        runs[suite] = workers.submit(
+            run_suite, suite, tier, folder / suite.name, reports
+        )
 
-    try:
-        runs = {suite: start(suite) for suite in suites if suite.name == STATIC}
+    with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
+        if waiting[0].name == STATIC:
+            start(waiting[0])
         print("Preparing the database ...", flush=True)
         prepare(folder / "prepared")
-        runs |= {suite: start(suite) for suite in suites if suite.name != STATIC}
-        while wait(runs.values(), timeout=PROGRESS_SECONDS[tier]).not_done:
-            running = {
-                suite.name: read_record(record_file(reports, suite))
-                for suite, run in runs.items()
-                if run.running()
-            }
-            left = sum(not run.done() for run in runs.values()) - len(running)
-            print(progress(running, left, time.monotonic() - began), flush=True)
-    finally:
-        # After Ctrl-C, the running suites clean up and no other starts.
-        workers.shutdown(cancel_futures=True)
-    return [run.result() for run in runs.values()]
+        while (running := {s: r for s, r in runs.items() if not r.done()}) or waiting:
+            if waiting and len(running) < MAX_PARALLEL:
+                start(choose_next(waiting, running))
+            elif not wait(
+                running.values(), PROGRESS_SECONDS[tier], FIRST_COMPLETED
+            ).done:
+                records = {
+                    s.name: read_record(record_file(reports, s)) for s in running
+                }
+                print(
+                    progress(records, len(waiting), time.monotonic() - began),
+                    flush=True,
+                )
+    return [runs[suite].result() for suite in suites]
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """The suites: groups of test files that share a pytest process and its fixtures."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -8,6 +8,7 @@ from tests.tiers import Tier, is_quick_file
 
 ROOT = Path(__file__).resolve().parents[2]
 DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
+INTERFACES = ("tests/api", "tests/web", "tests/admin", "tests/management")
 # Engine tests that depend on database sessions and locks.
 LOCKING_TESTS = (
     "tests/engine/health/test_concurrency.py",
@@ -25,47 +26,62 @@ class Suite:
 
     name: str
     paths: tuple[str, ...]
+    in_process: bool = False  # it mostly computes, instead of waiting for services
     on_postgres: bool = False  # it repeats files that another suite runs on SQLite
     only_in_test_all: bool = False
 
 
 # It needs no database, so it runs while that is prepared for the others.
 STATIC = "static"
-# In start order. A file belongs to the suite with the longest path that matches it.
+# Longest first. A file belongs to the suite with the longest path that matches it.
 SUITES: tuple[Suite, ...] = (
-    Suite(STATIC, ("tests/test_static_checks.py", "tests/test_types.py")),
+    Suite(
+        STATIC, ("tests/test_static_checks.py", "tests/test_types.py"), in_process=True
+    ),
+    Suite("engine", ("tests/engine",), in_process=True),
+    Suite("interfaces", INTERFACES, in_process=True),
+    Suite("unit", ("tests",), in_process=True),
+    Suite("data", DATA_LAYERS, in_process=True),
+    Suite(
+        "postgres", (*DATA_LAYERS, *LOCKING_TESTS), in_process=True, on_postgres=True
+    ),
+    Suite("incidents", ("tests/incidents",), in_process=True),
+    Suite(
+        "postgres-engine",
+        ("tests/engine",),
+        in_process=True,
+        on_postgres=True,
+        only_in_test_all=True,
+    ),
     Suite("machines", ("tests/scenarios/machines",)),
-    Suite("engine", ("tests/engine",)),
-    Suite("interfaces", ("tests/api", "tests/web", "tests/admin", "tests/management")),
-    Suite("smoke", ("tests/smoke",)),
-    Suite("data", DATA_LAYERS),
-    Suite("unit", ("tests",)),
-    Suite("incidents", ("tests/incidents",)),
-    Suite("postgres", (*DATA_LAYERS, *LOCKING_TESTS), on_postgres=True),
     Suite("scenarios-backups", ("tests/scenarios/backups",)),
-    Suite("drivers", ("tests/drivers", "tests/etcd", "tests/backups")),
     Suite("sequences", ("tests/sequences",)),
     Suite("scenarios-lifecycle", ("tests/scenarios",)),
+    Suite("drivers", ("tests/drivers", "tests/etcd", "tests/backups")),
+    Suite("browser", ("tests/browser",)),
     Suite("scenarios-tls", ("tests/scenarios/tls",)),
     Suite("production", ("tests/production",)),
     Suite("compatibility", ("tests/promises",)),
-    Suite("browser", ("tests/browser",)),
-    Suite("faults-panel", ("tests/faults/panel",)),
     Suite(
         "external",
         ("tests/scenarios/external", "tests/engine/external", "tests/engine/checkup"),
     ),
-    Suite("faults-outside", ("tests/faults/outside",)),
     Suite("launcher", ("tests/up",)),
+    Suite("faults-panel", ("tests/faults/panel",)),
+    Suite("clients", ("tests/clients",)),
+    Suite("faults-outside", ("tests/faults/outside",)),
     Suite("scenarios-alerts", ("tests/scenarios/alerts",)),
     Suite("discovery", ("tests/discovery_services", "tests/discovery")),
     Suite("soak", ("tests/soak",)),
+    Suite("smoke", ("tests/smoke",)),
     Suite("testbed", ("tests/machines",)),
-    Suite("clients", ("tests/clients",)),
-    Suite(
-        "postgres-engine", ("tests/engine",), on_postgres=True, only_in_test_all=True
-    ),
 )
+
+
+def choose_next(waiting: Sequence[Suite], running: Collection[Suite]) -> Suite:
+    """Keep one in-process suite running, which uses the CPU while the others wait."""
+    needs_in_process = not any(suite.in_process for suite in running)
+    return min(waiting, key=lambda suite: suite.in_process != needs_in_process)
 
 
 def select_suites(tier: Tier, subjects: Collection[str] = ()) -> list[Suite]:

@@ -135,6 +135,7 @@ def test_etcdpanel_command_works_in_the_container(compose):
     assert "NAME" in compose(*inside, "list-stores")
 
 
+@pytest.mark.extended
 def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     wanted = {
         "cluster_token": "etcd-cluster",
@@ -175,6 +176,7 @@ def test_recreated_worker_rejoins_its_clusters(stack, name):
     assert list_objects(name) == []
 
 
+@pytest.mark.extended
 def test_delete_works_with_a_second_worker_on_the_network(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     stack.compose.up("--scale", "worker=2", "--no-recreate", "--no-deps", "worker")

@@ -135,6 +135,7 @@ def other_panel(tmp_path):
         remove_members(panel)
 
 
+@pytest.mark.extended
 def test_installed_client_manages_a_cluster_on_another_panel(
     installed_wheel, other_panel, tmp_path
 ):

@@ -12,6 +12,8 @@ from tests.scenarios.demo_environments import Processes
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of
 from tests.up.panels import TIMEOUT_SECONDS, Panel
 
+pytestmark = pytest.mark.extended
+
 PROXY = "127.0.0.1"
 CSRF = "a" * 32
 

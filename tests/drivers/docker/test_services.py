@@ -20,7 +20,7 @@ from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.drivers.sites import create_network_on_free_subnet
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
+pytestmark = pytest.mark.extended
 
 COREFILE = "ex.test:53 {\n    file /etc/coredns/zone\n}\n"
 ZONE = (

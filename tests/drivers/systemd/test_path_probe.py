@@ -1,9 +1,13 @@
 """Path probes on a real machine."""
 
+import pytest
+
 from clusters.core.etcd.access import Endpoint
 from clusters.core.network.paths import Blockage
 from clusters.drivers.paths import ProbeSpec
 from tests.drivers.systemd.conftest import error_of
+
+pytestmark = pytest.mark.extended
 
 
 def test_probe_tells_open_refused_and_dropped_ports_apart(open_driver, machine):

@@ -13,6 +13,8 @@ from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
+pytestmark = pytest.mark.extended
+
 HOUR = 3600
 # Several rounds of each work poller, which polls every half second.
 POLLING_SECONDS = 3.0
@@ -47,7 +49,6 @@ def odd(production, tmp_path):
     return SkewedWorker(production, tmp_path / "ahead")
 
 
-@pytest.mark.extended(unless={"is_odd": True})
 @pytest.mark.fault("F26")
 @pytest.mark.parametrize(
     ("seconds", "is_odd"),

@@ -17,6 +17,8 @@ from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
+pytestmark = pytest.mark.extended
+
 # A member's first WAL segment is 64 MB, and a create requires 512 MiB free.
 SIZE = "800m"
 
@@ -127,7 +129,6 @@ def host_reports_free_space(panel):
     return local["disk_free"] > 512 * 1024**2
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F25")
 def test_operation_ends_once_space_is_available(panel, record_property):
     name = unique("o")
@@ -149,7 +150,6 @@ def test_operation_ends_once_space_is_available(panel, record_property):
         assert panel.folders(name) == {"instances": [], "volumes": []}
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F25")
 def test_the_launcher_starts_a_worker_again_on_a_full_disk(panel, record_property):
     until(panel.is_worker_ready, TIMEOUT)

@@ -107,6 +107,7 @@ def test_no_process_ends_when_an_operation_finishes_without_redis(panel, broker,
         panel.succeeded(operation)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_no_process_ends_when_postgres_and_redis_restart_together(
     panel, broker, database
@@ -183,6 +184,7 @@ def await_recovery(panel, on_call, front_page, alert):
     assert "keep serving" not in page.text
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F19")
 def test_an_outage_of_redis_is_reported(panel, broker, database, on_call, front_page):
     with stopped(broker):
@@ -193,6 +195,7 @@ def test_an_outage_of_redis_is_reported(panel, broker, database, on_call, front_
     await_recovery(panel, on_call, front_page, alert)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_an_outage_of_postgres_is_reported(
     panel, broker, database, on_call, front_page
@@ -211,6 +214,7 @@ def test_an_outage_of_postgres_is_reported(
     await_recovery(panel, on_call, front_page, alert)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F10")
 def test_an_outage_of_all_workers_is_reported(panel, database, on_call, front_page):
     def is_noticed():

@@ -21,8 +21,9 @@ from tests.scenarios.alerts.on_call import change_rule
 from tests.sequences.etcd import Connection, Endpoint
 from tests.tls_clients import issue
 
+pytestmark = pytest.mark.extended
 
-@pytest.mark.extended
+
 def test_a_database_is_near_its_quota(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 16 * MIB})
     grow(member["endpoint"], 13 * MIB)
@@ -34,7 +35,6 @@ def test_a_database_is_near_its_quota(panel, on_call, name):
     assert "of 16 MB (8" in alert["cause"]
 
 
-@pytest.mark.extended
 def test_a_database_fills_its_quota_fast(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 32 * MIB})
     grow(member["endpoint"], 12 * MIB)
@@ -48,7 +48,6 @@ def test_a_database_fills_its_quota_fast(panel, on_call, name):
     assert "Find the client" in alert["next_step"]
 
 
-@pytest.mark.extended
 def test_a_hosts_disk_is_nearly_full(panel, on_call, name):
     create(panel, name)
     with nearly_full_disk(panel.panel.home.path / "hosts/local", percent=93):
@@ -59,7 +58,6 @@ def test_a_hosts_disk_is_nearly_full(panel, on_call, name):
     assert alert["clusters"] == [name]
 
 
-@pytest.mark.extended
 def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
     with (
         external(panel, name, tmp_path, size=3) as etcd,
@@ -76,7 +74,6 @@ def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
     assert "what else uses the disk" in alert["next_step"]
 
 
-@pytest.mark.extended
 def test_a_slow_link_between_members(panel, on_call, name, tmp_path):
     # etcd reports a moving average, whose first value is an eighth of the delay.
     change_rule(panel, "slow_peer_link", threshold=60)
@@ -96,7 +93,6 @@ def test_a_slow_link_between_members(panel, on_call, name, tmp_path):
     assert "Check the network" in alert["next_step"]
 
 
-@pytest.mark.extended
 def test_the_leader_changes_often(panel, on_call, name, tmp_path):
     with external(panel, name, tmp_path, size=3) as etcd:
         with changing_leaders(etcd):

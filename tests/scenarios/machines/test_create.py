@@ -11,6 +11,8 @@ from tests.discovery_services.public_service import public_service
 from tests.discovery_services.stores import v2_store, v3_store
 from tests.scenarios.panels import unique
 
+pytestmark = pytest.mark.extended
+
 PORTS = {"client_ports": [22379] * 3, "peer_ports": [22380] * 3}
 DOMAIN = "machines.test"
 PROBES = {
@@ -30,7 +32,6 @@ def rejected_create(site, name, **fields):
     return done
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_a_blocked_path_is_named_and_the_create_succeeds_once_it_is_open(site):
     first, second, third = site.machines[:3]
     name = unique("paths")
@@ -56,7 +57,6 @@ def test_a_blocked_path_is_named_and_the_create_succeeds_once_it_is_open(site):
     site.assert_nothing_left(name)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["docker"], indirect=True)
 def test_a_docker_network_that_covers_another_machine_is_named(site):
     first, _, third = site.machines[:3]
@@ -70,7 +70,6 @@ def test_a_docker_network_that_covers_another_machine_is_named(site):
     assert f"a Docker network on m1 uses the subnet {subnet}" in done["explanation"]
 
 
-@pytest.mark.extended
 def test_a_failed_create_is_rolled_back_on_every_machine(site):
     name = unique("broken")
     # Only the panel reaches this name server, so the checks pass and the members exit.
@@ -155,7 +154,6 @@ MODES = {
 }
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("mode", MODES)
 def test_bootstrap_mode_forms_a_cluster_across_machines(site, mode):
     """Two of the members share a machine, which a machine's address must allow."""

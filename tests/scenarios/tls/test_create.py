@@ -74,8 +74,7 @@ def test_every_mode_forms_a_cluster_that_needs_a_certificate(
     assert plain.returncode != 0
 
 
-@pytest.mark.extended(unless={"mode": "discovery_v2"})
-@pytest.mark.sampled(one_of=["host"])
+@pytest.mark.extended
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("mode", ["static", "discovery_v2"])
 def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host, mode):
@@ -122,7 +121,7 @@ def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name,
     assert put().returncode != 0
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_the_log_shows_which_peers_a_member_has_dialed(discovery_panel, name, line):
     first, second, _ = create(discovery_panel, "static", "docker", name, line)[

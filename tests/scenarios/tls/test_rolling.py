@@ -104,7 +104,7 @@ def test_enabling_tls_and_rotating_the_cas_lose_no_write(
     assert not is_admitted(line, addresses[0], old)
 
 
-@pytest.mark.sampled(one_of=["host"])
+@pytest.mark.extended
 @pytest.mark.parametrize("host", KINDS)
 def test_etcd_3_4_rotates_its_cas_and_replaces_them_at_once(
     discovery_panel, name, host
