@@ -182,6 +182,7 @@ def get_token(page):
             break
 
 
+@pytest.mark.extended
 def test_cluster_bootstraps_through_a_one_click_store(tab, names):
     cluster = names("clicked")
     page = tab.open("/clusters/new/")

@@ -267,7 +267,7 @@ def test_typing_continues_when_the_editor_loads_late(shop):
     def hold(route):
         held.append(route)
 
-    page.route("**/codemirror.min*.js", hold)
+    page.route("**/codemirror.min*.js", hold, times=1)  # other tests use this page
     with page.expect_request("**/codemirror.min*.js"):
         click(page, "New key")
     page.get_by_label("Key", exact=True).fill("/app/late")

@@ -71,6 +71,7 @@ def test_dollar_signs_are_escaped_for_compose(world, tmp_path):
     assert read["volumes"]["etcd2-data"]["name"] == f"{world.name}-etcd2-data"
 
 
+@pytest.mark.extended
 def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.5.36", "--enable-v2=true")
@@ -94,6 +95,7 @@ def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     assert again.discovery.url == discovery_config.url
 
 
+@pytest.mark.extended
 def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.6.17")

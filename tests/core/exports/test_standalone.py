@@ -134,7 +134,7 @@ def test_exported_containers_match_the_panels_settings(world, export_cluster):
     assert settings(exported, exported.container(member)) == own
 
 
-@pytest.mark.sampled(one_of=["world"])
+@pytest.mark.extended
 def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
     planned = build_spec(world)
     create_network_on_free_subnet(world.driver, planned.network_name, world.labels)

@@ -41,6 +41,7 @@ def get_error(method, *args):
     return caught.value
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("version", ["3.4.23", "3.5.1", "3.5.36", "3.6.17", "3.7.4"])
 def test_every_etcd_version_runs_confined(world, version):
     image = f"{REPOSITORY}:v{version}"
@@ -85,6 +86,7 @@ def test_container_has_its_names_and_labels(world):
     assert found.started_at.startswith("20")
 
 
+@pytest.mark.extended
 def test_three_members_find_one_another_by_name(world):
     names = ("etcd1", "etcd2", "etcd3")
     launches = [
@@ -151,6 +153,7 @@ def test_member_without_its_volume_is_not_recreated(world):
     assert world.driver.find_volume(launch.volume) is None
 
 
+@pytest.mark.extended
 def test_start_and_remove_are_idempotent(world):
     instance = world.run(world.launch())
     world.driver.start_instance(instance.id)
@@ -167,6 +170,7 @@ def test_restart_policy_is_off_until_set(world):
     assert found.restart_policy == "unless-stopped"
 
 
+@pytest.mark.extended
 def test_exited_member_reports_exit_code_and_log(world):
     launch = world.launch(flags=("--no-such-flag",))
     instance = world.run(launch)
@@ -264,6 +268,7 @@ def test_host_folder_is_never_mounted(world):
     assert error.code == "volume_invalid"
 
 
+@pytest.mark.extended
 def test_members_are_created_and_started_concurrently(world):
     launches = [world.launch(f"etcd{number}") for number in range(1, 5)]
     world.driver.create_network(launches[0].network, world.labels)

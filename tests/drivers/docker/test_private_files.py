@@ -54,6 +54,7 @@ def site_as(request):
         yield make
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("user", ["etcd", f"{UID}:{UID}"])
 def test_the_user_of_the_image_owns_the_files(site_as, user, tmp_path):
     site = site_as(user)

@@ -63,6 +63,7 @@ def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
     assert world.driver.find_image(image.pinned).id == image.id
 
 
+@pytest.mark.extended
 def test_progress_is_reported_during_the_download(world):
     reports = []
     with failing_registry("slow") as registry:
@@ -105,6 +106,7 @@ def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
         assert world.driver.find_image(image.pinned).id == image.id
 
 
+@pytest.mark.extended
 def test_stalled_layer_aborts_the_pull(hasty, time_limits):
     reports = []
     with failing_registry("stalling") as registry:
@@ -121,11 +123,13 @@ def test_stalled_layer_aborts_the_pull(hasty, time_limits):
     assert reports[-1]["layers_done"] == 0
 
 
+@pytest.mark.extended
 def test_unresponsive_registry_counts_as_a_stall(hasty):
     with failing_registry("silent") as registry:
         assert get_pull_error(hasty, registry.reference).code == "pull_stalled"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("mode", ["stalling", "silent"])
 def test_a_pull_ends_within_a_second_of_being_stopped(mode, time_limits):
     """A pull that went on would raise `pull_stalled`."""
@@ -152,6 +156,7 @@ def test_missing_image_error_lists_available_images(world):
     assert error.advice
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("mode", "code"),
     [
@@ -167,6 +172,7 @@ def test_registry_errors_have_distinct_codes(world, mode, code):
     assert error.advice
 
 
+@pytest.mark.extended
 def test_unreachable_registry_fails_quickly(world, time_limits):
     port = free_port()
     warm_up(world)

@@ -216,6 +216,7 @@ def test_charts_agree_with_prometheus(site):
     eventually(Comparison(site).differences)
 
 
+@pytest.mark.extended
 def test_every_dashboard_query_returns_data(site):
     run(site.panel, "/clusters/shop/snapshots/")
     newest = site.panel.get("/clusters/shop/snapshots/")["results"][0]

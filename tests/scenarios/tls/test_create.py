@@ -144,6 +144,7 @@ def test_the_log_shows_which_peers_a_member_has_dialed(discovery_panel, name, li
         until(lambda: count_streams() > before)
 
 
+@pytest.mark.extended
 def test_a_member_gets_no_vote_while_it_cannot_dial_a_peer(discovery_panel, name):
     """With another member's certificate, etcd1 can dial but cannot be dialed."""
     client = discovery_panel.driven
