@@ -9,6 +9,8 @@ from clusters.models import StateTransition
 from clusters.models.audit import AuditEntry
 from tests.web.test_cluster_tabs import cluster
 
+pytestmark = pytest.mark.extended
+
 __all__ = ["cluster"]
 
 

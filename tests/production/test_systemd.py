@@ -193,6 +193,7 @@ def parse(time):
     return datetime.fromisoformat(time.strip())
 
 
+@pytest.mark.extended
 def test_killed_processes_come_back_and_members_keep_running(server, panel):
     members = server.member_pids()
     assert len(members) == 3

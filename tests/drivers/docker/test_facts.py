@@ -27,7 +27,7 @@ from tests.drivers.docker.registries import failing_registry, real_registry
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.up.panels import FOREVER, until
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
+pytestmark = pytest.mark.extended
 
 NOBODY = 65534
 TIMEOUT = 60.0

@@ -61,6 +61,7 @@ def create_foreign(kind, name):
     assert list(resources_of(name).values()) == [made["id"]], "and was not changed"
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F35")
 def test_existing_foreign_name_is_rejected(outside, name, create_foreign, kind):
     create_foreign()

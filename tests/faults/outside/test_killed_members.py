@@ -16,6 +16,8 @@ from tests.faults.outside.helpers import (
 from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
+pytestmark = pytest.mark.extended
+
 # Two health checks, plus slack for a busy machine.
 NOTICED_SECONDS = 20.0
 WRITTEN_SECONDS = 20.0
@@ -52,7 +54,6 @@ def is_written(member):
 
 
 @pytest.mark.fault("F46")
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", KILLS)
 def test_killed_leader_is_detected_and_restarted(
     outside, hold_points, name, host, record_property, time_limits

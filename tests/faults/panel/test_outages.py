@@ -99,6 +99,7 @@ def test_no_process_ends_when_redis_restarts_during_an_operation(panel, broker):
         panel.let_go(HELD)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F19")
 @pytest.mark.parametrize("fault", [stopped, read_only])
 def test_no_process_ends_when_an_operation_finishes_without_redis(panel, broker, fault):

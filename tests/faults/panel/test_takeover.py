@@ -141,6 +141,7 @@ def test_slow_worker_keeps_its_operation(panel):
     panel.remove(name)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_database_locked_beyond_the_lease_duplicates_nothing(
     on_sqlite, record_property

@@ -12,7 +12,7 @@ from tests.scenarios.tls.test_key_backups import add_destination
 from tests.tls_clients import issue
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
+pytestmark = pytest.mark.extended
 
 
 @pytest.fixture

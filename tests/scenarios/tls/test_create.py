@@ -84,6 +84,7 @@ def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host,
     until(lambda: "etcdserver" in fetch(proxy["endpoint"], "/version", files))
 
 
+@pytest.mark.extended
 @pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name, line):
