@@ -11,6 +11,7 @@ import random
 import sys
 import tempfile
 import time
+from collections.abc import Iterable
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
@@ -89,6 +90,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
 def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[Result]:
     """Run the suites, and print their progress until all have ended."""
     began, waiting = time.monotonic(), list(suites)
+    interval = PROGRESS_SECONDS[tier]
     runs: dict[Suite, Future[Result]] = {}
 
     def start(suite: Suite) -> None:
@@ -96,6 +98,10 @@ def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[R
         runs[suite] = workers.submit(
             run_suite, suite, tier, folder / suite.name, reports
         )
+
+    def print_progress(running: Iterable[Suite]) -> None:
+        records = {s.name: read_record(record_file(reports, s)) for s in running}
+        print(progress(records, len(waiting), time.monotonic() - began), flush=True)
 
     with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
         if waiting[0].name == STATIC:
@@ -105,16 +111,8 @@ def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[R
         while (running := {s: r for s, r in runs.items() if not r.done()}) or waiting:
             if waiting and len(running) < MAX_PARALLEL:
                 start(choose_next(waiting, running))
-            elif not wait(
-                running.values(), PROGRESS_SECONDS[tier], FIRST_COMPLETED
-            ).done:
-                records = {
-                    s.name: read_record(record_file(reports, s)) for s in running
-                }
-                print(
-                    progress(records, len(waiting), time.monotonic() - began),
-                    flush=True,
-                )
+            elif not wait(running.values(), interval, FIRST_COMPLETED).done:
+                print_progress(running)
     return [runs[suite].result() for suite in suites]
 
 
