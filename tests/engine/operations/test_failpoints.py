@@ -35,16 +35,21 @@ def combinations():
     ]
 
 
-def is_fault_for_ci(case):
-    """Give each step kind one fault in turn, so that CI has every kind and fault."""
+def cases_for_ci():
+    """Give each step kind one fault in turn, and add the faults that none has got."""
     faults = list(product(failpoints.MODES, failpoints.BOUNDARIES))
-    turn = list(StepKind).index(case["kind"]) % len(faults)
-    first = next(
-        (mode, border)
-        for mode, border in faults[turn:] + faults[:turn]
-        if border in borders(case["kind"], mode)
-    )
-    return (case["mode"], case["border"]) == first
+    cases = []
+    for number, kind in enumerate(StepKind):
+        turn = number % len(faults)
+        cases += [
+            (kind, mode, border)
+            for mode, border in faults[turn:] + faults[:turn]
+            if border in borders(kind, mode)
+        ][:1]
+    for case in combinations():
+        if all(case[1:] != other[1:] for other in cases):
+            cases.append(case)
+    return [dict(zip(("kind", "mode", "border"), case, strict=True)) for case in cases]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -82,7 +87,7 @@ def make_runs(world, tmp_path, failpoint_helpers):
     failpoints._ARMED.clear()
 
 
-@pytest.mark.extended(unless=is_fault_for_ci)
+@pytest.mark.extended(unless=cases_for_ci())
 @pytest.mark.parametrize(("kind", "mode", "border"), combinations())
 def test_operation_recovers_from_the_fault(kind, mode, border, make_runs):
     make_runs(kind).go(border, mode)
