@@ -19,9 +19,6 @@ def pytest_generate_tests(metafunc):
 
 @pytest.fixture(scope="package")
 def opened(request):
-    """Run the current panel on each of a test file's `HOMES`, once for all files.
-
-    `test_home.py` compares the whole home with its recording, so it must come first.
-    """
+    """Run the current panel on each of a test file's `HOMES`, once for all files."""
     with open_home(request.param) as driven:
         yield driven

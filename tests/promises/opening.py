@@ -1,5 +1,6 @@
 """Unpacking of a recorded home and startup of the current panel on it."""
 
+import json
 import re
 import shutil
 import sqlite3
@@ -17,8 +18,11 @@ from tests.promises.home import (
     MOVED_PATH,
     WEBHOOK_PORT,
     TokenClient,
+    describe_home,
+    etcdctl,
     lock_home,
     panel_at,
+    rollouts,
     stop_members,
 )
 from tests.promises.stored import (
@@ -27,18 +31,32 @@ from tests.promises.stored import (
     read_recording,
     recordings,
 )
+from tests.scenarios.panels import is_healthy
 from tests.up.panels import Panel
 from tests.webhook_receiver import WebhookReceiver
 
 
 class OpenedHome(TokenClient):
-    """Client of a panel on a recorded home, with the receiver of its channel."""
+    """Client of a panel that has restarted the members of a recorded home."""
 
     def __init__(
         self, panel: Panel, recorded: dict[str, Any], receiver: WebhookReceiver
     ) -> None:
         super().__init__(panel, recorded["api_token"])
         self.recorded, self.receiver = recorded, receiver
+        for name, cluster in recorded["clusters"].items():
+            if not cluster["hands_off"]:
+                self.await_check(name, is_healthy)
+        # Tests share the home and change it, so they compare this with the recording.
+        self.found = describe_home(self) | {"shop": self._list_members("shop")}
+        if "rollouts" in recorded:
+            self.found["rollouts"] = rollouts(self)
+
+    def _list_members(self, name: str) -> dict[str, str]:
+        """Return the member IDs that etcd itself reports."""
+        endpoints = ",".join(self.recorded["clusters"][name]["endpoints"])
+        listed = json.loads(etcdctl(endpoints, "member", "list", "-w", "json"))
+        return {member["name"]: f"{member['ID']:x}" for member in listed["members"]}
 
 
 def homes_with(part: str) -> list[str]:

@@ -29,11 +29,12 @@ def database(tmp_path):
 
 
 def migrate(database):
+    """Apply the migration that dismisses failures, and those before it."""
     inherited = {k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")}
     home = {**OFFLINE, "ETCDPANEL_HOME": str(database.parent)}
     environment = {**inherited, **home, "DJANGO_SETTINGS_MODULE": "etcdpanel.settings"}
     subprocess.run(
-        [sys.executable, "manage.py", "migrate", "--verbosity=0"],
+        [sys.executable, "manage.py", "migrate", "clusters", "0007", "--skip-checks"],
         env=environment,
         cwd=ROOT,
         check=True,

@@ -1,15 +1,8 @@
 """A home from an earlier release opens intact, with its members, even after a move."""
 
-import json
-
 import pytest
 
-from tests.promises.home import (
-    RECORDED_PATH,
-    describe_home,
-    etcdctl,
-    instances,
-)
+from tests.promises.home import RECORDED_PATH, etcdctl, instances
 from tests.promises.opening import homes_with
 from tests.scenarios.data_loss import lose_process, may_be_replaced
 from tests.scenarios.panels import find_member_processes, is_healthy
@@ -24,17 +17,8 @@ def left(opened):
     return opened.recorded
 
 
-@pytest.fixture(scope="module")
-def repaired(opened, left):
-    """Wait until the panel has restarted all members that it may repair."""
-    for name, cluster in left["clusters"].items():
-        if not cluster["hands_off"]:
-            opened.await_check(name, is_healthy)
-    return opened
-
-
-def test_clusters_tokens_and_history_are_preserved(repaired, left):
-    today = describe_home(repaired)
+def test_clusters_tokens_and_history_are_preserved(opened, left):
+    today = opened.found
 
     assert today["clusters"] == left["clusters"]
     assert today["tokens"] == left["tokens"]
@@ -48,69 +32,66 @@ def test_clusters_tokens_and_history_are_preserved(repaired, left):
     assert lasting.items() <= today["operations"].items()
 
 
-def test_same_members_restart_with_their_data(repaired, left):
-    assert describe_home(repaired)["instances"] == left["instances"]
-    endpoints = ",".join(left["clusters"]["shop"]["endpoints"])
-    listed = json.loads(etcdctl(endpoints, "member", "list", "-w", "json"))["members"]
-    members = {member["name"]: f"{member['ID']:x}" for member in listed}
-    assert members == left["clusters"]["shop"]["members"]
+def test_same_members_restart_with_their_data(opened, left):
+    assert opened.found["instances"] == left["instances"]
+    assert opened.found["shop"] == left["clusters"]["shop"]["members"]
+    endpoints = ",".join(opened.get("/clusters/shop/")["endpoints"])
     for key, value in left["keys"].items():
         assert etcdctl(endpoints, "get", "--print-value-only", key) == f"{value}\n"
 
 
-def test_nothing_is_created_at_the_old_path(repaired):
+def test_nothing_is_created_at_the_old_path(opened):
     assert not RECORDED_PATH.exists()
     lines = [
-        " ".join(member.cmdline()) for member in find_member_processes(repaired.panel)
+        " ".join(member.cmdline()) for member in find_member_processes(opened.panel)
     ]
     assert lines
     assert not [line for line in lines if f"{RECORDED_PATH}/" in line]
 
 
-def test_members_keep_their_options(repaired, left):
-    running = [member.cmdline() for member in find_member_processes(repaired.panel)]
+def test_members_keep_their_options(opened, left):
+    running = [member.cmdline() for member in find_member_processes(opened.panel)]
     shop = [line for line in running if "--heartbeat-interval=150" in line]
     assert len(shop) == len(left["clusters"]["shop"]["members"])
 
 
-def test_cluster_with_paused_repair_is_left_alone(repaired):
+def test_cluster_with_paused_repair_is_left_alone(opened):
     """This holds even after the other clusters were repaired."""
-    assert repaired.await_check("watched")["verdict"]["state"] == "no_quorum"
+    assert opened.await_check("watched")["verdict"]["state"] == "no_quorum"
     lines = [
-        " ".join(member.cmdline()) for member in find_member_processes(repaired.panel)
+        " ".join(member.cmdline()) for member in find_member_processes(opened.panel)
     ]
     assert lines
     assert not [line for line in lines if "watched" in line]
 
 
-def test_member_that_loses_its_data_is_replaced(repaired, left):
-    """Runs late because it changes the home. No other member may be touched."""
-    shop, before = left["clusters"]["shop"], instances(repaired.panel)
-    lose_process(repaired.panel, "shop", "etcd2")
-    until(lambda: may_be_replaced(repaired, "shop", "etcd2"))
-    status, answer = repaired.ask("POST", "/clusters/shop/members/etcd2/replace/")
+def test_member_that_loses_its_data_is_replaced(opened, left):
+    """No other member may be touched."""
+    before = instances(opened.panel)
+    lost, *_ = opened.started("shop")
+    name = lost["name"]
+    lose_process(opened.panel, "shop", name)
+    until(lambda: may_be_replaced(opened, "shop", name))
+    status, answer = opened.ask("POST", f"/clusters/shop/members/{name}/replace/")
     assert status == 202, answer
-    repaired.succeeded(answer["operation"])
-    repaired.await_check("shop", is_healthy)
-    today = instances(repaired.panel)
-    changed = {name for name in today if today[name] != before.get(name)}
-    assert changed == {"shop-etcd2"}
-    members = {row["name"]: row["id"] for row in repaired.members("shop")}
-    assert members["etcd2"] != shop["members"]["etcd2"]
-    endpoint = next(
-        r["endpoint"] for r in repaired.members("shop") if r["name"] == "etcd2"
-    )
+    opened.succeeded(answer["operation"])
+    opened.await_check("shop", is_healthy)
+    today = instances(opened.panel)
+    assert {one for one in today if today[one] != before.get(one)} == {f"shop-{name}"}
+    (new,) = (row for row in opened.members("shop") if row["name"] == name)
+    assert new["id"] != lost["id"]
     for key, value in left["keys"].items():
-        assert etcdctl(endpoint, "get", "--print-value-only", key) == f"{value}\n"
+        assert (
+            etcdctl(new["endpoint"], "get", "--print-value-only", key) == f"{value}\n"
+        )
 
 
-def test_recorded_cluster_grows_and_shrinks(repaired, left):
-    """Runs last because it changes the cluster's members."""
+def test_recorded_cluster_grows_and_shrinks(opened, left):
     for size in (5, 3):
-        status, answer = repaired.ask("POST", "/clusters/shop/resize/", {"size": size})
+        status, answer = opened.ask("POST", "/clusters/shop/resize/", {"size": size})
         assert status == 202, answer
-        repaired.succeeded(answer["operation"])
-        repaired.await_check("shop", is_healthy)
-    endpoint = repaired.members("shop")[0]["endpoint"]
+        opened.succeeded(answer["operation"])
+        opened.await_check("shop", is_healthy)
+    endpoint = opened.members("shop")[0]["endpoint"]
     for key, value in left["keys"].items():
         assert etcdctl(endpoint, "get", "--print-value-only", key) == f"{value}\n"

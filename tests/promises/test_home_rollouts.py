@@ -19,7 +19,7 @@ def stored(opened):
 
 
 def test_the_finished_rollout_is_preserved(opened, stored):
-    assert rollouts(opened)["succeeded"] == stored["listed"]["succeeded"]
+    assert opened.found["rollouts"]["succeeded"] == stored["listed"]["succeeded"]
 
 
 def test_the_paused_rollout_resumes_without_repeating_a_change(opened, stored):
