@@ -1,4 +1,8 @@
-"""The discovery test helpers behave as other tests expect."""
+"""The discovery test helpers behave as other tests expect.
+
+The `extended` tests form clusters by hand. In CI, the scenarios of the bootstrap modes
+use the same helpers.
+"""
 
 import json
 import urllib.error
@@ -69,7 +73,7 @@ def names_of(members):
     return sorted(value.partition("=")[0] for value in members.values())
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_members_form_a_cluster_through_a_v2_store(line):
     with v2_store() as store:
@@ -80,6 +84,7 @@ def test_members_form_a_cluster_through_a_v2_store(line):
             members.await_listed(3)
 
 
+@pytest.mark.extended
 def test_a_v2_store_of_3_4_serves_as_well():
     with v2_store("3.4") as store:
         url = f"--discovery={store.discovery_url(store.new_token(2))}"
@@ -87,6 +92,7 @@ def test_a_v2_store_of_3_4_serves_as_well():
             members.await_listed(2)
 
 
+@pytest.mark.extended
 def test_members_form_a_cluster_through_the_public_service():
     with v2_store() as store, public_service(store) as service:
         url = service.new(3)
@@ -96,7 +102,7 @@ def test_members_form_a_cluster_through_the_public_service():
             assert names_of(registered) == ["hand1", "hand2", "hand3"]
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_members_form_a_cluster_through_a_v3_store_with_tls_and_users(line):
     with v3_store(tls=True, auth=("ann", "secret of ann")) as store:
@@ -120,6 +126,7 @@ def test_mutual_tls_store_rejects_plain_clients():
             urllib.request.urlopen(f"{store.url}/health", timeout=60)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("make", "line"), [(v2_store, "3.5"), (v3_store, "3.6")])
 def test_a_store_keeps_its_tokens_when_it_starts_again(make, line):
     with make(line) as store:
@@ -195,6 +202,7 @@ def test_name_server_fails_as_configured():
             query_dns(server, DOMAIN, seconds=0.3)
 
 
+@pytest.mark.extended
 def test_processes_form_a_cluster_with_a_private_resolver():
     before = Path("/etc/resolv.conf").read_text()
     with (
@@ -221,6 +229,7 @@ def test_processes_form_a_cluster_with_a_private_resolver():
     assert Path("tests/discovery_services").is_dir()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("which", ENGINES)
 def test_containers_reach_services_at_the_network_gateway(
     which,
@@ -240,6 +249,7 @@ def test_containers_reach_services_at_the_network_gateway(
         assert names_of(store.registrations(url.rpartition("/")[2])) == ["alone"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("which", "server"), [("old", "own"), ("new", "dnsmasq")])
 def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server):
     with bridge(which) as network:
@@ -267,6 +277,7 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
             network.clear()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("which", ENGINES)
 def test_the_image_of_coredns_is_shaped_like_the_official_one(which):
     """Its binary does not run without the capability set on the file."""

@@ -34,7 +34,7 @@ RESPONSE_SECONDS = 120
 NEW_TOKEN = ("create_token", "--user", "admin", "--name", "tests")
 OPERATION_SECONDS = 300.0
 # A request for progress costs the panel as much as a step; a query costs nothing.
-PROGRESS_SECONDS = 3.0
+PROGRESS_SECONDS = 10.0
 SPARE_PORTS = 4
 CLUSTER_FACTS = (
     "SELECT facts FROM clusters_observation JOIN clusters_cluster"

@@ -34,10 +34,12 @@ def run(*command):
     )
 
 
-def test_database_is_migrated_again_after_a_downgrade(home):
+@pytest.mark.extended(unless={"migration": "0058"})
+@pytest.mark.parametrize("migration", ["0017", "0058"])
+def test_database_is_migrated_again_after_a_downgrade(home, migration):
     assert database_is_ready(home)
 
-    run("manage.py", "migrate", "clusters", "0017")
+    run("manage.py", "migrate", "clusters", migration)
     assert not database_is_ready(home)
 
     run("-m", "etcdpanel.up.prepare", "database")

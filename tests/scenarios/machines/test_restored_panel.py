@@ -8,7 +8,7 @@ import pytest
 from tests import continuous_writer
 from tests.machines.private import start_machines
 from tests.ports import free_port
-from tests.prepared import TOKEN
+from tests.prepared import TOKEN, put_tables
 from tests.scenarios.alerts.on_call import change_rule, receiving_alerts
 from tests.scenarios.machines.observing import wait_for
 from tests.scenarios.machines.site import Site, find_missing_keys
@@ -47,6 +47,8 @@ def restore(original, tmp_path, tmp_path_factory):
         home = tmp_path_factory.mktemp("panel") / "var"
         site.panel = Panel(home, free_port(), **environment)
         stack.callback(site.stop)
+        site.panel.home.create()
+        put_tables(site.panel.home.database)  # empty; saves the migrations
         arguments = ("restore-panel", *map(str, source), *flags)
         done = site.panel.command(*arguments, module="etcdpanel")
         assert done.returncode == 0, done.stdout + done.stderr
