@@ -1,4 +1,4 @@
-"""Lifecycle of one panel; the tests run in order and share its state."""
+"""Lifecycle of one panel, which the tests share."""
 
 import itertools
 import os
@@ -8,17 +8,27 @@ import stat
 import threading
 
 import psutil
+import pytest
 
 from etcdpanel.up.listener import EXIT_PORT_TAKEN
 from etcdpanel.up.lock import EXIT_ALREADY_RUNNING
 from tests.up.panels import alive, until
 
 
-def test_the_first_start_prints_an_address_and_a_password(panel):
-    panel.start()
+@pytest.fixture(scope="module")
+def first_output(panel):
+    return panel.start().output
 
-    assert f"http://127.0.0.1:{panel.port}" in panel.output
-    assert re.search(r"login  admin / \S{20}  \(shown only now\)", panel.output)
+
+@pytest.fixture(autouse=True)
+def _running(panel, first_output):
+    if panel.process.poll() is not None:
+        panel.start()
+
+
+def test_the_first_start_prints_an_address_and_a_password(panel, first_output):
+    assert f"http://127.0.0.1:{panel.port}" in first_output
+    assert re.search(r"login  admin / \S{20}  \(shown only now\)", first_output)
     assert panel.ask("/healthz")[0] == 200
 
 
@@ -120,9 +130,6 @@ def test_next_start_stops_the_children_of_a_killed_supervisor(panel):
     assert not any(alive(pid) for pid in left.values())
     assert not set(left.values()) & set(panel.pids().values())
     assert "Stopping what a killed panel left running: broker" in panel.output
-
-
-def test_the_password_is_printed_once(panel):
     assert "login  as before" in panel.output
     assert "shown only now" not in panel.output
 
