@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta
+from functools import cache
 from typing import Any
 
 from django import template
@@ -49,6 +50,7 @@ _NAV_SECTIONS = {
 
 
 @register.simple_tag
+@cache  # a page has dozens, and `static` is slow
 def icon(name: str) -> SafeString:
     """Render a decorative icon from the sprite; adjacent text gives its meaning."""
     sprite = static("clusters/icons.svg")
