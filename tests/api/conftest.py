@@ -1,6 +1,7 @@
 """API fixtures: a user with a token, a usable host and clusters on it."""
 
 import json
+from functools import partial
 from http import HTTPStatus
 
 import pytest
@@ -85,13 +86,13 @@ def usable_host(name, **facts):
     return host
 
 
+def request_cluster(user, name="a", **wanted):
+    request = ClusterRequest(name=name, hosts=("local",), **wanted)
+    actor = actions.Actor(user=user, via=Via.REST)
+    return OperationLog(actions.create_cluster(actor, request))
+
+
 @pytest.fixture
 def create(host, user):
     """Return a function that requests a cluster; no worker runs the operation."""
-
-    def write(name="a", **wanted):
-        request = ClusterRequest(name=name, hosts=("local",), **wanted)
-        actor = actions.Actor(user=user, via=Via.REST)
-        return OperationLog(actions.create_cluster(actor, request))
-
-    return write
+    return partial(request_cluster, user)

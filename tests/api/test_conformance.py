@@ -1,14 +1,19 @@
 """Schemathesis tests: every response conforms to the OpenAPI schema."""
 
+from types import SimpleNamespace
+
 import pytest
 import schemathesis
+from django.contrib.auth.models import User
 from django.core.signals import request_finished, request_started
 from django.core.wsgi import get_wsgi_application
-from django.db import close_old_connections
+from django.db import close_old_connections, transaction
+from django.db.models.functions import Now
 from hypothesis import HealthCheck, Phase, settings
 from schemathesis.checks import not_a_server_error
 from schemathesis.specs.openapi import checks
 
+from clusters import actions
 from clusters.actions import authentication, credentials
 from clusters.actions.discovery import tokens
 from clusters.api import throttles
@@ -17,11 +22,13 @@ from clusters.models import (
     Check,
     Cluster,
     DiscoveryToken,
+    Observation,
     Place,
     Rollout,
     Snapshot,
     Store,
 )
+from tests.api.conftest import PASSWORD, request_cluster, usable_host
 from tests.manifests import manifest
 from tests.stored_alerts import store_alert, store_silence
 from tests.stored_channels import store_channel
@@ -64,12 +71,33 @@ unauthenticated_settings = settings(
 )
 
 
+@pytest.fixture(scope="module", autouse=True)
+def stored(django_db_setup, django_db_blocker):
+    """Store the rows once, in a transaction around those of the module's tests."""
+    with django_db_blocker.unblock(), transaction.atomic():
+        user = User.objects.create_user("ann", password=PASSWORD)
+        token = actions.create_token("ann", "test")
+        yield SimpleNamespace(token=token, known=store_objects(user))
+        transaction.set_rollback(True)
+
+
 @pytest.fixture
-def known(create, monkeypatch):
-    """Create an object for every path parameter; return the parameter values."""
+def token(stored, db):
+    return stored.token
+
+
+@pytest.fixture
+def known(stored, db, monkeypatch):
     for waiting in (tokens, credentials, authentication):  # no worker runs
         monkeypatch.setattr(waiting, "MAX_WAIT_SECONDS", 0.0)
-    log = create("shop").end("failed")
+    Observation.objects.update(seen_at=Now())  # the host's check is never stale
+    return stored.known
+
+
+def store_objects(user):
+    """Create an object for every path parameter; return the parameter values."""
+    usable_host("local")
+    log = request_cluster(user, "shop").end("failed")
     check = Check.objects.create(spec={})
     # A managed store with the same name as the cluster.
     store = Store.objects.create(
