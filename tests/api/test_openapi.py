@@ -1,9 +1,12 @@
 """The OpenAPI schema and API docs are valid, complete and accurate."""
 
 import dataclasses
+import json
 import re
+from importlib.resources import files
 from pathlib import Path
 
+import jsonschema_rs
 import pytest
 from django.core.management import call_command
 from django.test import Client
@@ -41,11 +44,15 @@ DOCS = Path(__file__).parents[2] / "docs/reference/api.md"
 
 
 def test_schema_is_valid(tmp_path):
-    file = tmp_path / "openapi.yml"
+    """`--validate` uses the same specification, with a validator that takes seconds."""
+    file = tmp_path / "openapi.json"
+    specification = files("drf_spectacular.validation") / "openapi_3_1_schema.json"
 
-    call_command("spectacular", "--validate", "--fail-on-warn", file=str(file))
+    call_command("spectacular", "--fail-on-warn", format="openapi-json", file=str(file))
 
-    assert file.read_text().startswith("openapi: 3.1.0")
+    schema = json.loads(file.read_bytes())
+    assert schema["openapi"] == "3.1.0"
+    jsonschema_rs.validate(json.loads(specification.read_bytes()), schema)
 
 
 def test_every_url_is_in_the_schema():
