@@ -15,10 +15,12 @@ from clusters.models import Cluster, DiscoveryToken, Store
 from tests.api.conftest import PASSWORD
 from tests.api.test_errors import assert_problem
 from tests.engine.conftest import (  # noqa: F401 (fixtures)
+    arrange,
     create_store,
     finish,
     host,
     shared_world,
+    state_cache,
     world,
 )
 
@@ -27,9 +29,18 @@ URL = re.compile(r"http://[a-z0-9.]+:\d+/v2/keys/_etcd/registry/[0-9a-f]{32}")
 
 
 @pytest.fixture
-def store(create_store):  # noqa: F811 (the fixture)
-    """Create a running store on the fake host."""
-    return create_store("meet")
+def store(arrange, create_store, settings, tmp_path):  # noqa: F811 (the fixtures)
+    """Replace all rows with those of a running store on the fake host."""
+    settings.PANEL_HOME = tmp_path
+    arrange("store", create_store)
+    return Store.objects.get()
+
+
+@pytest.fixture(autouse=True)
+def _store_first(request):
+    """Keep `store` from replacing the rows of other fixtures."""
+    if "store" in request.fixturenames:
+        request.getfixturevalue("store")
 
 
 @pytest.fixture
