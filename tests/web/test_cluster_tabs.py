@@ -80,13 +80,15 @@ def test_a_live_update_replaces_the_whole_tab(visitor, cluster, path):
     assert elements(visitor.get(path, part="live").root) == elements(live) + in_header
 
 
-@pytest.mark.parametrize("path", [TABS[name] for name in TABS if name != "Logs"])
-def test_a_viewer_is_offered_only_what_a_viewer_may_open(visitor, cluster, ann, path):
+def test_a_viewer_is_offered_only_what_a_viewer_may_open(visitor, cluster, ann):
     record_restore(cluster)
     Restriction.objects.create(user=ann)
-    page = visitor.get(path).root.id("cluster")
-    assert not page.all("form")
-    for link in set(links(page)):
+    offered = set()
+    for path in (TABS[name] for name in TABS if name != "Logs"):
+        page = visitor.get(path).root.id("cluster")
+        assert not page.all("form"), path
+        offered.update(links(page))
+    for link in offered:
         assert visitor.get(link).status == 200, link
 
 

@@ -4,14 +4,19 @@ import re
 from pathlib import Path
 
 import pytest
+from django.contrib.auth.models import User
 from django.contrib.staticfiles import finders
+from django.db import transaction
+from django.utils import translation
 
 from clusters.core.text import say
 from clusters.web.clusters.tabs import TABS
 from tests import builders
 from tests.web import discovery_builders
+from tests.web.conftest import Visitor
 from tests.web.operations.test_operation_pages import log, step
 
+pytestmark = pytest.mark.django_db
 ROOT = Path(__file__).parents[2]
 TEMPLATES = ROOT / "templates"
 STATIC = ROOT / "clusters/static/clusters"
@@ -23,8 +28,23 @@ PANEL_TEMPLATES = [
 
 
 @pytest.fixture
-def addresses(docker):
+def addresses(db):
+    return store_samples()
+
+
+@pytest.fixture(scope="module")
+def pages(django_db_setup, django_db_blocker):
+    """The tree of each kind of page, by URL."""
+    with django_db_blocker.unblock(), transaction.atomic(), translation.override("en"):
+        visitor = Visitor(User.objects.create_user("ann"))
+        roots = {address: visitor.get(address).root for address in store_samples()}
+        transaction.set_rollback(True)
+    return roots
+
+
+def store_samples():
     """Create sample data and return one URL per kind of page."""
+    builders.host_row()
     builders.cluster_row("demo", options={"pre_vote": True})
     running = builders.operation_row("demo")
     step(running, "pull_image", "3.7.4", "running", progress={"current": 1, "total": 2})
@@ -67,9 +87,9 @@ def addresses(docker):
     ]
 
 
-def test_no_inline_scripts_or_styles(visitor, addresses):
-    for address in addresses:
-        for element in visitor.get(address).root.walk():
+def test_no_inline_scripts_or_styles(pages):
+    for address, root in pages.items():
+        for element in root.walk():
             assert element.tag != "style", address
             assert not element.has("style"), (address, element.attributes)
             assert not [name for name in element.attributes if name.startswith("on")]
@@ -80,24 +100,23 @@ def test_no_inline_scripts_or_styles(visitor, addresses):
                 assert not element.get(name).startswith(("javascript:", "data:", "//"))
 
 
-def test_no_external_resources(visitor, addresses):
-    for address in addresses:
-        for element in visitor.get(address).root.walk():
+def test_no_external_resources(pages):
+    for root in pages.values():
+        for element in root.walk():
             if element.tag in {"script", "link", "img", "use"}:
                 assert (element.get("href") or element.get("src")).startswith(
                     "/static/"
                 )
 
 
-def test_ids_are_unique(visitor, addresses):
-    for address in addresses:
-        ids = [e["id"] for e in visitor.get(address).root.walk() if e.has("id")]
+def test_ids_are_unique(pages):
+    for address, root in pages.items():
+        ids = [e["id"] for e in root.walk() if e.has("id")]
         assert len(ids) == len(set(ids)), address
 
 
-def test_every_field_has_a_label_and_every_description_exists(visitor, addresses):
-    for address in addresses:
-        root = visitor.get(address).root
+def test_every_field_has_a_label_and_every_description_exists(pages):
+    for address, root in pages.items():
         labelled = {label.get("for") for label in root.all("label")}
         ids = {element.get("id") for element in root.walk()}
         for field in root.walk():
@@ -113,9 +132,8 @@ def test_every_field_has_a_label_and_every_description_exists(visitor, addresses
             assert set(described) <= ids, (address, described)
 
 
-def test_every_page_has_one_heading_one_main_and_a_skip_link(visitor, addresses):
-    for address in addresses:
-        root = visitor.get(address).root
+def test_every_page_has_one_heading_one_main_and_a_skip_link(pages):
+    for address, root in pages.items():
         assert len(root.all("h1")) == 1, address
         assert root.one("main")["id"] == "main"
         assert root.one("a", cls="skip")["href"] == "#main"
@@ -123,9 +141,9 @@ def test_every_page_has_one_heading_one_main_and_a_skip_link(visitor, addresses)
         assert root.one("title").text.endswith("· etcdpanel")
 
 
-def test_every_button_has_text(visitor, addresses):
-    for address in addresses:
-        for button in visitor.get(address).root.all("button"):
+def test_every_button_has_text(pages):
+    for address, root in pages.items():
+        for button in root.all("button"):
             assert button.text, (address, button.attributes)
             assert button.get("type") in {"submit", "button"}
 
