@@ -233,8 +233,8 @@ def cluster_row(name="a", *, host=None, members=3, first_port=20_000, **columns)
             **columns,
         }
     )
-    for number in range(members):
-        member = Member.objects.create(
+    rows = Member.objects.bulk_create(
+        Member(
             cluster=cluster,
             name=f"etcd{number + 1}",
             ordinal=number,
@@ -242,8 +242,13 @@ def cluster_row(name="a", *, host=None, members=3, first_port=20_000, **columns)
             client_port=first_port + number,
             peer_port=first_port + 10 + number,
         )
-        for port in (member.client_port, member.peer_port):
-            PortLease.objects.create(host=host, port=port, member=member)
+        for number in range(members)
+    )
+    PortLease.objects.bulk_create(
+        PortLease(host=host, port=port, member=member)
+        for member in rows
+        for port in (member.client_port, member.peer_port)
+    )
     return cluster
 
 

@@ -7,6 +7,7 @@ from django.apps import apps
 from django.contrib import admin
 from django.contrib.admin.utils import quote
 from django.contrib.auth.models import Group, Permission, User
+from django.db import connection
 from django.test import RequestFactory
 from django.urls import reverse
 
@@ -44,10 +45,16 @@ def url(model, what, *args):
 
 
 def dump_rows():
+    """Read without the ORM, which would cost more than the requests."""
     models = [model for model in apps.get_models() if model._meta.managed]
     kept = [model for model in models if model._meta.app_label in {"auth", "clusters"}]
     kept.remove(apps.get_model("clusters.AuditEntry"))  # it records each refusal
-    return {model: list(model.objects.order_by("pk").values()) for model in kept}
+    rows = {}
+    with connection.cursor() as cursor:
+        for meta in (model._meta for model in kept):
+            cursor.execute(f"SELECT * FROM {meta.db_table} ORDER BY {meta.pk.column}")
+            rows[meta.label] = cursor.fetchall()
+    return rows
 
 
 @pytest.mark.parametrize("model", ADMIN_MODELS, ids=lambda model: model.__name__)
