@@ -216,14 +216,10 @@ def test_an_empty_panel_has_one_empty_page(db):
 # Query counts
 
 
-@pytest.mark.parametrize(
-    ("sort", "most"), [("state", 9), ("version", 10), ("host", 9), ("backup", 9)]
-)
-def test_query_count_is_constant(
-    docker, observe, django_assert_max_num_queries, sort, most
-):
+def test_query_count_is_constant(docker, observe, django_assert_max_num_queries):
     for number in range(60):
         cluster_row(f"c{number}", first_port=2000 + 20 * number)
         observe(f"c{number}", serving=number % 4)
-    with django_assert_max_num_queries(most):
-        assert len(queries.overview(sort=sort, search="c").rows) == 50
+    for sort, most in {"state": 9, "version": 10, "host": 9, "backup": 9}.items():
+        with django_assert_max_num_queries(most, info=f"sorted by {sort}"):
+            assert len(queries.overview(sort=sort, search="c").rows) == 50
