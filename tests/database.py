@@ -1,10 +1,13 @@
 """Test database fixtures that skip Django's slow repeated setup."""
 
+from contextlib import ExitStack
+
 import pytest
 from django.contrib.auth.models import Permission
 from django.contrib.contenttypes.models import ContentType
 from django.core.management.commands import flush
 from django.db import connection, transaction
+from django.test import TransactionTestCase
 
 from tests.prepared import put_tables
 
@@ -21,12 +24,15 @@ def django_db_keepdb(django_db_keepdb, django_db_modify_db_settings):
 
 @pytest.fixture(scope="session")
 def django_db_setup(django_db_setup, django_db_blocker):
-    """Restore content types and permissions from memory after each flush.
+    """Empty the tables after a transactional test more cheaply than `flush` does.
 
-    Transactional tests empty the tables, and regenerating these rows takes longer than
-    many tests.
+    It regenerates content types and permissions, which takes longer than many tests,
+    and on PostgreSQL its TRUNCATE creates new files for each table and index.
     """
     with django_db_blocker.unblock():
+        names = connection.introspection.django_table_names(
+            only_existing=True, include_views=False
+        )
         tables = [_read_table(model) for model in (ContentType, Permission)]
 
     def put_back(*_):
@@ -34,9 +40,29 @@ def django_db_setup(django_db_setup, django_db_blocker):
             for insert, rows in tables:
                 cursor.executemany(insert, rows)
 
-    with pytest.MonkeyPatch.context() as patch:
+    def empty_tables(_test):
+        with transaction.atomic(), connection.cursor() as cursor:
+            for name in names:
+                cursor.execute(f"DELETE FROM {name}")
+            put_back()
+
+    with pytest.MonkeyPatch.context() as patch, ExitStack() as stack:
         patch.setattr(flush, "emit_post_migrate_signal", put_back)
+        patch.setattr(TransactionTestCase, "_fixture_teardown", empty_tables)
+        if connection.vendor == "sqlite":
+            with django_db_blocker.unblock():
+                stack.callback(_keep_statements_prepared().close)
         yield
+
+
+def _keep_statements_prepared():
+    """Return an open connection, which makes the pool keep the others between tests."""
+    options = connection.settings_dict["OPTIONS"] | {"cached_statements": 2000}
+    connection.settings_dict["OPTIONS"] = options
+    connection.close()
+    keeper = connection.copy()
+    keeper.connect()
+    return keeper
 
 
 def _read_table(model):

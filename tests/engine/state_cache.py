@@ -1,6 +1,7 @@
 """Cache of initial test states, each built once and restored for later tests."""
 
 import sqlite3
+from contextlib import closing
 
 from django.db import connection, transaction
 
@@ -36,19 +37,31 @@ class StateCache:
 
 
 class SqliteBackup:
-    """Copy of all rows in a separate in-memory SQLite database."""
+    """Copy of all rows.
+
+    SQLite's own backup would make each connection parse the schema and prepare its
+    statements again.
+    """
 
     def __init__(self):
-        connection.ensure_connection()
-        self._kept = sqlite3.connect(":memory:", check_same_thread=False)
-        connection.connection.backup(self._kept)
+        # Unlike Django's connection, this one returns values as they are stored.
+        with closing(sqlite3.connect(connection.settings_dict["NAME"])) as database:
+            database.execute("BEGIN")
+            # Inserts change sqlite_sequence, so it comes last.
+            tables = [*connection.introspection.table_names(), "sqlite_sequence"]
+            self._kept = {
+                table: [*database.execute(f"SELECT * FROM {table} ORDER BY rowid")]
+                for table in tables
+            }
 
     def put_back(self):
-        connection.ensure_connection()
-        self._kept.backup(connection.connection)
-
-    def __del__(self):
-        self._kept.close()
+        with transaction.atomic():
+            for table, rows in self._kept.items():
+                connection.connection.execute(f"DELETE FROM {table}")
+                if rows:
+                    marks = ", ".join("?" * len(rows[0]))
+                    insert = f"INSERT INTO {table} VALUES ({marks})"
+                    connection.connection.executemany(insert, rows)
 
 
 class PostgresBackup:
@@ -67,7 +80,8 @@ class PostgresBackup:
         with transaction.atomic(), connection.cursor() as cursor:
             # Disable foreign key checks, so that table order does not matter.
             cursor.execute("SET LOCAL session_replication_role = replica")
-            cursor.execute(f"TRUNCATE {', '.join(self._kept)}")
+            cursor.execute("; ".join(f"DELETE FROM {table}" for table in self._kept))
             for table, rows in self._kept.items():
-                with cursor.copy(f"COPY {table} FROM STDIN") as copy:
-                    copy.write(rows)
+                if rows:
+                    with cursor.copy(f"COPY {table} FROM STDIN") as copy:
+                        copy.write(rows)
