@@ -2,7 +2,6 @@
 
 import json
 import socketserver
-import threading
 from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
@@ -45,21 +44,18 @@ class Server(socketserver.ThreadingUnixStreamServer):
 
 
 class Handler(socketserver.StreamRequestHandler):
-    """Handler for one call."""
+    """Handler for the calls on one connection, which ends if an answer is lost."""
 
     server: Server
 
     def handle(self) -> None:
-        line = self.rfile.readline()
-        if not line:
-            return
-        call = json.loads(line)
         # The caller may have been killed while waiting; the call still takes effect.
         with suppress(LostResponseError, BrokenPipeError, ConnectionResetError):
-            try:
-                self._answer({"ok": self._reply(call)})
-            except FakeEngineError as error:
-                self._answer({"no": str(error), "code": error.code})
+            for line in self.rfile:
+                try:
+                    self._answer({"ok": self._reply(json.loads(line))})
+                except FakeEngineError as error:
+                    self._answer({"no": str(error), "code": error.code})
 
     def _reply(self, call: dict[str, Any]) -> Any:
         verb, args = call["verb"], call["args"]
@@ -78,23 +74,8 @@ class Handler(socketserver.StreamRequestHandler):
         self.wfile.write(json.dumps(answer).encode() + b"\n")
 
 
-def _accept_calls(server: Server, spares: threading.Semaphore) -> None:
-    """Answer calls forever; starting a thread for each costs more than its answer.
-
-    `spares` counts the accepting threads beyond one. A call may hang, so the last
-    accepting thread starts another before it answers.
-    """
-    while True:
-        request, address = server.get_request()
-        if not spares.acquire(blocking=False):
-            arguments = (server, spares)
-            threading.Thread(target=_accept_calls, args=arguments, daemon=True).start()
-        server.process_request_thread(request, address)
-        spares.release()
-
-
 def serve(path: Path) -> None:
     draft = path.with_name(f"{path.name}.new")
     with Server(draft) as server:
         draft.rename(path)  # appears only once it is listening
-        _accept_calls(server, threading.Semaphore(0))
+        server.serve_forever(poll_interval=3600)
