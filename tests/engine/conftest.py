@@ -60,9 +60,10 @@ def world(shared_world, settings, monkeypatch):
 
 
 @pytest.fixture
-def host(world, transactional_db):
+def host(world, transactional_db, request):
     host = Host.objects.create(name="world", kind="memory")
-    full_check.observe_host(host)
+    if "arrange" not in request.fixturenames:  # which replaces and checks it
+        full_check.observe_host(host)
     return host
 
 
@@ -158,7 +159,11 @@ def arrange(state_cache, host, settings):
     """Return a function that replaces all state with the cached result of `make`."""
 
     def ask(name, make):
-        state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
+        def check_and_make():
+            full_check.observe_host(host)
+            make()
+
+        state_cache.begin(name, check_and_make, Path(settings.PANEL_HOME) / "snapshots")
         host.pk = Host.objects.get(name=host.name).pk
         host.refresh_from_db()
         full_check.observe_host(host)
@@ -170,14 +175,23 @@ def arrange(state_cache, host, settings):
 def form(arrange, create, finish):
     """Return a function that provides a running, just observed cluster.
 
-    By default it is named `a` and has three members.
+    By default it is named `a` and has three members. `history` names the kinds of
+    operation that it has been through.
     """
 
-    def ask(**wanted):
-        def make():
-            assert finish(create(**wanted)).state == "succeeded"
+    def ask(*history, **wanted):
+        def request():
+            if not history:
+                return create(**wanted)
+            ask(*history[:-1], **wanted)
+            if history[-1] == "snapshot":
+                return actions.take_snapshot(ACTOR, "a")
+            return actions.change_members(ACTOR, "a", ChangeRequest(kind=history[-1]))
 
-        arrange(f"formed {wanted}", make)
+        def make():
+            assert finish(request()).state == "succeeded"
+
+        arrange(f"formed {history} {wanted}", make)
         cluster = Cluster.objects.get(name="a")
         full_check.observe_cluster(cluster)
         return cluster

@@ -7,6 +7,7 @@ were made and how often.
 
 import os
 import re
+import shutil
 import signal
 import threading
 from collections import Counter, defaultdict
@@ -90,16 +91,6 @@ CHANGE_BY_STEP = {
     StepKind.COMMIT_MOVE: "move",
     StepKind.COMMIT_TLS: "finish_rotation",
     StepKind.INSTALL_TLS: "finish_rotation",
-}
-# These leave snapshot files on disk, which the state cache does not restore.
-CHANGES_WITH_FILES = {
-    "snapshot",
-    "prove",
-    "recover",
-    "restore",
-    "undo",
-    "upgrade",
-    "downgrade",
 }
 REMOVAL_STEPS = {
     StepKind.REMOVE_MEMBER,
@@ -289,10 +280,8 @@ class FailpointRuns:
 
     def begin(self):
         """Return a pending operation that contains a step of this kind."""
-        if CHANGE_BY_STEP.get(self.kind) in CHANGES_WITH_FILES:
-            self._begin()
-        else:
-            self.arrange(f"waits {self.course}", self._begin)
+        shutil.rmtree(self.folder / "snapshots", ignore_errors=True)  # of a prior run
+        self.arrange(f"waits {self.course}", self._begin)
         return Operation.objects.latest("created_at")
 
     def _begin(self):

@@ -53,19 +53,27 @@ class Interrupted(BaseException):
 def begin(arrange, world, finish, monkeypatch, saving_works):
     """Return a function that provides a site whose cluster has a history."""
 
-    def make(size, version):
+    def make(size, version, has_snapshot):
+        if has_snapshot:
+            restore(size, version, has_snapshot=False)
+            assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+            return
         hosts = add_machines(world, ("",) * (size + 1))
         wanted = {"size": size, "version": version, "tls": True}
         assert finish(create_on_machines("a", hosts[:size], **wanted)).is_over
         get_user_model().objects.create_superuser("ann")
 
-    def ask(size=3, version=OLD):
-        cache.clear()
+    def restore(size, version, has_snapshot):
         for release in (OLD, NEW, "3.4.45"):
             world.offer_image(f"quay.io/coreos/etcd:v{release}")
-        arrange(f"incidents {size} {version}", lambda: make(size, version))
+        state = (size, version, has_snapshot)
+        arrange(f"incidents {state}", lambda: make(*state))
         add_machines(world, ("",) * (size + 1))
         sweep.check_clusters()
+
+    def ask(size=3, version=OLD, *, has_snapshot=False):
+        cache.clear()
+        restore(size, version, has_snapshot)
         site = FakeSite(world, ApiClient(actions.create_token("ann", "t")), monkeypatch)
         monkeypatch.setattr(
             "clusters.engine.operations.step_runner.MAX_SLICE_SECONDS", 0.01
@@ -75,19 +83,26 @@ def begin(arrange, world, finish, monkeypatch, saving_works):
     return ask
 
 
-def prepare(site, finish, *names):
-    """Give the cluster the history that these incidents need."""
-    changes = [lambda: actions.take_snapshot(ACTOR, "a")]
-    if "old panel database" in names:
-        changes[:0] = (
+@pytest.fixture
+def prepare(begin, finish):
+    """Return a function that provides a site for these incidents, and its revision."""
+
+    def ask(*names):
+        needs_changes = "old panel database" in names
+        site = begin(has_snapshot=not needs_changes)
+        changes = (
             lambda: site.request_change("configure", options={"snapshot_count": 5000}),
             lambda: site.request_change("replace_ca", accept=["breaks_quorum"]),
+            lambda: actions.take_snapshot(ACTOR, "a"),
         )
-    for change in changes:
-        assert finish(change()).state == "succeeded"
-        sweep.check_clusters()
-    spec = Cluster.objects.get().to_spec()
-    return max(site.world.write(spec.endpoint(member)) for member in spec.members)
+        for change in changes if needs_changes else ():
+            assert finish(change()).state == "succeeded"
+            sweep.check_clusters()
+        spec = Cluster.objects.get().to_spec()
+        endpoints = map(spec.endpoint, spec.members)
+        return site, max(map(site.world.write, endpoints))
+
+    return ask
 
 
 def assert_kept(site, revision):
@@ -98,9 +113,9 @@ def assert_kept(site, revision):
 
 
 @pytest.mark.parametrize("name", INCIDENTS)
-def test_the_advice_is_the_mildest_cure(begin, finish, name):
-    site, incident = begin(), INCIDENTS[name]
-    revision = prepare(site, finish, name)
+def test_the_advice_is_the_mildest_cure(prepare, name):
+    site, revision = prepare(name)
+    incident = INCIDENTS[name]
     incident.inflict(site)
     assert incident.is_cured_by(site.follow()), site.actions
     assert_kept(site, revision)
@@ -110,9 +125,8 @@ def test_the_advice_is_the_mildest_cure(begin, finish, name):
 @pytest.mark.parametrize(
     "pair", list(itertools.combinations(INCIDENTS, 2)), ids=" and ".join
 )
-def test_the_advice_cures_two_incidents_at_once(begin, finish, pair):
-    site = begin()
-    revision = prepare(site, finish, *pair)
+def test_the_advice_cures_two_incidents_at_once(prepare, pair):
+    site, revision = prepare(*pair)
     # Aging certificates needs the current CAs, and an old database would undo what the
     # other incidents enter in the panel.
     order = sorted(pair, key=lambda name: ("expired" not in name, "old" not in name))
@@ -131,10 +145,10 @@ def test_the_advice_cures_two_incidents_at_once(begin, finish, pair):
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("name", INCIDENTS)
 def test_the_advice_cures_an_incident_during_an_operation(
-    begin, client, finish, monkeypatch, name, operation
+    prepare, client, finish, monkeypatch, name, operation
 ):
-    site, incident = begin(), INCIDENTS[name]
-    revision = prepare(site, finish, name)
+    site, revision = prepare(name)
+    incident = INCIDENTS[name]
     started = OPERATIONS[operation](site)
     run_until_interrupted(started, monkeypatch)
     changed = started.steps.filter(kind=StepKind.START_MEMBER, state="succeeded")

@@ -66,9 +66,8 @@ def add(monkeypatch, settings, tmp_path):
 
 
 @pytest.fixture
-def taken(add, form, finish):
-    form(tls=True, server_names=("lb.test",))
-    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+def taken(add, form):
+    form("snapshot", tls=True, server_names=("lb.test",))
     return Snapshot.objects.get()
 
 

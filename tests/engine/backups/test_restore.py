@@ -7,6 +7,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.engine import sweep, wiring
+from clusters.engine.health import full_check
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Operation, Snapshot
 from tests.engine.conftest import ACTOR
@@ -21,10 +22,16 @@ def snapshot_dir(settings, tmp_path):
 
 
 @pytest.fixture
-def taken(cluster, world, finish):
+def taken(arrange, form, world, finish):
     """Return a snapshot of five writes, after which three more were made."""
-    write_keys(world, "a", 5)
-    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+
+    def make():
+        form()
+        write_keys(world, "a", 5)
+        assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+
+    arrange("snapshot of five writes", make)
+    full_check.observe_cluster(Cluster.objects.get())
     write_keys(world, "a", 3)
     return Snapshot.objects.get()
 

@@ -14,11 +14,10 @@ PORTS = {"client_ports": (14101, 14103, 14105), "peer_ports": (14201, 14203, 142
 
 
 @pytest.fixture
-def taken(form, finish, settings, tmp_path):
+def taken(form, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     options = {QUOTA: 16 * MIB, "max_wals": 7}
-    form(version="3.6.17", options=options, **PORTS)
-    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    form("snapshot", version="3.6.17", options=options, **PORTS)
     return Snapshot.objects.get()
 
 

@@ -46,6 +46,11 @@ def _home(settings, tmp_path):
 
 
 @pytest.fixture
+def cluster(form):
+    return form("snapshot")
+
+
+@pytest.fixture
 def driver(cluster, host):
     return wiring.driver_for(host)
 
@@ -58,9 +63,8 @@ def on_host(driver):
 
 
 @pytest.fixture
-def ask(cluster, finish):
+def ask(cluster):
     """Return a function that requests an operation by name."""
-    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     snapshot = Snapshot.objects.get().pk
 
     def change_request(kind, **wanted):

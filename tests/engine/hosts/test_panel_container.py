@@ -6,6 +6,7 @@ from clusters import actions, queries
 from clusters.core.errors import Unavailable
 from clusters.engine import sweep, wiring
 from clusters.engine.auth.members import connect_to_serving_member
+from clusters.engine.health import full_check
 from clusters.engine.monitor.worker_networks import join_missing_networks
 from clusters.engine.tls import delivery
 from clusters.models import Cluster, Host, Member, TlsDelivery
@@ -16,9 +17,13 @@ LABELS = {"io.etcdpanel.installation": "another", "io.etcdpanel.cluster": "a"}
 
 
 @pytest.fixture
-def cluster(create, finish, world):
-    world.put_panel_inside()
-    finish(create())
+def cluster(arrange, create, finish, world):
+    def make():
+        world.put_panel_inside()
+        assert finish(create()).state == "succeeded"
+
+    arrange("formed by a panel in a container", make)
+    full_check.observe_cluster(Cluster.objects.get())
 
 
 def health_state():

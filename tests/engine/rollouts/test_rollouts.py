@@ -49,10 +49,14 @@ def run(host, finish):
 
 
 @pytest.fixture
-def fleet(create, finish):
+def fleet(arrange, create, finish):
     def build(names, **wanted):
+        def make():
+            for name in names:
+                assert finish(create(name, version=OLD, **wanted)).state == "succeeded"
+
+        arrange(f"fleet {names} {wanted}", make)
         for name in names:
-            assert finish(create(name, version=OLD, **wanted)).state == "succeeded"
             full_check.observe_cluster(Cluster.objects.get(name=name))
 
     return build
@@ -278,9 +282,9 @@ def test_a_rollout_waits_for_its_window_and_survives_its_worker(fleet, run, fini
     assert Operation.objects.filter(kind="upgrade").count() == 2
 
 
-def test_a_limited_token_reaches_only_its_clusters(fleet, ann):
+def test_a_limited_token_reaches_only_its_clusters(fleet, request):
     fleet("ab", size=1)
-    actor = token_actor(ann, clusters=["a"])
+    actor = token_actor(request.getfixturevalue("ann"), clusters=["a"])
     for name in ("b", "new"):
         with pytest.raises(PanelError, match="limited"):
             requests.preview_apply(actor, file_of({"name": name}))
@@ -289,9 +293,9 @@ def test_a_limited_token_reaches_only_its_clusters(fleet, ann):
         rollout_view(requests.apply_file(ACTOR, file_of(*wanted)).rollout, actor.scope)
 
 
-def test_revoking_its_token_stops_a_rollout(fleet, run, ann):
+def test_revoking_its_token_stops_a_rollout(fleet, run, request):
     fleet("a")
-    actor = token_actor(ann, clusters=["a"])
+    actor = token_actor(request.getfixturevalue("ann"), clusters=["a"])
     plan = requests.upgrade_clusters(actor, requests.UpgradeRequest(clusters=["a"]))
     runner.advance_rollouts()
     actor.token.delete()
@@ -305,7 +309,7 @@ def test_new_clusters_cannot_share_a_port(host):
         requests.apply_file(ACTOR, content)
 
 
-def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, ann):
+def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, request):
     fleet("a")
     (tmp_path / "f").write_bytes(file_of({"name": "a", "size": 5}))
     with pytest.raises(SystemExit, match="5"):
@@ -313,7 +317,7 @@ def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, ann):
             "apply", str(tmp_path / "f"), "--check", stdout=(out := StringIO())
         )
     assert "size: 3 → 5" in out.getvalue()
-    client.force_login(ann)
+    client.force_login(request.getfixturevalue("ann"))
     assert 'form="upgrade-selected"' in client.get("/").text
     url = "/rollouts/upgrade/?cluster=a&version=3.6"
     assert f"{OLD} · Upgrade to 3.6" in client.get(url).text

@@ -110,15 +110,13 @@ def test_enabling_keeps_all_ids_and_warns_between_the_stages(cluster, succeed):
     ],
 )
 def test_a_first_stage_can_be_undone(form, succeed, tls, first, undo, state):
-    form(tls=tls)
-    succeed(first)
+    form(first, tls=tls)
     succeed(undo)
     assert_state(state)
 
 
 def test_finishing_a_rotation_lists_the_certificates_that_stop_working(form, succeed):
-    form(tls=True)
-    succeed("rotate_ca")
+    form("rotate_ca", tls=True)
     assert_state(ROTATING, "rotation_unfinished")
     add_certificate("valid")
     add_certificate("revoked", revoked_at=timezone.now())
@@ -181,9 +179,7 @@ def test_a_member_that_does_not_start_rolls_the_stage_back(
     form, succeed, finish, world, stage
 ):
     kind, before, after = stage
-    form(tls=before == INITIAL_TLS)
-    if before == MIXED:
-        succeed("enable_tls")
+    form(*(["enable_tls"] if before == MIXED else []), tls=before == INITIAL_TLS)
     operation = request(kind)
     world.die_on_start(f"a-{operation.request['members'][1]}", ["fatal"])
 
@@ -198,8 +194,7 @@ def test_a_member_that_does_not_start_rolls_the_stage_back(
 def test_a_cancelled_second_stage_keeps_the_old_certificates_working(
     form, succeed, finish, monkeypatch, seq
 ):
-    form(tls=True)
-    succeed("rotate_ca")
+    form("rotate_ca", tls=True)
     operation, record = request("finish_rotation"), step_runner.StepRunner._record
 
     def cancel_after(runner, updated, lines):
@@ -245,10 +240,8 @@ def _die_at(operation, seq):
     dispatch.advance_operation(operation.pk)
 
 
-def test_a_half_finished_stage_is_a_warning_and_can_be_completed(
-    cluster, succeed, finish
-):
-    succeed("enable_tls")
+def test_a_half_finished_stage_is_a_warning_and_can_be_completed(form, succeed, finish):
+    form("enable_tls")
     operation = request("finish_tls")
     failpoints._ARMED[f"{StepKind.UPDATE_PEER_URL}.before_call"] = "raise"
     with pytest.raises(failpoints.InjectedError):
@@ -313,8 +306,7 @@ def test_a_single_member_changes_once_the_downtime_is_accepted(form, succeed):
 def test_a_downgrade_between_the_stages_needs_a_release_with_both_schemes(
     form, succeed
 ):
-    form(version="3.5.36")
-    succeed("enable_tls")
+    form("enable_tls", version="3.5.36")
     assert "tls_needs_newer_etcd" in get_rejection_codes("downgrade", version="3.5.7")
 
 
@@ -339,8 +331,8 @@ def expire_ca():
     assert not queries.cluster_page("a").serving
 
 
-def test_a_ca_that_expires_while_tls_is_being_enabled_is_replaced(cluster, succeed):
-    succeed("enable_tls")
+def test_a_ca_that_expires_while_tls_is_being_enabled_is_replaced(form, succeed):
+    form("enable_tls")
     expire_ca()
 
     succeed("replace_ca", **AT_ONCE)
@@ -364,8 +356,7 @@ def test_an_expired_ca_is_replaced_at_once(form, succeed):
 def test_the_new_cas_stay_if_the_old_expire_during_the_second_stage(
     form, succeed, finish, monkeypatch, kind
 ):
-    form(tls=True)
-    succeed("rotate_ca")
+    form("rotate_ca", tls=True)
     operation, record = request("finish_rotation"), step_runner.StepRunner._record
     switched = TlsState(mode=TlsMode.ON, trusted=(1, 2), issuer=2)
 
@@ -445,19 +436,19 @@ def test_a_ca_that_is_supplied_again_keeps_its_revocations(
     assert [entry.serial_number for entry in crl] == [int(serial, 16)]
 
 
-def test_tls_is_not_undone_if_the_panel_would_lose_access(cluster, succeed, world):
-    succeed("enable_tls")
+def test_tls_is_not_undone_if_the_panel_would_lose_access(form, succeed, world):
+    form("enable_tls")
     world.set_users("a-etcd1", {"root": "set with etcdctl"})
     sweep.check_clusters()
     assert get_rejection_codes("undo_tls") == ["login_needed"]
 
 
-def test_an_undo_tests_the_stored_password_first(cluster, succeed, change, world):
+def test_an_undo_tests_the_stored_password_first(form, succeed, change, world):
     def store(password):
         login = encrypt_login(EtcdLogin(user="root", password=password))
         Cluster.objects.update(sealed_login=login)
 
-    succeed("enable_tls")
+    form("enable_tls")
     world.set_users("a-etcd1", {"root": "current"})
     store("outdated")
     sweep.check_clusters()

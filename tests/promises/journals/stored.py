@@ -47,7 +47,7 @@ def load(journal, server, home):
     with transaction.atomic(), connection.cursor() as cursor:
         Installation.objects.all().delete()
         for row in serializers.deserialize("python", rows, ignorenonexistent=True):
-            row.save()
+            row.save(force_insert=True)
         for statement in connection.ops.sequence_reset_sql(no_style(), _models()):
             cursor.execute(statement)
     return Operation.objects.get(pk=journal["operation"])
