@@ -65,9 +65,14 @@ def sweep_once() -> None:
 
 
 @shared_task
-def watch_hosts(*, forwarded: bool = False) -> None:
-    """Check all hosts now; the health monitor does the periodic checks."""
+def watch_hosts(host_id: str = "", *, forwarded: bool = False) -> None:
+    """Check one host or all now; the health monitor does the periodic checks."""
     sweep.record_periodic_task()
+    if host_id:
+        for host in routing.foreign_hosts().filter(pk=host_id):
+            _forward(watch_hosts, host_id, host)
+        sweep.check_hosts(host_id=int(host_id))
+        return
     if forwarded:
         sweep.check_hosts(only_processes=True)
         return

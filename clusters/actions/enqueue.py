@@ -44,6 +44,10 @@ def enqueue_host_checks() -> None:
     _enqueue("watch_hosts")
 
 
+def enqueue_host_check(host_id: int) -> None:
+    _enqueue("watch_hosts", host_id)
+
+
 def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
     """Enqueue a health check of one cluster; False if the broker rejects it."""
     return _enqueue("watch_cluster", cluster_id)

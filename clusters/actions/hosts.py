@@ -3,13 +3,14 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from django.db import IntegrityError, transaction
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record, record_settings, subjects
-from clusters.actions.enqueue import enqueue_host_checks
+from clusters.actions.enqueue import enqueue_host_check, enqueue_host_checks
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
@@ -67,7 +68,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
             record_settings(actor, subjects.host({"name": host.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(_name_problems(host.name)) from error
-    transaction.on_commit(enqueue_host_checks)
+    transaction.on_commit(partial(enqueue_host_check, host.pk))
     return host
 
 
@@ -118,7 +119,7 @@ def check_host(actor: Actor, name: str) -> None:
 
 def _request_check(host: Host) -> None:
     Host.objects.filter(pk=host.pk).update(check_requested_at=timezone.now())
-    transaction.on_commit(enqueue_host_checks)
+    transaction.on_commit(partial(enqueue_host_check, host.pk))
 
 
 @atomic_action("host.accept_engine", Policy.CHANGE_PANEL, subjects.host)
@@ -128,8 +129,9 @@ def accept_engine(actor: Actor, name: str) -> None:
     Members whose data is not on it count as lost. Raises NotFoundError for an unknown
     host.
     """
-    Host.objects.filter(pk=find_host(name).pk).update(engine_id="")
-    transaction.on_commit(enqueue_host_checks)
+    pk = find_host(name).pk
+    Host.objects.filter(pk=pk).update(engine_id="")
+    transaction.on_commit(partial(enqueue_host_check, pk))
 
 
 @action("panel.replace_ssh_key", Policy.MANAGE_HOSTS)

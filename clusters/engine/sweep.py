@@ -168,13 +168,17 @@ def are_tasks_stalled() -> bool:
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 
 
-def check_hosts(*, only_processes: bool = False, only_due: bool = False) -> None:
+def check_hosts(
+    *, only_processes: bool = False, only_due: bool = False, host_id: int | None = None
+) -> None:
     """Check the hosts in parallel, so that one that hangs does not delay the rest.
 
     `only_due` omits those that any worker has checked within the usual interval.
     """
     ownership.review_foreign_hosts()
     own = routing.own_hosts()
+    if host_id is not None:
+        own = own.filter(pk=host_id)
     if only_due:
         recent = (Now() - HOST_INTERVAL, Now() + HOST_INTERVAL)
         own = own.filter(~Q(observation__seen_at__range=recent) | Q(observation=None))

@@ -61,7 +61,7 @@ def test_host_is_added_with_the_panels_key_and_checked_at_once(
 ):
     tasks = []
     monkeypatch.setattr(
-        "clusters.actions.enqueue._enqueue", lambda task, *_, **__: tasks.append(task)
+        "clusters.actions.enqueue._enqueue", lambda *message: tasks.append(message)
     )
     with django_capture_on_commit_callbacks(execute=True):
         response = add(kind="SSH", address="admin@127.0.0.11", zone=" rack  1 ")
@@ -73,7 +73,7 @@ def test_host_is_added_with_the_panels_key_and_checked_at_once(
     assert (host["kind"], host["address"]) == ("systemd", ADDRESS)
     assert (host["zone"], host["usable"]) == ("rack 1", None)
     assert host["authentication"] == "panel_key"
-    assert "watch_hosts" in tasks
+    assert tasks == [("watch_hosts", Host.objects.get().pk)]
     key = Host.objects.get().access.private_key
     assert api.found("/ssh-key/")["public_key"].startswith(public_line_of(key))
 

@@ -203,6 +203,30 @@ def test_forwarding_ends_if_no_worker_has_both_name_and_home(
     assert sent == ["worker.db1", f"home.{with_home.home}"]
 
 
+def test_a_requested_check_reaches_only_its_host(operation, as_worker, monkeypatch):
+    here = Host.objects.get()
+    Host.objects.create(name="other", kind="memory")
+    Observation.objects.filter(host=here).delete()
+    task, sent = tasks.watch_hosts, []
+    monkeypatch.setattr(task, "apply_async", lambda *a, queue, **_: sent.append(queue))
+
+    def deliver(queue):
+        task.push_request(called_directly=False, delivery_info={"routing_key": queue})
+        try:
+            task.run(str(here.pk))
+        finally:
+            task.pop_request()
+        checked = Observation.objects.exclude(host=None)
+        return list(checked.values_list("host__name", flat=True))
+
+    with as_worker("b"):
+        assert deliver("sweep") == []
+    with as_worker("a") as owner:
+        assert deliver(sent[-1]) == ["here"]
+
+    assert sent == [f"home.{owner.home}"]
+
+
 def test_a_moved_home_keeps_its_id(tmp_path):
     before = get_home_id(tmp_path / "old")
     (tmp_path / "old").rename(tmp_path / "new")
