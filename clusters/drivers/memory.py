@@ -184,7 +184,7 @@ class MemoryDriver:
         self._call("disconnect_instance", instance_id, network)
 
     def remove_network(self, network_id: str) -> None:
-        self._call("remove_network", network_id)
+        self._call("remove_network", network_id, self._socket_path)
 
     def join_network(self, network: str) -> None:
         self._call("join_network", network)
@@ -242,7 +242,7 @@ class MemoryDriver:
 
     def create_instance(self, launch: LaunchSpec) -> None:
         content = asdict(launch) | {"labels": dict(launch.labels)}
-        self._call("create_instance", content)
+        self._call("create_instance", content | {"host": self._socket_path})
 
     def files_dir(self, name: str) -> str:  # noqa: ARG002
         return "/var/lib/etcd/discovery"

@@ -222,6 +222,7 @@ class Engine(VersionLayer):
             hostname=launch["hostname"] or launch["member"],
             aliases=launch["aliases"] or [launch["member"]],
             name_servers=launch["name_servers"],
+            host=launch.get("host", ""),  # older recordings have none
         )
 
     def start_instance(self, instance_id: str) -> None:

@@ -84,17 +84,20 @@ class NetworkLayer:
         new.subnet = self._checked(subnet) if subnet else self._free_subnet()
         self.networks[name] = new
 
-    def remove_network(self, network_id: str) -> None:
+    def remove_network(self, network_id: str, host: str = "") -> None:
+        """Remove a network, unless it stands in for that of another host too."""
         network = next((n for n in self.networks.values() if n.id == network_id), None)
         if network is None:
             return
-        users = [i.name for i in self.instances.values() if network.name in i.networks]
+        attached = [i for i in self.instances.values() if network.name in i.networks]
+        users = [i.name for i in attached if i.host in {"", host}]
         users += network.foreign_aliases.values()
         if users or self.is_inside(network.name):
             raise FakeEngineError(
                 "network_in_use", f"{network.name} has active endpoints"
             )
-        del self.networks[network.name]
+        if not attached:
+            del self.networks[network.name]
 
     def join_network(self, network: str) -> None:
         if self.panel_networks is not None:

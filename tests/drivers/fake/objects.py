@@ -92,6 +92,7 @@ class Instance:
     is_proxy: bool = False
     is_frozen: bool = False  # until its next start
     has_registered: bool = False  # since its last start
+    host: str = ""  # the link to the engine through which a member was created
 
     @property
     def networks(self) -> list[str]:

@@ -256,6 +256,16 @@ def test_network_with_members_cannot_be_removed(site):
     assert get_error(site.driver.remove_network, network.id).code == "network_in_use"
 
 
+def test_members_of_another_host_keep_the_network_without_an_error(site, world):
+    site.make_network()
+    site.make(site.spec.members[0])
+    link = Path(f"{world.socket}-other")
+    link.symlink_to(world.socket)
+    network = site.driver.find_network(site.spec.network_name)
+    MemoryDriver(str(link)).remove_network(network.id)
+    assert site.driver.find_network(site.spec.network_name) == network
+
+
 def test_start_fails_if_another_member_has_the_port(site):
     site.make_network()
     first, second = site.spec.members[:2]
