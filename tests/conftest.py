@@ -19,6 +19,7 @@ pytest_plugins = (
     "tests.sampling",
     "tests.time_limits",
     "tests.database",
+    "tests.interruption",
 )
 
 # A shell starts background jobs with SIGINT ignored, and child processes inherit that.

@@ -25,6 +25,20 @@ def test_that_fails_once():
     ran.touch()
     assert has_run, "the first run"
 """
+IS_INTERRUPTED = """
+from pathlib import Path
+
+import pytest
+
+@pytest.fixture(scope="session")
+def home(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("home")
+    yield
+    Path(__file__).with_name("had_folder").write_text(str(folder.exists()))
+
+def test_that_is_interrupted(home):
+    raise KeyboardInterrupt
+"""
 PASSES = "def test_that_passes(): pass"
 SKIPS = "import pytest\ndef test_that_skips(): pytest.skip('no etcd')"
 ONE = Suite("one", ())
@@ -68,6 +82,17 @@ def test_a_failure_is_final_and_its_reports_are_kept(run, capsys):
     assert test == "  tests/test_one.py::test_that_fails_once"
     assert "the first run" in message
     assert re.search(r"PYTHONHASHSEED=\d+", capsys.readouterr().out)
+
+
+def test_fixtures_of_an_interrupted_run_still_have_their_folders(
+    run, tmp_path, monkeypatch
+):
+    options = "-p tests.interruption -o tmp_path_retention_count=0"
+    monkeypatch.setenv("PYTEST_ADDOPTS", options)
+    monkeypatch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path))
+
+    assert run(IS_INTERRUPTED)[0] == 1
+    assert (tmp_path / "tests/had_folder").read_text() == "True"
 
 
 def test_a_resumed_run_repeats_only_what_has_not_passed(run):

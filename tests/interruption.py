@@ -1,0 +1,13 @@
+"""pytest plugin that lets fixtures clean up after Ctrl-C."""
+
+import pytest
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionfinish(session):
+    """Tear down what is left before pytest removes the temporary folders.
+
+    A panel's home lists its processes, which would keep running without it.
+    """
+    runner = session.config.pluginmanager.get_plugin("runner")
+    runner.pytest_sessionfinish(session)
