@@ -39,13 +39,9 @@ def enqueue_operation(operation_id: uuid.UUID) -> None:
     _enqueue("run_operation", operation_id)
 
 
-def enqueue_host_checks() -> None:
-    """Enqueue a health check of all hosts ahead of schedule."""
-    _enqueue("watch_hosts")
-
-
-def enqueue_host_check(host_id: int) -> None:
-    _enqueue("watch_hosts", host_id)
+def enqueue_host_checks(only: int | None = None) -> None:
+    """Enqueue a health check ahead of schedule, of all hosts or of one by its ID."""
+    _enqueue("watch_hosts", *(() if only is None else (only,)))
 
 
 def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:

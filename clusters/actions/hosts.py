@@ -10,7 +10,7 @@ from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record, record_settings, subjects
-from clusters.actions.enqueue import enqueue_host_check, enqueue_host_checks
+from clusters.actions.enqueue import enqueue_host_checks
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
@@ -68,7 +68,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
             record_settings(actor, subjects.host({"name": host.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(_name_problems(host.name)) from error
-    transaction.on_commit(partial(enqueue_host_check, host.pk))
+    transaction.on_commit(partial(enqueue_host_checks, only=host.pk))
     return host
 
 
@@ -108,6 +108,8 @@ def change_host(
         if host.connection != connection:
             Observation.objects.filter(host=host).delete()
     _request_check(host)
+    if new.target != current.target:  # another host may now be a duplicate of this one
+        transaction.on_commit(enqueue_host_checks)
     return host
 
 
@@ -119,7 +121,7 @@ def check_host(actor: Actor, name: str) -> None:
 
 def _request_check(host: Host) -> None:
     Host.objects.filter(pk=host.pk).update(check_requested_at=timezone.now())
-    transaction.on_commit(partial(enqueue_host_check, host.pk))
+    transaction.on_commit(partial(enqueue_host_checks, only=host.pk))
 
 
 @atomic_action("host.accept_engine", Policy.CHANGE_PANEL, subjects.host)
@@ -129,9 +131,8 @@ def accept_engine(actor: Actor, name: str) -> None:
     Members whose data is not on it count as lost. Raises NotFoundError for an unknown
     host.
     """
-    pk = find_host(name).pk
-    Host.objects.filter(pk=pk).update(engine_id="")
-    transaction.on_commit(partial(enqueue_host_check, pk))
+    Host.objects.filter(pk=find_host(name).pk).update(engine_id="")
+    transaction.on_commit(enqueue_host_checks)
 
 
 @action("panel.replace_ssh_key", Policy.MANAGE_HOSTS)

@@ -78,6 +78,23 @@ def test_host_is_added_with_the_panels_key_and_checked_at_once(
     assert api.found("/ssh-key/")["public_key"].startswith(public_line_of(key))
 
 
+def test_other_hosts_are_checked_only_after_a_change_of_address(
+    api, add, patch, monkeypatch, django_capture_on_commit_callbacks
+):
+    add()
+    only, tasks = ("watch_hosts", Host.objects.get().pk), []
+    monkeypatch.setattr(
+        "clusters.actions.enqueue._enqueue", lambda *message: tasks.append(message)
+    )
+
+    with django_capture_on_commit_callbacks(execute=True):
+        api.post("/hosts/m1/check/", {})
+        patch(zone="rack 2")
+        patch(address="admin@127.0.0.12")
+
+    assert tasks == [only, only, only, ("watch_hosts",)]
+
+
 def test_secrets_are_encrypted_and_never_returned(api, add, caplog):
     responses = [
         add(private_key=PRIVATE_KEY),

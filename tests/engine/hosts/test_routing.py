@@ -208,23 +208,25 @@ def test_a_requested_check_reaches_only_its_host(operation, as_worker, monkeypat
     Host.objects.create(name="other", kind="memory")
     Observation.objects.filter(host=here).delete()
     task, sent = tasks.watch_hosts, []
-    monkeypatch.setattr(task, "apply_async", lambda *a, queue, **_: sent.append(queue))
+    monkeypatch.setattr(
+        task, "apply_async", lambda a, queue, **_: sent.append((a, queue))
+    )
 
-    def deliver(queue):
+    def deliver(arguments, queue):
         task.push_request(called_directly=False, delivery_info={"routing_key": queue})
         try:
-            task.run(str(here.pk))
+            task.run(*arguments)
         finally:
             task.pop_request()
         checked = Observation.objects.exclude(host=None)
         return list(checked.values_list("host__name", flat=True))
 
     with as_worker("b"):
-        assert deliver("sweep") == []
+        assert deliver([str(here.pk)], "sweep") == []
     with as_worker("a") as owner:
-        assert deliver(sent[-1]) == ["here"]
+        assert deliver(*sent[-1]) == ["here"]
 
-    assert sent == [f"home.{owner.home}"]
+    assert [queue for _, queue in sent] == [f"home.{owner.home}"]
 
 
 def test_a_moved_home_keeps_its_id(tmp_path):
