@@ -26,8 +26,8 @@ def django_db_keepdb(django_db_keepdb, django_db_modify_db_settings):
 def django_db_setup(django_db_setup, django_db_blocker):
     """Empty the tables after a transactional test more cheaply than `flush` does.
 
-    It regenerates content types and permissions, which takes longer than many tests,
-    and on PostgreSQL its TRUNCATE creates new files for each table and index.
+    `flush` regenerates content types and permissions, which takes longer than many
+    tests, and on PostgreSQL its TRUNCATE creates new files for each table and index.
     """
     with django_db_blocker.unblock():
         names = connection.introspection.django_table_names(
@@ -42,6 +42,8 @@ def django_db_setup(django_db_setup, django_db_blocker):
 
     def empty_tables(_test):
         with transaction.atomic(), connection.cursor() as cursor:
+            if connection.vendor == "postgresql":  # wait for other sessions' writes
+                cursor.execute(f"LOCK TABLE {', '.join(names)} IN EXCLUSIVE MODE")
             for name in names:
                 cursor.execute(f"DELETE FROM {name}")
             put_back()
@@ -51,12 +53,16 @@ def django_db_setup(django_db_setup, django_db_blocker):
         patch.setattr(TransactionTestCase, "_fixture_teardown", empty_tables)
         if connection.vendor == "sqlite":
             with django_db_blocker.unblock():
-                stack.callback(_keep_statements_prepared().close)
+                stack.callback(_open_idle_connection().close)
         yield
 
 
-def _keep_statements_prepared():
-    """Return an open connection, which makes the pool keep the others between tests."""
+def _open_idle_connection():
+    """Return a connection that makes the pool keep the others, and their statements.
+
+    Forked children inherit it. That is safe only because it runs no query, and because
+    this process outlives them.
+    """
     options = connection.settings_dict["OPTIONS"] | {"cached_statements": 2000}
     connection.settings_dict["OPTIONS"] = options
     connection.close()

@@ -35,6 +35,7 @@ class _IdleConnections(list[socket.socket]):
 
 @lru_cache(maxsize=4)
 def _get_idle_connections(_inode: int, _changed_at: int) -> _IdleConnections:
+    """Return the list for one socket file; the arguments are only the cache key."""
     return _IdleConnections()
 
 
@@ -70,7 +71,7 @@ def stream_responses(
     """Yield each response line, and None whenever `timeout` passes without one."""
     with _translate_os_errors(), _connect(socket_path, timeout) as sock:
         for response in _exchange(sock, method, args):
-            yield response and _raise_for_error(response)
+            yield None if response is None else _raise_for_error(response)
 
 
 def _connect(socket_path: str, timeout: float) -> socket.socket:

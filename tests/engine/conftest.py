@@ -62,7 +62,7 @@ def world(shared_world, settings, monkeypatch):
 @pytest.fixture
 def host(world, transactional_db, request):
     host = Host.objects.create(name="world", kind="memory")
-    if "arrange" not in request.fixturenames:  # which replaces and checks it
+    if "arrange" not in request.fixturenames:  # a call of `arrange` checks it
         full_check.observe_host(host)
     return host
 

@@ -250,7 +250,7 @@ class PanelMachine(RuleBasedStateMachine):
                 die_at(border)
                 dispatch.advance_operation(operation.pk)
 
-            connections.close_all()  # SQLite locks are not fork-safe
+            connections.close_all()  # the child must not use an inherited connection
             wait_for_status(run_in_child(work))
 
     @rule(number=NUMBER)

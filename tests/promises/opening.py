@@ -31,7 +31,7 @@ from tests.promises.stored import (
     read_recording,
     recordings,
 )
-from tests.scenarios.panels import is_healthy
+from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import Panel
 from tests.webhook_receiver import WebhookReceiver
 
@@ -48,7 +48,10 @@ class OpenedHome(TokenClient):
             if not cluster["hands_off"]:
                 self.await_check(name, is_healthy)
         # Tests share the home and change it, so they compare this with the recording.
-        self.found = describe_home(self) | {"shop": self._list_members("shop")}
+        self.found = describe_home(self) | {
+            "shop_member_ids": self._list_members("shop"),
+            "command_lines": [one.cmdline() for one in find_member_processes(panel)],
+        }
         if "rollouts" in recorded:
             self.found["rollouts"] = rollouts(self)
 

@@ -34,7 +34,7 @@ def test_clusters_tokens_and_history_are_preserved(opened, left):
 
 def test_same_members_restart_with_their_data(opened, left):
     assert opened.found["instances"] == left["instances"]
-    assert opened.found["shop"] == left["clusters"]["shop"]["members"]
+    assert opened.found["shop_member_ids"] == left["clusters"]["shop"]["members"]
     endpoints = ",".join(opened.get("/clusters/shop/")["endpoints"])
     for key, value in left["keys"].items():
         assert etcdctl(endpoints, "get", "--print-value-only", key) == f"{value}\n"
@@ -50,7 +50,7 @@ def test_nothing_is_created_at_the_old_path(opened):
 
 
 def test_members_keep_their_options(opened, left):
-    running = [member.cmdline() for member in find_member_processes(opened.panel)]
+    running = opened.found["command_lines"]
     shop = [line for line in running if "--heartbeat-interval=150" in line]
     assert len(shop) == len(left["clusters"]["shop"]["members"])
 

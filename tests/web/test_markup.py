@@ -28,8 +28,8 @@ PANEL_TEMPLATES = [
 
 
 @pytest.fixture
-def addresses(db):
-    return store_samples()
+def samples(db):
+    store_samples()
 
 
 @pytest.fixture(scope="module")
@@ -148,7 +148,7 @@ def test_every_button_has_text(pages):
             assert button.get("type") in {"submit", "button"}
 
 
-def test_current_section_is_marked_in_the_header(visitor, addresses):
+def test_current_section_is_marked_in_the_header(visitor, samples):
     for address, section in (
         ("/", "Clusters"),
         ("/clusters/demo/", "Clusters"),

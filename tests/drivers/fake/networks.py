@@ -85,7 +85,7 @@ class NetworkLayer:
         self.networks[name] = new
 
     def remove_network(self, network_id: str, host: str = "") -> None:
-        """Remove a network, unless it stands in for that of another host too."""
+        """All fake hosts share one network; keep it while another host uses it."""
         network = next((n for n in self.networks.values() if n.id == network_id), None)
         if network is None:
             return

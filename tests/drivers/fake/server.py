@@ -78,4 +78,4 @@ def serve(path: Path) -> None:
     draft = path.with_name(f"{path.name}.new")
     with Server(draft) as server:
         draft.rename(path)  # appears only once it is listening
-        server.serve_forever(poll_interval=3600)
+        server.serve_forever(poll_interval=3600)  # only shutdown() needs polls

@@ -50,6 +50,8 @@ def run(host, finish):
 
 @pytest.fixture
 def fleet(arrange, create, finish):
+    """Return a function that replaces all rows; create users only after calling it."""
+
     def build(names, **wanted):
         def make():
             for name in names:

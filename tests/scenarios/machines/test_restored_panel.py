@@ -47,8 +47,9 @@ def restore(original, tmp_path, tmp_path_factory):
         home = tmp_path_factory.mktemp("panel") / "var"
         site.panel = Panel(home, free_port(), **environment)
         stack.callback(site.stop)
-        site.panel.home.create()
-        put_tables(site.panel.home.database)  # empty; saves the migrations
+        if flags:  # saves the migrations, which the first restore has tested
+            site.panel.home.create()
+            put_tables(site.panel.home.database)
         arguments = ("restore-panel", *map(str, source), *flags)
         done = site.panel.command(*arguments, module="etcdpanel")
         assert done.returncode == 0, done.stdout + done.stderr
