@@ -139,6 +139,7 @@ def test_long_line_stays_one_line_at_its_beginning(site, member):
     assert log.count("xxxxxxxx") == 1
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("host_setup", REAL_HOSTS[1:4], indirect=True)
 def test_each_line_is_read_once_while_the_log_rotates(site, member):
     """At the debug level, etcd logs keys; these fill more than a file of 10 MB.

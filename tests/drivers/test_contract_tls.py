@@ -68,6 +68,7 @@ def test_a_running_member_serves_the_files_put_last(site, member):
     assert served() == renewed
 
 
+@pytest.mark.extended
 def test_trusted_cas_are_read_at_the_start(site, member):
     site = with_tls(site)
     known, other = start(site, member), new_ca()

@@ -30,7 +30,7 @@ def world():
         yield one
 
 
-@pytest.mark.sampled(one_of=["which"])
+@pytest.mark.extended
 @pytest.mark.parametrize("which", ["old", "new"])
 def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
     with docker_world(which) as world:

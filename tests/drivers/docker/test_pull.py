@@ -95,6 +95,7 @@ def test_a_member_runs_from_the_pinned_image(world, tmp_path):
     assert seen["Config"]["Image"] == pinned
 
 
+@pytest.mark.extended
 def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)

@@ -177,6 +177,7 @@ def sleeper(process_site, member, starter, request):
     return worker
 
 
+@pytest.mark.extended
 def test_frozen_worker_does_not_block_another_start(process_site, member, sleeper):
     process_site.start(member)
     process_site.await_service(member)
@@ -189,6 +190,7 @@ def test_frozen_worker_does_not_block_another_start(process_site, member, sleepe
     assert len(find_etcd_processes(process_site)) == 1
 
 
+@pytest.mark.extended
 def test_a_member_whose_starter_is_frozen_can_be_removed(process_site, member, sleeper):
     process_site.remove(member)
     os.kill(sleeper.pid, signal.SIGCONT)

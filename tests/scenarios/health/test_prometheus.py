@@ -255,6 +255,7 @@ def test_with_authentication_the_certificate_reads_metrics_but_no_keys(site):
     )
 
 
+@pytest.mark.extended
 def test_stopped_panel_raises_an_alert_and_members_are_still_scraped(site):
     site.panel.panel.command("stop")
     stopped_at = time.time()
