@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.topology import quorum
+from clusters.core.health.partitions import parse_active_peers
 from clusters.core.observed import ListedMember, ObservedInstance, RunState
 from clusters.core.operations.advice import TRY_AGAIN, repair_first
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
@@ -21,6 +22,8 @@ from clusters.etcd.membership import Membership
 POLL_SECONDS = 0.1
 # A learner that died could be promoted, and would cost the cluster its quorum.
 PEER_SECONDS = 0.5
+# etcd adds and removes no member for 5 s after a voter has reconnected.
+SECONDS_PER_VOTER = 7.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -78,7 +81,7 @@ class LeaveCluster(StepHandler):
     def apply(self, job: Job, observed: MembershipState) -> None:
         old = _find_old_entry(job, observed)
         if old is not None:
-            observed.calls.remove(old.id)
+            _choose_voter(job, observed).remove(old.id)
         for member_id in observed.orphaned_alarms:
             observed.calls.disarm(member_id)
 
@@ -95,7 +98,7 @@ class RemoveUnknownMember(StepHandler):
         return Done(message=say("{name} has left", name=job.step.target))
 
     def apply(self, job: Job, observed: MembershipState) -> None:
-        observed.calls.remove(int(job.step.target, 16))
+        _choose_voter(job, observed).remove(int(job.step.target, 16))
 
 
 class JoinCluster(StepHandler):
@@ -118,7 +121,7 @@ class JoinCluster(StepHandler):
         return Done(message=text, result=result)
 
     def apply(self, job: Job, observed: MembershipState) -> None:
-        observed.calls.add_learner(job.spec.peer_url(job.member))
+        _choose_voter(job, observed).add_learner(job.spec.peer_url(job.member))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -204,6 +207,22 @@ def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipStat
         by_name={name: report.member_id for name, report in reports.items()},
         leader=reports[voter.name].leader_id,
     )
+
+
+def _choose_voter(job: Job, observed: MembershipState) -> Membership:
+    """Return the voter to ask for a change: the leader, then its followers in turn.
+
+    A voter answers "unhealthy cluster" while it lists a peer as inactive, which can
+    outlast the peer's restart indefinitely (see `peer_links`). That peer is not asked:
+    it would not notice if the others really cannot dial it.
+    """
+    turn = int(job.waited // SECONDS_PER_VOTER)
+    names = {i: name for name, i in observed.by_name.items() if i in observed.serving}
+    if not turn or observed.leader not in names:
+        return observed.calls
+    page = job.etcd.metrics(names[observed.leader], PROBE_TIMEOUT)
+    voters = [observed.leader, *sorted(names.keys() & (parse_active_peers(page) or ()))]
+    return job.etcd.membership(names[voters[turn % len(voters)]])
 
 
 def _find_entry(

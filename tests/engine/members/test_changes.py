@@ -3,16 +3,20 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.core.errors import BackendError
 from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.core.plan import StepKind
+from clusters.core.text import quote
 from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.engine.steps import membership
 from clusters.etcd.fake_connection import FakeConnection, FakeMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR, set_step_timeout
+from tests.metric_pages import metrics_page
 
 
 def names():
@@ -45,6 +49,45 @@ def test_a_voter_that_answers_slowly_rejects_no_change(cluster, change, monkeypa
     monkeypatch.setattr(FakeConnection, "probe", answer_late_once)
     done = change("add", accept=["size_even"])
     assert (done.state, missed) == ("succeeded", ["etcd2"]), done
+
+
+@pytest.fixture
+def refusing(cluster, change, monkeypatch):
+    """Make the leader, etcd1, list etcd2 as inactive; return the voters that refuse."""
+    change("lead", "etcd1")
+    spec, voters = Cluster.objects.get().to_spec(), {"etcd1"}
+    first, second, third = map(spec.member_id, spec.members)
+    page = metrics_page(first, round_trips={second: [], third: []}, inactive=[second])
+    page += "etcd_server_has_leader 1\n"
+    open_membership = FakeConnection.membership
+
+    def refuse(*_arguments):
+        raise BackendError(quote("unhealthy cluster"), code="members_changing")
+
+    def open_refusing(connection, member):
+        calls = open_membership(connection, member)
+        if member in voters:
+            calls.add_learner = calls.remove = refuse
+        return calls
+
+    monkeypatch.setattr(FakeConnection, "metrics", lambda *_arguments: page)
+    monkeypatch.setattr(FakeConnection, "membership", open_refusing)
+    monkeypatch.setattr(membership, "SECONDS_PER_VOTER", 0.2)
+    return voters
+
+
+def test_a_follower_is_asked_if_the_leader_keeps_refusing(refusing, change):
+    assert change("add", accept=["size_even"]).state == "succeeded"
+    assert change("remove", "etcd4").state == "succeeded"
+    assert_healthy(3)
+
+
+def test_a_member_that_no_voter_can_dial_is_not_asked(refusing, change, monkeypatch):
+    refusing.add("etcd3")
+    set_step_timeout(monkeypatch, StepKind.JOIN_CLUSTER, 1)
+    done = change("add", accept=["size_even"])
+    assert (done.state, done.code) == ("failed", "step_timed_out")
+    assert "unhealthy cluster" in done.explanation
 
 
 def test_cluster_grows_and_shrinks(cluster, change, world):
