@@ -5,7 +5,7 @@ import pytest
 from clusters.actions.accounts.users import set_viewer
 from clusters.models import Restriction
 from tests.web.conftest import Visitor
-from tests.web.test_markup import addresses  # noqa: F401 (a fixture)
+from tests.web.test_markup import store_samples
 
 # Personal settings and display options; the role matrix allows each for viewers.
 VIEWER_POST_PREFIXES = ("/i18n/", "/theme/", "/accounts/", "/account/")
@@ -37,9 +37,9 @@ def _form_requests(form):
             yield "post", action, {name: sent[name] for name in sent if name}
 
 
-def test_viewer_sees_no_forbidden_controls(viewer, addresses):  # noqa: F811
+def test_viewer_sees_no_forbidden_controls(viewer):
     refused = []
-    for address in addresses:
+    for address in store_samples():
         for method, path, sent in change_requests_on(viewer.get(address), address):
             response = getattr(viewer.client, method)(path or address, sent)
             if response.status_code == 403:
@@ -47,7 +47,8 @@ def test_viewer_sees_no_forbidden_controls(viewer, addresses):  # noqa: F811
     assert not sorted(refused), "\n".join(map(str, refused))
 
 
-def test_operator_sees_the_change_controls(visitor, addresses):  # noqa: F811
+def test_operator_sees_the_change_controls(visitor):
+    addresses = store_samples()
     assert not Restriction.objects.exists()
     ways = {
         way[1]
