@@ -22,7 +22,7 @@ from clusters.etcd.membership import Membership
 POLL_SECONDS = 0.1
 # A learner that died could be promoted, and would cost the cluster its quorum.
 PEER_SECONDS = 0.5
-# etcd adds and removes no member for 5 s after a voter has reconnected.
+# Longer than the 5 s for which etcd may refuse changes after a voter has reconnected.
 SECONDS_PER_VOTER = 7.0
 
 
@@ -98,7 +98,8 @@ class RemoveUnknownMember(StepHandler):
         return Done(message=say("{name} has left", name=job.step.target))
 
     def apply(self, job: Job, observed: MembershipState) -> None:
-        _choose_voter(job, observed).remove(int(job.step.target, 16))
+        # Only the leader is asked: this step relies on its check of the quorum.
+        observed.calls.remove(int(job.step.target, 16))
 
 
 class JoinCluster(StepHandler):
@@ -210,11 +211,12 @@ def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipStat
 
 
 def _choose_voter(job: Job, observed: MembershipState) -> Membership:
-    """Return the voter to ask for a change: the leader, then its followers in turn.
+    """Return a client of the leader or, as the step goes on, of each follower in turn.
 
-    A voter answers "unhealthy cluster" while it lists a peer as inactive, which can
-    outlast the peer's restart indefinitely (see `peer_links`). That peer is not asked:
-    it would not notice if the others really cannot dial it.
+    A voter answers "unhealthy cluster" while it lists too few peers as active, and a
+    restarted peer can stay listed as inactive (see `peer_links`). Followers that the
+    leader lists as inactive are skipped, because they may really be unreachable. With
+    two voters, that leaves only the leader.
     """
     turn = int(job.waited // SECONDS_PER_VOTER)
     names = {i: name for name, i in observed.by_name.items() if i in observed.serving}
