@@ -166,6 +166,14 @@ class ChangeLogFolder:
             if last < segment.last:
                 raise DamagedSegmentError(segment)
 
+    def read_ttls(self, segment: Segment) -> dict[int, int]:
+        """Return the TTLs of leases, without decoding the changes."""
+        ttls: dict[int, int] = {}
+        leases = (one for one in self.read_records(segment) if one[0] == LEASE)
+        for _event in _decode(segment, leases, ttls):
+            pass
+        return ttls
+
     def measure(self, segment: Segment, staged: Path | None = None) -> Activity:
         """Read the whole segment, which also validates it."""
         activity = Activity()

@@ -9,7 +9,8 @@ https://github.com/etcd-io/etcd, `server/storage/mvcc/hash.go` for HashKV and
 import mmap
 import sqlite3
 import struct
-from collections.abc import Callable, Iterable, Iterator
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import chain, islice
@@ -20,11 +21,13 @@ import google_crc32c
 from clusters.backups.bbolt import DamagedDatabaseError, Database, newest_meta
 from clusters.backups.bbolt_writer import DatabaseWriter, Entry
 from clusters.backups.contents import iter_revisions
-from clusters.core.backups.rewind import DEFAULT_LEASE_TTL
+from clusters.core.backups.rewind import DEFAULT_LEASE_TTL, UnknownLeases
 from clusters.core.keyspace.results import KeyValue
 
 # Reads a change log as `ChangeLogFolder.read_events` does, and adds the TTLs of leases.
 Changes = Callable[[dict[int, int]], Iterable[tuple[float, int, Any]]]
+# Returns the TTLs that other files have for some leases.
+FindTtls = Callable[[Collection[int]], Mapping[int, int]]
 # An entry's name and key, whether it is a put, and where its value is.
 _Change = tuple[bytes, bytes, bool, mmap.mmap | bytes, int, int]
 
@@ -53,11 +56,12 @@ class CompactedError(Exception):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rewound:
-    """What etcd must report for the new file."""
+    """What etcd must report for the new file, and the leases without a known TTL."""
 
     compact_revision: int
     keys: int
     hash_kv: int
+    unknown: UnknownLeases
 
 
 def rewind_database(
@@ -66,6 +70,7 @@ def rewind_database(
     revision: int,
     pace: Callable[[], None],
     changes: Changes = lambda _: (),
+    find_ttls: FindTtls = lambda _: {},
 ) -> Rewound:
     """Write the database at `revision`, which the source or its `changes` must have.
 
@@ -80,12 +85,11 @@ def rewind_database(
     writer = DatabaseWriter(target, history.page_size)
     writer.add_bucket(b"key", history.select())
     # etcd never expires a key whose lease it does not know.
-    leases = dict(_read_bucket(database, buckets[b"lease"]))
-    used = (_lease(one, history.ttls.get(one, 0)) for one in history.leases)
-    added = [entry for entry in used if entry[0] not in leases]
+    ttls = history.find_added_leases(find_ttls)
+    added = (_lease(one, ttl) for one, ttl in ttls.items())
     replaced = {
         b"meta": sorted(settings.items()),
-        b"lease": sorted([*leases.items(), *added]),
+        b"lease": sorted([*_read_bucket(database, buckets[b"lease"]), *added]),
         b"alarm": [],  # they are about other data
     }
     for name in sorted(buckets.keys() - {b"key"}):
@@ -93,8 +97,37 @@ def rewind_database(
         writer.add_bucket(name, entries)
     writer.finish()
     return Rewound(
-        compact_revision=history.compacted, keys=history.keys, hash_kv=history.hash_kv
+        compact_revision=history.compacted,
+        keys=history.keys,
+        hash_kv=history.hash_kv,
+        unknown=history.count_unknown(ttls),
     )
+
+
+def count_unknown_leases(
+    source: mmap.mmap,
+    revision: int,
+    pace: Callable[[], None],
+    changes: Changes,
+    find_ttls: FindTtls,
+) -> UnknownLeases:
+    """Return the `unknown` of `rewind_database`, without writing a file."""
+    history = _History(source, revision, pace, changes)
+    history.compact(revision)
+    for _entry in history.select():
+        pass
+    return history.count_unknown(history.find_added_leases(find_ttls))
+
+
+def read_lease_ttls(source: mmap.mmap) -> dict[int, int]:
+    """Return the TTL of each lease in a database."""
+    from clusters.etcd.compat import etcdrpc
+
+    database, _ = _open(source)
+    entries = _read_bucket(database, database.buckets()[b"lease"])
+    # This request has the two integer fields of a stored lease, with swapped names.
+    leases = (etcdrpc.LeaseGrantRequest.FromString(value) for _, value in entries)
+    return {lease.TTL: lease.ID for lease in leases}
 
 
 def compute_hash(
@@ -140,13 +173,8 @@ class _History:
         pace: Callable[[], None],
         changes: Changes,
     ) -> None:
-        meta = newest_meta(source)
-        if meta is None or len(source) < meta.size:
-            raise DamagedDatabaseError
-        self.database, self.page_size = Database(source, meta), meta.page_size
+        self.database, self.page_size = _open(source)
         self.buckets = self.database.buckets()
-        if not self.buckets.keys() >= {b"key", b"meta", b"lease"}:
-            raise DamagedDatabaseError
         self.settings = dict(_read_bucket(self.database, self.buckets[b"meta"]))
         marks = (self.settings.pop(name, b"")[:8] for name in _COMPACTION_MARKS)
         self.first = self.compacted = max(map(int.from_bytes, marks))
@@ -154,7 +182,7 @@ class _History:
             raise CompactedError(self.first)
         self._revision, self._pace, self._changes = revision, pace, changes
         self.keys, self.hash_kv = 0, google_crc32c.value(b"key")
-        self.leases: set[int] = set()
+        self.leases = Counter[int]()  # the numbers of their keys
         self.ttls: dict[int, int] = {}
 
     def compact(self, revision: int) -> None:
@@ -185,10 +213,22 @@ class _History:
                 if flag & _IS_LIVE and (
                     lease := etcdrpc.KeyValue.FromString(value).lease
                 ):
-                    self.leases.add(lease)
+                    self.leases[lease] += 1
             except DecodeError as error:
                 raise DamagedDatabaseError from error
             yield name, value
+
+    def find_added_leases(self, find_ttls: FindTtls) -> dict[int, int]:
+        """Return the used leases that the file lacks, each with its TTL or 0."""
+        stored = _read_bucket(self.database, self.buckets[b"lease"])
+        ids = {int.from_bytes(name, signed=True) for name, _ in stored}
+        added = self.leases.keys() - ids
+        ttls = {**find_ttls(added - self.ttls.keys()), **self.ttls}
+        return {one: ttls.get(one, 0) for one in added}
+
+    def count_unknown(self, ttls: Mapping[int, int]) -> UnknownLeases:
+        keys = [self.leases[one] for one, ttl in ttls.items() if not ttl]
+        return UnknownLeases(len(keys), sum(keys))
 
     def _mark_entries(self, uncompacted: bytes) -> tuple[bytearray, bool]:
         """Return each entry's flags, and whether any is live.
@@ -244,6 +284,17 @@ class _History:
                 yield from ((first,), islice(remaining, _PACE_ENTRIES))
 
         return chain.from_iterable(batches())
+
+
+def _open(source: mmap.mmap) -> tuple[Database, int]:
+    """Return the database and its page size."""
+    meta = newest_meta(source)
+    if meta is None or len(source) < meta.size:
+        raise DamagedDatabaseError
+    database = Database(source, meta)
+    if not database.buckets().keys() >= {b"key", b"meta", b"lease"}:
+        raise DamagedDatabaseError
+    return database, meta.page_size
 
 
 def _read_bucket(database: Database, bucket: int) -> Iterator[Entry]:

@@ -2,6 +2,7 @@
 
 import uuid
 from collections.abc import Collection, Iterable
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import ClassVar, Self, cast
 
@@ -11,6 +12,7 @@ from django.utils import timezone
 
 from clusters.core.backups.change_log import (
     LOG_DOWNLOADING,
+    MISMATCH_SUFFIX,
     GapReason,
     Segment,
     get_log,
@@ -143,9 +145,13 @@ class ChangeSegment(models.Model):
         ChangeSegment.objects.bulk_create(rows, ignore_conflicts=True)
 
     @classmethod
-    def usable(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+    def intact(cls, cluster_uuid: str) -> models.QuerySet[Self]:
         rows = cls.objects.filter(cluster_uuid=cluster_uuid)
         return rows.filter(deleted_at=None, is_damaged=False)
+
+    @classmethod
+    def usable(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+        return cls.intact(cluster_uuid).exclude(name__endswith=MISMATCH_SUFFIX)
 
     @classmethod
     def pending_uploads(cls, destination: Place) -> models.QuerySet[Self]:
@@ -168,7 +174,7 @@ def load_window(cluster_uuid: str) -> RestoreWindow:
         "log", "revision", "confirmed_at"
     )
     current = recorders.first() or ("", 0, 0)
-    names = ChangeSegment.usable(cluster_uuid).values_list("name", flat=True)
+    names = ChangeSegment.intact(cluster_uuid).values_list("name", flat=True)
     segments = list(filter(None, map(Segment.parse, names)))
     return RestoreWindow(
         segments, load_bases(cluster_uuid) if segments else (), *current
@@ -190,6 +196,54 @@ def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
         )
         for row in rows
         if row.proven_at or not row.manifest.get("proof")
+    )
+
+
+def find_segments(source: Manifest, revision: int) -> list[Segment] | None:
+    """Return the segments from a snapshot to a revision; None if some are missing."""
+    if revision <= source.revision:
+        return []
+    log = get_log(source.change_log)
+    run = load_window(source.cluster_uuid).find_run(log, revision) if log else None
+    is_complete = run and run.start <= source.revision
+    return run.select(source.revision, revision) if run and is_complete else None
+
+
+@dataclass(frozen=True, slots=True)
+class TtlSources:
+    """The files that may have the TTL of a lease that existed at some revision."""
+
+    segments: list[Segment]
+    snapshots: list[Manifest]
+
+    @property
+    def all(self) -> list[Segment | Manifest]:
+        return [*self.segments, *self.snapshots]
+
+
+def find_ttl_sources(source: Manifest, revision: int, at: float) -> TtlSources:
+    """Return the segments around a time, and the local snapshots around a revision.
+
+    A lease's TTL may have been recorded after its keys. A segment that only a failing
+    destination has is left out, so that no restore waits for it.
+    """
+    cluster = source.cluster_uuid
+    run = load_window(cluster).find_run(get_log(source.change_log), revision)
+    rows = ChangeSegment.of(cluster, run.select_around(at) if run else ())
+    readable = rows.filter(models.Q(is_here=True) | models.Q(places__code=""))
+    own = Snapshot.taken.filter(
+        cluster_uuid=cluster,
+        deleted_at=None,
+        is_here=True,
+        manifest__cluster_id=source.cluster_id,
+    ).order_by("revision", "taken_at")
+    nearest = (
+        own.filter(revision__gte=revision).first(),
+        own.filter(revision__lt=revision).last(),
+    )
+    return TtlSources(
+        sorted({row.segment for row in readable.only("name")}),
+        [Manifest.from_json(s.manifest) for s in nearest if s and s.key != source.key],
     )
 
 

@@ -20,11 +20,12 @@ MAX_BACKLOG = 5000
 PERIOD_SECONDS = 600
 # The resolution at which puts and deletes are counted.
 BUCKET_SECONDS = 10
+MISMATCH_SUFFIX = ".mismatch"
 LOG_DAMAGED, LOG_DOWNLOADING = "change_log_damaged", "change_log_downloading"
 
 _NAME = re.compile(
     r"(\d{13}\.[0-9a-f]{1,16}\.[a-z]{1,20})_(\d{1,18})_(\d{1,18})"
-    r"_(\d{13})_(\d{13})_(\d{13})\.zst",
+    r"_(\d{13})_(\d{13})_(\d{13})\.(zst|mismatch)",
     re.ASCII,
 )
 
@@ -94,6 +95,9 @@ class Segment:
 
     The cluster had revision `first - 1` at `since`, and `last` by `until`. The times in
     the file are exact from `timed_from` on; earlier ones are those of a catch-up.
+
+    A file that `is_mismatch` has no changes. It records that those of its revisions did
+    not give the hash of the next snapshot. It is copied and deleted like a segment.
     """
 
     log: str
@@ -102,21 +106,29 @@ class Segment:
     last: int
     timed_from: float
     until: float
+    is_mismatch: bool = False
 
     @property
     def name(self) -> str:
         times = (self.since, self.timed_from, self.until)
         stamps = "_".join(f"{round(at * 1000):013}" for at in times)
-        return f"{self.log}_{self.first}_{self.last}_{stamps}.zst"
+        suffix = MISMATCH_SUFFIX if self.is_mismatch else ".zst"
+        return f"{self.log}_{self.first}_{self.last}_{stamps}{suffix}"
 
     @property
     def is_empty(self) -> bool:
         return self.last < self.first
 
+    def overlaps(self, other: Self) -> bool:
+        """Return whether the two have a revision in common."""
+        first, last = max(self.first, other.first), min(self.last, other.last)
+        return self.log == other.log and first <= last
+
     @classmethod
     def parse(cls, name: str) -> Self | None:
         if not (found := _NAME.fullmatch(name)):
             return None
-        log, first, last, *stamps = found.groups()
+        log, first, last, *stamps, _ = found.groups()
         since, timed_from, until = (int(stamp) / 1000 for stamp in stamps)
-        return cls(log, int(first), since, int(last), timed_from, until)
+        is_mismatch = name.endswith(MISMATCH_SUFFIX)
+        return cls(log, int(first), since, int(last), timed_from, until, is_mismatch)

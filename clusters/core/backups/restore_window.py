@@ -1,5 +1,6 @@
 """What can be restored from a cluster's change log and its base snapshots."""
 
+import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
@@ -58,6 +59,14 @@ class Run:
                 after = one.last
         return chosen
 
+    def select_around(self, at: float) -> list[Segment]:
+        """Return the segments between the bases before and after a time."""
+        times = [base.at for base in self.bases]
+        since = max((one for one in times if one <= at), default=0)
+        # A base's time is rounded down to a second.
+        until = min((one + 1 for one in times if one > at), default=math.inf)
+        return [s for s in self.segments if s.until >= since and s.since <= until]
+
 
 @dataclass(frozen=True, slots=True)
 class Range:
@@ -114,8 +123,10 @@ class RestoreWindow:
         revision: int = 0,
         confirmed_at: float = 0,
     ) -> None:
-        self.runs = _join(segments)
-        ends = {run.log: run.last for run in self.runs}
+        files = list(segments)
+        mismatches = [one for one in files if one.is_mismatch]
+        self.runs = _join(s for s in files if not any(map(s.overlaps, mismatches)))
+        ends = {one.log: one.last for one in sorted(files, key=lambda one: one.last)}
         ends[log] = max(ends.get(log, 0), revision)
         for run in self.runs:
             run.lost_to = ends[run.log] if ends[run.log] > run.last else 0

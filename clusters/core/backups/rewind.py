@@ -1,9 +1,37 @@
 """What requests for a point-in-time snapshot share with the step that writes it."""
 
+from typing import NamedTuple
+
 from clusters.core.text import Text, say
 
-# For a lease that had ended when the source was taken. Its holder is gone.
+# For a lease that ended before a snapshot or the change log saw its TTL.
 DEFAULT_LEASE_TTL = 60
+
+
+class UnknownLeases(NamedTuple):
+    """The numbers of leases that get the default TTL, and of their keys."""
+
+    leases: int
+    keys: int
+
+
+def describe_leases(unknown: UnknownLeases | None) -> Text:
+    """Describe the TTLs in a point-in-time snapshot; None if they were not counted."""
+    if unknown is None:
+        return say(
+            "Keys keep their lease IDs. A lease whose TTL is in neither a snapshot nor "
+            "the change log gets {seconds} s.",
+            seconds=DEFAULT_LEASE_TTL,
+        )
+    if not unknown.leases:
+        return say("Every lease keeps its ID and its TTL.")
+    return say(
+        "Leases with an unknown TTL: {leases}. Their keys: {keys}. Unless clients "
+        "renew these leases, the keys are deleted {seconds} s after a restore.",
+        leases=f"{unknown.leases:,}",
+        keys=f"{unknown.keys:,}",
+        seconds=DEFAULT_LEASE_TTL,
+    )
 
 
 def describe_compacted(revision: int, *nearest: int) -> Text:
@@ -21,14 +49,10 @@ def describe_compacted(revision: int, *nearest: int) -> Text:
     )
 
 
-def describe_recorded_source(when: str) -> tuple[Text, Text]:
+def describe_recorded_source(when: str) -> Text:
     """Describe what a change log lacks; `when` is the time of its base snapshot."""
     return say(
         "The change log is applied to the snapshot of {when} UTC. Users and roles are "
         "those of that snapshot.",
         when=when,
-    ), say(
-        "Keys keep their lease IDs. A lease whose TTL was not recorded by then "
-        "gets {seconds} s.",
-        seconds=DEFAULT_LEASE_TTL,
     )

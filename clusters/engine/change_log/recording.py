@@ -119,6 +119,8 @@ class Recording:
         self._folder = ChangeLogFolder(catalog.folder.root, str(row.pk))
         self._pending = _Pending(row.revision, row.tail)
         self._known_leases, self._new_leases = {0}, set[int]()
+        # etcd's answers about leases, which go into the next segment.
+        self._ttls: list[bytes] = []
         self._gap: GapReason | None = None
         self._is_duplex = False
         # Added to the monotonic clock, it gives the database's time, plus an error.
@@ -240,8 +242,10 @@ class Recording:
                 raise _GapError(GapReason.COMPACTED)
             at = math.ceil((arrived + self._offset) * 1000) / 1000
             pending.add(at, message, response.events, self._new_leases)
-        if pending.records:
-            self._read_leases(stream)
+        if not error:
+            # The leases stay queued, and the next read of the revision reports it.
+            with suppress(BackendError):
+                self._read_leases(stream)
         self._taken_at = time.monotonic()
         if error:
             is_too_large = error.code == errors.RESPONSE_TOO_LARGE
@@ -256,12 +260,15 @@ class Recording:
         deadline = time.monotonic() + _READ_SECONDS
         while leases and time.monotonic() < deadline:
             if found := stream.read_lease(lease := next(iter(leases))):
-                self._pending.records.append((LEASE, self._pending.until, found))
+                self._ttls.append(found)
             leases.remove(lease)
             self._known_leases.add(lease)
 
     def _flush(self, confirmed_at: float = 0) -> None:
-        """Store the pending changes, or else an empty segment once in a period."""
+        """Store the pending changes.
+
+        Without any, store an empty segment for new TTLs, and once in a period.
+        """
         row, pending, offset = self._row, self._pending, self._offset
         with database_slot():
             self._read_clock()
@@ -271,13 +278,16 @@ class Recording:
             # After a suspend, the pending times are too early, so they are dropped.
             raise errors.unavailable_error(say("the watch has fallen behind"))
         segment = None
+        is_new_period = (
+            confirmed_at // PERIOD_SECONDS > self._stored_at // PERIOD_SECONDS
+        )
         if pending.records:
             since = timed_from = pending.records[0][1]
             if not pending.is_timed:
                 since, timed_from = min(row.confirmed_at, since), pending.until
             first, last = row.revision + 1, pending.revision
             segment = Segment(row.log, first, since, last, timed_from, pending.until)
-        elif confirmed_at // PERIOD_SECONDS > self._stored_at // PERIOD_SECONDS:
+        elif is_new_period or (confirmed_at and self._ttls):
             segment = self._mark_time(confirmed_at)
         self._store(segment, confirmed_at=confirmed_at or row.confirmed_at)
 
@@ -292,8 +302,11 @@ class Recording:
             with database_slot():
                 self._renew(**state)
         else:
+            ttls = ((LEASE, segment.until, message) for message in self._ttls)
             with (
-                self._folder.staging([pack_records(pending.records)]) as staged,
+                self._folder.staging(
+                    [pack_records([*pending.records, *ttls])]
+                ) as staged,
                 database_slot(),
                 transaction.atomic(),
             ):
@@ -301,7 +314,7 @@ class Recording:
                 size = self._folder.publish(staged, segment)
                 fields = {"size": size, "activity": pending.activity.as_json()}
                 ChangeSegment.add(str(self._row.pk), segment, **fields)
-            self._stored_at = segment.until
+            self._stored_at, self._ttls = segment.until, []
         for name, value in state.items():
             setattr(self._row, name, value)
         self._pending = _Pending(pending.revision, pending.tail, until=pending.until)

@@ -9,10 +9,15 @@ from django.db import transaction
 from django.db.models import Max
 from django.utils import timezone
 
-from clusters.backups.change_log import Activity, ChangeLogFolder, DamagedSegmentError
+from clusters.backups.change_log import (
+    Activity,
+    ChangeLogFolder,
+    DamagedSegmentError,
+    pack_records,
+)
 from clusters.backups.rewind import CompactedError, compute_hash
 from clusters.backups.snapshot_files import open_intact
-from clusters.core.backups.change_log import PERIOD_SECONDS
+from clusters.core.backups.change_log import PERIOD_SECONDS, Segment
 from clusters.core.backups.restore_window import BaseSnapshot, Run
 from clusters.core.errors import BackendError
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
@@ -65,9 +70,7 @@ class LogUpkeep:
 
     def _merge(self, group: Sequence[ChangeSegment]) -> None:
         parts = [row.segment for row in group]
-        merged = replace(
-            parts[0], last=parts[-1].last, until=max(p.until for p in parts)
-        )
+        merged = _span(parts)
         rows, activity = ChangeSegment.of(self._cluster, parts), Activity()
         for counts in rows.values_list("activity", flat=True):
             for count in counts or ():
@@ -112,9 +115,17 @@ class LogUpkeep:
         if found == expected.hash_kv:
             rows.update(verified_revision=expected.revision)
         elif found is not None and source.is_consistent and expected.is_consistent:
-            mark_damaged(self._cluster, segments)
+            self._record_mismatch(segments)
         else:
             _incomparable.add(following.key)
+
+    def _record_mismatch(self, segments: Sequence[Segment]) -> None:
+        """Write a file, so that a panel with only a destination knows the result."""
+        mismatch = replace(_span(segments), is_mismatch=True)
+        with self._folder.staging([pack_records(())]) as staged, transaction.atomic():
+            size = self._folder.publish(staged, mismatch)
+            ChangeSegment.add(self._cluster, mismatch, size=size)
+            mark_damaged(self._cluster, segments)
 
     def _require_base(self) -> None:
         """Ask for a snapshot if none precedes the newest changes, as after damage."""
@@ -124,6 +135,10 @@ class LogUpkeep:
         bases = (base for base in load_bases(self._cluster) if base.log == log)
         if all(base.revision < runs[-1].start for base in bases):
             self._row.request_base()
+
+
+def _span(parts: Sequence[Segment]) -> Segment:
+    return replace(parts[0], last=parts[-1].last, until=max(p.until for p in parts))
 
 
 def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:

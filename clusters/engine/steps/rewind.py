@@ -8,6 +8,7 @@ from functools import partial
 from typing import IO
 
 from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
+from clusters.backups.lease_ttls import find_ttls
 from clusters.backups.rewind import CompactedError, Rewound, rewind_database
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.change_log import (
@@ -15,7 +16,6 @@ from clusters.core.backups.change_log import (
     LOG_DAMAGED,
     GapReason,
     Segment,
-    get_log,
 )
 from clusters.core.backups.manifest import (
     RECORDED_SNAPSHOT,
@@ -23,13 +23,17 @@ from clusters.core.backups.manifest import (
     SnapshotReason,
     describe_snapshot,
 )
-from clusters.core.backups.rewind import describe_compacted
+from clusters.core.backups.rewind import (
+    UnknownLeases,
+    describe_compacted,
+    describe_leases,
+)
 from clusters.core.errors import BackendError, ConflictError, Unavailable
 from clusters.core.keyspace.errors import REVISION_COMPACTED
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.disk import translate_os_errors
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot
@@ -44,7 +48,13 @@ from clusters.engine.steps.snapshots import (
     disk_full_failure,
 )
 from clusters.models import ChangeSegment, Operation
-from clusters.models.change_log import discard_damaged, load_window, require_local
+from clusters.models.change_log import (
+    TtlSources,
+    discard_damaged,
+    find_segments,
+    find_ttl_sources,
+    require_local,
+)
 from clusters.models.snapshot_capacity import get_available_bytes
 
 _REASON = SnapshotReason.POINT_IN_TIME
@@ -98,7 +108,7 @@ class RewindSnapshot(StepHandler):
             written=catalog.find_by_writer(_writer(job), key.partition("/")[0]),
             source_key=key,
             source=source,
-            segments=_find_segments(source, point["revision"]) if source else None,
+            segments=find_segments(source, point["revision"]) if source else None,
             **{name: point[name] for name in names},
         )
 
@@ -106,7 +116,7 @@ class RewindSnapshot(StepHandler):
         written, source = observed.written, observed.source
         if written:
             result = {"key": written.key, "keys": written.keys}
-            return Done(message=describe_snapshot(written), result=result)
+            return Done(message=_describe_written(written), result=result)
         if source is None:
             spec = replace(job.spec, snapshot=observed.source_key)
             return await_download(replace(job, spec=spec))
@@ -125,7 +135,8 @@ class RewindSnapshot(StepHandler):
                 advice=say("Request it again, to see the nearest choices."),
                 touched=False,
             )
-        return _check_files(job, source, observed.segments)
+        others = _find_ttl_sources(source, observed).segments
+        return _check_files(job, source, [*observed.segments, *others])
 
     def apply(self, job: Job, observed: RewindState) -> None:
         if (source := observed.source) is None:
@@ -140,13 +151,17 @@ class RewindSnapshot(StepHandler):
             catalog.save(manifest, stream_as_snapshot(job, scratch), job.guard)
 
 
-def _find_segments(source: Manifest, revision: int) -> list[Segment] | None:
-    if revision <= source.revision:
-        return []
-    log = get_log(source.change_log)
-    run = load_window(source.cluster_uuid).find_run(log, revision) if log else None
-    is_complete = run and run.start <= source.revision
-    return run.select(source.revision, revision) if run and is_complete else None
+def _describe_written(written: Manifest) -> Text:
+    names = ("default_ttl_leases", "default_ttl_keys")
+    unknown = UnknownLeases(*(written.rewind.get(name, 0) for name in names))
+    text = describe_snapshot(written)
+    if not unknown.leases:
+        return text
+    return say("{snapshot}. {leases}", snapshot=text, leases=describe_leases(unknown))
+
+
+def _find_ttl_sources(source: Manifest, observed: RewindState) -> TtlSources:
+    return find_ttl_sources(source, observed.revision, observed.data_time)
 
 
 def _check_files(
@@ -181,10 +196,12 @@ def _rewind(
     snapshots, revision = job.backends.catalog.folder, observed.revision
     log = ChangeLogFolder(snapshots.root, source.cluster_uuid)
     changes = partial(log.read_events, observed.segments or ())
+    others = _find_ttl_sources(source, observed).all
+    ttls = partial(find_ttls, snapshots, source.cluster_uuid, others)
     try:
         with open_intact(snapshots, source) as data:
             pace = partial(_check_stop, job)
-            return rewind_database(data, target, revision, pace, changes)
+            return rewind_database(data, target, revision, pace, changes, ttls)
     except DamagedSegmentError as error:
         discard_damaged(source.cluster_uuid, error.segment)
         raise Unavailable(error.text, code=error.code) from error
@@ -218,6 +235,8 @@ def _build_manifest(
             "source_time": int(datetime.fromisoformat(source.taken_at).timestamp()),
             "source_revision": source.revision,
             "uncertain_seconds": observed.uncertain_seconds,
+            "default_ttl_leases": rewound.unknown.leases,
+            "default_ttl_keys": rewound.unknown.keys,
         },
         change_log="",
         compaction_mark=0,

@@ -59,12 +59,13 @@ class ChangeStream:
         return int(self._call_member("KV", "Range", request).header.revision)
 
     def read_lease(self, lease_id: int) -> bytes:
-        """Return the LeaseTimeToLiveResponse, or nothing if the lease has ended."""
+        """Return the LeaseTimeToLiveResponse, or nothing if the lease has ended.
+
+        Only the leader knows the answer, so an election raises BackendError.
+        """
         request = etcdrpc.LeaseTimeToLiveRequest(ID=lease_id)
-        with suppress(BackendError):  # the next read of the revision reports a failure
-            found = self._call_member("Lease", "LeaseTimeToLive", request)
-            return bytes(found.SerializeToString()) if found.grantedTTL > 0 else b""
-        return b""
+        found = self._call_member("Lease", "LeaseTimeToLive", request)
+        return bytes(found.SerializeToString()) if found.grantedTTL > 0 else b""
 
     def read_users(self) -> int | None:
         """Return a checksum of the users' state; None if it is unchanged or unknown.

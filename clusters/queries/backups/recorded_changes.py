@@ -89,7 +89,7 @@ def read_recorded_value(cluster: Cluster, key: bytes, revision: int) -> KeyValue
     from clusters.backups.rewind import find_key
     from clusters.backups.snapshot_files import open_intact
 
-    uuid, snapshots = str(cluster.pk), SnapshotFolder(_get_root())
+    uuid, snapshots = str(cluster.pk), SnapshotFolder(get_snapshot_root())
     runs = (
         r for r in load_window(uuid).runs[::-1] if get_etcd_id(r.log) == cluster.etcd_id
     )
@@ -107,8 +107,8 @@ def read_events(
 ) -> Iterator[tuple[float, int, Any]]:
     """Raise ConflictError while a file is being downloaded, or if it is damaged."""
     require_local(cluster_uuid, segments)
-    folder = ChangeLogFolder(_get_root(), cluster_uuid)
-    require_folder(_get_root(), writing=False)
+    folder = ChangeLogFolder(get_snapshot_root(), cluster_uuid)
+    require_folder(get_snapshot_root(), writing=False)
     try:
         yield from folder.read_events(segments, ttls)
     except DamagedSegmentError as error:
@@ -154,5 +154,5 @@ def _is_after_cursor(wanted: ChangeFilter, cursor: str) -> bool:
     return is_after or not wanted.cursor
 
 
-def _get_root() -> Path:
+def get_snapshot_root() -> Path:
     return Path(settings.PANEL_HOME) / FOLDER

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from django.db.models import Q
 
 from clusters.core.backups.manifest import Manifest
-from clusters.core.backups.rewind import describe_recorded_source
+from clusters.core.backups.rewind import describe_leases, describe_recorded_source
 from clusters.core.errors import Problem
 from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.members.relocation import Relocation
@@ -135,12 +135,11 @@ def _snapshot_warning(
     )
     if point:
         when = format_time(snapshot.taken_at.timestamp())
-        source, leases = describe_recorded_source(when)
         text = say(
             "No member of {name} has reachable data. {timing} {source} {leases}",
             name=name,
             timing=point.timing,
-            source=source,
-            leases=leases,
+            source=describe_recorded_source(when),
+            leases=describe_leases(None),
         )
     return Problem(field="name", code="from_snapshot", text=text, can_accept=True)

@@ -8,13 +8,14 @@ from typing import Any
 
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
 from clusters.core.backups.restore_window import Run
-from clusters.core.backups.rewind import DEFAULT_LEASE_TTL, describe_recorded_source
+from clusters.core.backups.rewind import describe_leases, describe_recorded_source
 from clusters.core.errors import field_error
 from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Installation, RevisionTime, Snapshot
 from clusters.models.change_log import load_window
 from clusters.models.clock import database_now
+from clusters.queries.backups.lease_preview import preview_unknown_leases
 from clusters.queries.backups.recorded_points import (
     find_latest,
     find_recorded_revision,
@@ -155,11 +156,7 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
         "A new snapshot is taken and rewound, unless etcd has compacted that revision. "
         "Users and roles are the current ones."
     )
-    leases = say(
-        "Keys keep their lease IDs. A lease that has ended since gets a TTL of "
-        "{seconds} s.",
-        seconds=DEFAULT_LEASE_TTL,
-    )
+    leases = describe_leases(preview_unknown_leases(point))
     if point.source:
         when = format_time(datetime.fromisoformat(point.source.taken_at).timestamp())
         source = say(
@@ -168,7 +165,7 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
             when=when,
         )
         if point.source.revision < point.revision:
-            source, leases = describe_recorded_source(when)
+            source = describe_recorded_source(when)
     return RewindPreview(
         revision=point.revision,
         requested_at=target.at,

@@ -353,6 +353,37 @@ def sync():
     sync_destinations()
 
 
+def replace_panel(log):
+    """Lose everything but the destination, and list it."""
+    Cluster.objects.all().delete()
+    for model in (Operation, ChangeSegment, Snapshot):
+        model.objects.all().delete()
+    shutil.rmtree(log.folder.path.parent)
+    sync()
+
+
+def test_a_new_panel_knows_that_a_log_differed_from_a_snapshot(log, keys, tmp_path):
+    add_destination(tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        bad = log.reach(put(keys, a="right"))
+        log.reach(following := put(keys, b="1"))
+        log.take_snapshot()
+        log.reach(last := put(keys, c="1"))
+    (segment,) = log.window.runs[0].select(bad - 1, bad)
+    records = log.folder.read_records(segment)
+    altered = [(kind, at, m.replace(b"right", b"wrong")) for kind, at, m in records]
+    (log.folder.path / segment.name).write_bytes(pack_records(altered))
+    sync()
+    log.keep_up()
+    sync()
+
+    replace_panel(log)
+    runs = [(run.start, run.last) for run in log.window.runs]
+    assert runs == [(bad - 1, bad - 1), (following, last)]
+    assert [gap.reason for gap in log.window.gaps] == ["damaged"]
+
+
 def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destination(
     log, keys, tmp_path, monkeypatch, admin_client
 ):
@@ -369,11 +400,7 @@ def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destinati
     remote = tmp_path / "nas" / log.uuid / "changes"
     assert {file.name for file in remote.iterdir()} > parts
 
-    Cluster.objects.all().delete()
-    for model in (Operation, ChangeSegment, Snapshot):
-        model.objects.all().delete()
-    shutil.rmtree(log.folder.path.parent)
-    sync()
+    replace_panel(log)
     base = Snapshot.objects.get()
     page = admin_client.get(f"/snapshots/{base.pk}/restore/").content.decode()
     assert f"continues to revision {last}." in page

@@ -1,0 +1,55 @@
+"""Count the leases to which a point-in-time snapshot would give the default TTL."""
+
+import time
+from contextlib import suppress
+from functools import partial
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.rewind import UnknownLeases
+from clusters.core.errors import BackendError
+from clusters.models import ChangeSegment
+from clusters.models.change_log import find_segments, find_ttl_sources
+from clusters.queries.backups.recorded_changes import get_snapshot_root
+from clusters.queries.backups.rewind_sources import RewindPoint
+
+# A page waits for the count. Beyond these limits, only the operation reports it.
+_MAX_BYTES, _MAX_SECONDS = 64 << 20, 2.0
+
+
+class _TooSlowError(Exception):
+    """The count has taken _MAX_SECONDS."""
+
+
+def preview_unknown_leases(point: RewindPoint) -> UnknownLeases | None:
+    """Return None if the files are not on the panel's disk, or are too large."""
+    from clusters.backups.lease_ttls import find_ttls
+    from clusters.backups.rewind import CompactedError, count_unknown_leases
+    from clusters.backups.snapshot_files import open_intact
+
+    source, revision = point.source, point.revision
+    if source is None or (segments := find_segments(source, revision)) is None:
+        return None
+    uuid, others = source.cluster_uuid, find_ttl_sources(source, revision, point.at)
+    files = ChangeSegment.of(uuid, {*segments, *others.segments})
+    rows = list(files.values_list("size", "is_here"))
+    size = sum(one.size for one in (source, *others.snapshots))
+    size += sum(row[0] for row in rows)
+    if size > _MAX_BYTES or not all(row[1] for row in rows):
+        return None
+    snapshots = SnapshotFolder(get_snapshot_root())
+    changes = partial(ChangeLogFolder(snapshots.root, uuid).read_events, segments)
+    ttls = partial(find_ttls, snapshots, uuid, others.all)
+    pace = partial(_require_time, time.monotonic() + _MAX_SECONDS)
+    # The operation reports a damaged file.
+    with (
+        suppress(BackendError, CompactedError, _TooSlowError),
+        open_intact(snapshots, source) as data,
+    ):
+        return count_unknown_leases(data, revision, pace, changes, ttls)
+    return None
+
+
+def _require_time(deadline: float) -> None:
+    if time.monotonic() > deadline:
+        raise _TooSlowError

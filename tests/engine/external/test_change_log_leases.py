@@ -1,0 +1,140 @@
+"""The TTLs of leases in snapshots that are written from a real etcd's change log."""
+
+import signal
+from contextlib import contextmanager
+
+import pytest
+
+from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.backups.rewind import read_lease_ttls
+from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError
+from clusters.core.keyspace.errors import no_quorum_error
+from clusters.etcd.compat import etcdrpc
+from clusters.etcd.keyspace.change_stream import ChangeStream
+from clusters.models import Event
+from clusters.queries.backups import lease_preview
+from clusters.queries.texts import translate_stored
+from tests.backups import test_rewind as files
+from tests.engine.conftest import ACTOR
+from tests.engine.external import backups, change_logs
+from tests.engine.external.change_logs import Log
+from tests.engine.external.rows import store_external
+from tests.external_etcd import running_etcd
+from tests.up.panels import until
+
+process_host, short_cycles = backups.process_host, change_logs.short_cycles
+
+pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
+
+
+@pytest.fixture
+def recorded(tmp_path, finish):
+    """A log whose recorder has taken its base, and a client of its cluster."""
+    with (
+        running_etcd(tmp_path, flags=files.FAST) as etcd,
+        (member := files.Member(etcd, tmp_path)).client,
+    ):
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+        yield log, member
+
+
+def put_leased(member, lease, keys=1):
+    """Grant a lease of 900 s, and return the revision of its last key."""
+    member.grant(lease)
+    return [member.put(b"%d/%d" % (lease, n), b"", lease) for n in range(keys)][-1]
+
+
+def revoke(member, lease):
+    member.client.leasestub.LeaseRevoke(etcdrpc.LeaseRevokeRequest(ID=lease))
+
+
+def written_ttls(log, **target):
+    manifest = Manifest.from_json(log.write(**target).manifest)
+    with open_intact(log.catalog.folder, manifest) as data:
+        return read_lease_ttls(data)
+
+
+def recorded_ttls(log):
+    return {
+        lease: ttl
+        for segment in log.window.runs[-1].segments
+        for lease, ttl in log.folder.read_ttls(segment).items()
+    }
+
+
+@contextmanager
+def failing_lookups(monkeypatch):
+    def fail(*_):
+        raise no_quorum_error()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(ChangeStream, "read_lease", fail)
+        yield
+
+
+def test_a_lookup_that_fails_is_repeated(tmp_path, finish, monkeypatch):
+    read_lease, failures = ChangeStream.read_lease, []
+    with (
+        running_etcd(tmp_path, flags=files.FAST) as etcd,
+        (member := files.Member(etcd, tmp_path)).client,
+    ):
+
+        def read_first_from_a_frozen_leader(stream, lease):
+            if failures:
+                return read_lease(stream, lease)
+            etcd.members[0].process.send_signal(signal.SIGSTOP)
+            try:
+                return read_lease(stream, lease)
+            except BackendError as error:
+                failures.append(error)
+                raise
+            finally:
+                etcd.members[0].process.send_signal(signal.SIGCONT)
+
+        monkeypatch.setattr(ChangeStream, "read_lease", read_first_from_a_frozen_leader)
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+            revision = put_leased(member, 7)
+            until(lambda: recorded_ttls(log))
+    assert failures
+    assert written_ttls(log, revision=revision) == {7: 900}
+
+
+@pytest.mark.parametrize("is_idle", [True, False])
+def test_a_ttl_that_is_recorded_after_its_keys_is_used(is_idle, recorded, monkeypatch):
+    log, member = recorded
+    with log.recording():
+        with failing_lookups(monkeypatch):
+            log.reach(revision := put_leased(member, -7))
+            if not is_idle:
+                log.reach(member.put(b"later"))
+        until(lambda: recorded_ttls(log))
+    notes = preview_past_snapshot(ACTOR, "prod", revision=revision).notes
+    assert notes[-1] == "Every lease keeps its ID and its TTL."
+    assert written_ttls(log, revision=revision) == {-7: 900}
+
+
+def test_the_next_snapshot_gives_ttls_and_the_other_leases_are_counted(
+    recorded, monkeypatch
+):
+    log, member = recorded
+    with failing_lookups(monkeypatch), log.recording():
+        put_leased(member, 7)
+        log.reach(revision := put_leased(member, 8, keys=3))
+        revoke(member, 8)
+        log.reach(revision + 1)
+        log.take_snapshot()
+    counted = "Leases with an unknown TTL: 1. Their keys: 3."
+    assert counted in preview_past_snapshot(ACTOR, "prod", revision=revision).notes[-1]
+
+    monkeypatch.setattr(lease_preview, "_MAX_BYTES", 0)
+    notes = preview_past_snapshot(ACTOR, "prod", revision=revision).notes
+    assert "is in neither a snapshot nor the change log gets 60 s" in notes[-1]
+    assert written_ttls(log, revision=revision) == {7: 900, 8: 60}
+    messages = Event.objects.values_list("text", flat=True)
+    assert any(counted in translate_stored(message) for message in messages)
