@@ -11,8 +11,8 @@ import base64
 import json
 import os
 import re
-from collections.abc import Generator, Iterable
-from contextlib import suppress
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -74,7 +74,7 @@ class SnapshotDestination:
     """One backup destination.
 
     Methods raise BackendError if it rejects a call and Unavailable if it is
-    unreachable.
+    unreachable. `is_versioned` is None until a file has been written.
     """
 
     def __init__(
@@ -84,7 +84,9 @@ class SnapshotDestination:
         *,
         checksums: bool = True,
     ) -> None:
+        self.is_versioned: bool | None = None
         self._location = location
+        self._listing: dict[str, datetime] | None = None
         self._identity = secrets.identity
         self._locked_identity = base64.b64decode(secrets.locked_identity)
         self._store: S3Store | LocalStore
@@ -144,6 +146,15 @@ class SnapshotDestination:
                 ),
             )
         return self._identity if is_encrypted else ""
+
+    @contextmanager
+    def one_listing(self) -> Iterator[None]:
+        """List the files once for the whole block, since buckets charge for it."""
+        self._listing = self._list_files()
+        try:
+            yield
+        finally:
+            self._listing = None
 
     def keys(self) -> frozenset[str]:
         """Return FOLDER/NAME of every complete snapshot at the destination."""
@@ -307,6 +318,8 @@ class SnapshotDestination:
 
     def _list_files(self) -> dict[str, datetime]:
         """Map each file name to its modification time."""
+        if self._listing is not None:
+            return self._listing
         if not self._location.is_bucket:
             return list_folder_files(Path(self._location.address))
         with translate_store_errors():
@@ -411,7 +424,9 @@ class SnapshotDestination:
 
     def _write_small(self, name: str, content: bytes) -> None:
         with translate_store_errors():
-            obstore.put(self._store, name, content)
+            version = obstore.put(self._store, name, content)["version"]
+        # A bucket whose versioning is suspended answers "null".
+        self.is_versioned = version not in {None, "", "null"}
         self._sync(name)
 
     def _sync(self, name: str) -> None:

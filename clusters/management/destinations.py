@@ -2,7 +2,7 @@
 
 import time
 from argparse import Namespace
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from django.core.management.base import CommandParser
@@ -80,16 +80,20 @@ def _destination_row(destination: DestinationRow) -> tuple[str, ...]:
     )
 
 
-def disk_warnings(destinations: Sequence[DestinationRow]) -> list[str]:
-    message = _(
+def storage_warnings(destinations: Sequence[DestinationRow]) -> Iterator[str]:
+    on_panel_disk = _(
         "The destination is on the panel's own disk: one disk failure loses both "
         "snapshots and copies."
     )
-    return [
-        f"{destination.name}: {message}"
-        for destination in destinations
-        if destination.on_panel_disk
-    ]
+    versioned = _(
+        "This bucket keeps deleted files, and charges for them. Make sure that a "
+        "lifecycle rule expires noncurrent versions and delete markers."
+    )
+    for destination in destinations:
+        if destination.on_panel_disk:
+            yield f"{destination.name}: {on_panel_disk}"
+        if destination.is_versioned:
+            yield f"{destination.name}: {versioned}"
 
 
 def key_notes(destinations: Sequence[DestinationRow]) -> list[str]:

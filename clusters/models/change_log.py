@@ -105,6 +105,8 @@ class ChangeSegment(models.Model):
     activity = models.JSONField(null=True)
     # The log up to this revision has the HashKV of a snapshot.
     verified_revision = models.BigIntegerField(default=0)
+    # It is not uploaded before this time, so that it can first be merged with others.
+    held_until = models.FloatField(default=0, db_default=0)
     is_damaged = models.BooleanField(default=False)
     is_here = models.BooleanField(default=True)
     wanted_here = models.BooleanField(default=False)
@@ -156,9 +158,8 @@ class ChangeSegment(models.Model):
     @classmethod
     def pending_uploads(cls, destination: Place) -> models.QuerySet[Self]:
         rows = cls.objects.filter(is_here=True, is_damaged=False, deleted_at=None)
-        return (
-            rows.filter(is_foreign=False).exclude(places=destination).order_by("until")
-        )
+        rows = rows.filter(is_foreign=False, held_until__lte=timezone.now().timestamp())
+        return rows.exclude(places=destination).order_by("until")
 
     @classmethod
     def of(

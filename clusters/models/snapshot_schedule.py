@@ -6,7 +6,10 @@ from typing import ClassVar
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS
+from clusters.core.backups.change_log import (
+    DEFAULT_UPLOAD_SECONDS,
+    DEFAULT_WINDOW_HOURS,
+)
 from clusters.core.backups.retention import RetentionRule
 from clusters.models.cluster import Cluster
 from clusters.models.snapshot import Snapshot
@@ -39,6 +42,11 @@ class SnapshotSchedule(models.Model):
         _("restore window (hours)"),
         default=DEFAULT_WINDOW_HOURS,
         db_default=DEFAULT_WINDOW_HOURS,
+    )
+    upload_seconds = models.PositiveSmallIntegerField(
+        _("upload interval (seconds)"),
+        default=DEFAULT_UPLOAD_SECONDS,
+        db_default=DEFAULT_UPLOAD_SECONDS,
     )
     # When a user last saved it, in seconds since 1970. The snapshot folder records it
     # too, which reveals a database that was restored from an older backup.

@@ -68,7 +68,7 @@ def schedule(arguments: Arguments) -> Subject:
     name = _get_name(arguments)
     row = _find(SnapshotSchedule, cluster__name=name)
     settings = _read(row, ("hours", "hourly", "daily", "weekly", "is_stale"))
-    settings |= _read(row, ("continuous", "window_hours"))
+    settings |= _read(row, ("continuous", "window_hours", "upload_seconds"))
     return Subject(cluster=name, settings=settings)
 
 

@@ -37,7 +37,11 @@ def change_schedule(
         return
     rule = {"hourly": found.hourly, "daily": found.daily, "weekly": found.weekly}
     saved = {"version": timezone.now().timestamp(), "is_stale": False}
-    log = {"continuous": found.continuous, "window_hours": found.window_hours}
+    log = {
+        "continuous": found.continuous,
+        "window_hours": found.window_hours,
+        "upload_seconds": found.upload_seconds,
+    }
     wanted = {"hours": found.hours, **rule, **log, **saved}
     schedule, _ = rows.update_or_create(cluster=cluster, defaults=wanted)
     if found.continuous:

@@ -20,7 +20,7 @@ from clusters.api.requests.base import (
     optional_text,
 )
 from clusters.core.backups.restore_settings import RestoreSettings
-from clusters.core.quantities import HOUR
+from clusters.core.quantities import HOUR, SECOND
 
 _PORTS = (
     "One per member of the new cluster. Default: those of the old cluster if it was "
@@ -176,6 +176,11 @@ class ScheduleBody(StrictSerializer):
     )
     window_hours = UnitDurationField(
         unit=HOUR, required=False, help_text="Hours of changes to keep, at most 720."
+    )
+    upload_seconds = UnitDurationField(
+        unit=SECOND,
+        required=False,
+        help_text="Seconds between uploads of the change log, from 4 to 600.",
     )
     accept = StringListField(
         required=False,

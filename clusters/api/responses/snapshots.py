@@ -71,6 +71,9 @@ class PlaceAnswer(Answer):
     on_panel_disk = described(
         "A folder on the same file system as the panel's own snapshots."
     )
+    is_versioned = described(
+        "The bucket keeps deleted files until a lifecycle rule expires them."
+    )
     usable = described("Null until the destination is first checked.")
     reason = described("Why it cannot be used.")
     cure = described("Recommended action.")
@@ -153,3 +156,8 @@ class ScheduleAnswer(Answer):
     hourly = described("Number of recent hours for which one snapshot each is kept.")
     daily = described("Number of recent days for which one snapshot each is kept.")
     weekly = described("Number of recent weeks for which one snapshot each is kept.")
+    upload_seconds = described("Seconds between uploads of the change log.")
+    daily_uploads = described(
+        "With continuous backup, the uploads a day to each destination, if the cluster "
+        "is never idle."
+    )

@@ -18,6 +18,8 @@ DEFAULT_WINDOW_HOURS = 24
 MAX_BACKLOG = 5000
 # The segments of one such period are merged into one file.
 PERIOD_SECONDS = 600
+# A segment is written this often, and by default uploaded at once.
+DEFAULT_UPLOAD_SECONDS = 4
 # The resolution at which puts and deletes are counted.
 BUCKET_SECONDS = 10
 MISMATCH_SUFFIX = ".mismatch"
@@ -57,6 +59,12 @@ GAP_CAUSES = {
         "The changes were recorded afterwards, so their times are unknown."
     ),
 }
+
+
+def count_daily_uploads(upload_seconds: int) -> int:
+    """Return the uploads to one destination, for a cluster that is never idle."""
+    day = 24 * 3600
+    return day // upload_seconds + day // PERIOD_SECONDS
 
 
 def describe_lost_end(last: int, lost_to: int) -> Text:

@@ -21,7 +21,14 @@ FIELDS = {
     for name, row in CLUSTER_FIELDS.items()
     if name != "accept" and row.kind not in PEM_KINDS
 }
-SCHEDULE_NUMBERS = ("hours", "hourly", "daily", "weekly", "window_hours")
+SCHEDULE_NUMBERS = (
+    "hours",
+    "hourly",
+    "daily",
+    "weekly",
+    "window_hours",
+    "upload_seconds",
+)
 SCHEDULE_FIELDS = (*SCHEDULE_NUMBERS, "continuous")
 
 _TEXT = {"type": ["string", "number"]}

@@ -14,7 +14,7 @@ from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.etcd.option_input import option_name, option_value
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS, FieldKind, RequestField
-from clusters.core.quantities import HOUR, parse_duration, parse_integer
+from clusters.core.quantities import HOUR, SECOND, parse_duration, parse_integer
 from clusters.core.rollouts.fields import FIELDS, MAX_CLUSTERS, MAX_FILE_BYTES
 from clusters.core.text import Text, quote, say
 
@@ -97,6 +97,9 @@ class _Reader:
         schedule = dict.fromkeys(("hourly", "daily", "weekly"), _number) | {
             "hours": hours,
             "window_hours": hours,
+            "upload_seconds": partial(
+                _number, parse=partial(parse_duration, unit=SECOND)
+            ),
             "continuous": _flag,
         }
         self._cluster = _readers(FIELDS) | {

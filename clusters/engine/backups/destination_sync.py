@@ -236,6 +236,8 @@ class _Sync:
                 lambda: may_make_changes() and segments.update() and may_write(),
                 interrupter,
             )
+        if files.is_versioned is not None:
+            _update_destination(destination, is_versioned=files.is_versioned)
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
@@ -243,18 +245,19 @@ class _Sync:
     def _update(
         self, files: ChangeLogDestination, copier: SnapshotCopier, archives: ArchiveSync
     ) -> None:
-        began = timezone.now()
-        may_write = self._may_write(files)
-        # Before the snapshots, so that none is offered for a restore without its keys.
-        index_keys(self._destination, files)
-        copier.index.refresh()
-        self._segments(files).index()
-        archives.index()
-        _update_destination(self._destination, listed_at=began)
-        if not may_write:
-            return
-        with self._collect_errors():
-            files.clean_up()
+        began, segments = timezone.now(), self._segments(files)
+        may_write, known_segments = self._may_write(files), segments.load_copies()
+        with files.one_listing():
+            # First, so that no snapshot is offered for a restore without its keys.
+            index_keys(self._destination, files)
+            copier.index.refresh()
+            segments.index(known_segments)
+            archives.index()
+            _update_destination(self._destination, listed_at=began)
+            if not may_write:
+                return
+            with self._collect_errors():
+                files.clean_up()
         with self._collect_errors():
             write_keys(self._destination, files)
         with self._collect_errors():

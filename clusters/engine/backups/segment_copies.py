@@ -1,6 +1,6 @@
 """Index, upload, download and delete the segments of change logs at a destination."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -36,10 +36,13 @@ class SegmentCopier:
     ) -> None:
         self._destination, self._files, self._root = destination, files, root
 
-    def index(self) -> None:
-        """Rows are read first, so a copy that arrives meanwhile is not forgotten."""
+    def load_copies(self) -> dict[tuple[str, str], int]:
+        """Map the cluster UUID and name of each known copy to its segment's ID."""
         copies = self._destination.segments.values_list("cluster_uuid", "name", "pk")
-        known = {(uuid, name): pk for uuid, name, pk in copies}
+        return {(uuid, name): pk for uuid, name, pk in copies}
+
+    def index(self, known: Mapping[tuple[str, str], int]) -> None:
+        """Load `known` before the listing, or a newer copy would be forgotten."""
         found = self._files.list_segments()
         self._forget([known[key] for key in known.keys() - found])
         if not (new := found - known.keys()):

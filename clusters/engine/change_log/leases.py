@@ -35,7 +35,7 @@ def claim_clusters(owner: str, worker: str, reservation: str) -> list[ChangeReco
     for rows in (_find_free(), ChangeRecorder.objects.filter(owner=reservation)):
         if rows.exists():
             ChangeRecorder.hold(rows, LEASE_DURATION, owner=owner, worker=worker)
-    return list(ChangeRecorder.objects.filter(owner=owner))
+    return list(ChangeRecorder.objects.filter(owner=owner).select_related("schedule"))
 
 
 def _find_free() -> QuerySet[ChangeRecorder]:

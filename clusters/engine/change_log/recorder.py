@@ -8,6 +8,7 @@ from functools import partial
 
 from django.db import connection
 
+from clusters.core.backups.change_log import DEFAULT_UPLOAD_SECONDS
 from clusters.core.errors import BackendError
 from clusters.engine import epochs
 from clusters.engine.backups.destination_sync import open_destination
@@ -39,6 +40,7 @@ class Recorder:
         self._catalog, self._stop, self._owner = catalog, stop, current_owner()
         self._threads: dict[Hashable, threading.Thread] = {}
         self._upkeep_due = time.monotonic() + UPKEEP_SECONDS / 2
+        self._released_at: dict[Hashable, float] = {}
 
     def run(self, worker: str, reservation: str) -> None:
         """Record until `stop` is set, no cluster is left, or the folder is another."""
@@ -74,6 +76,23 @@ class Recorder:
         if time.monotonic() > self._upkeep_due:
             self._upkeep_due = time.monotonic() + UPKEEP_SECONDS
             self._ensure("upkeep", partial(self._keep_up, rows))
+        elif due := list(filter(self._is_upload_due, rows)):
+            # In the same thread, because two merges of one segment would overlap.
+            self._ensure("upkeep", partial(self._release, due))
+
+    def _is_upload_due(self, row: ChangeRecorder) -> bool:
+        seconds = row.schedule.upload_seconds
+        if row.pk not in self._released_at:
+            return seconds > DEFAULT_UPLOAD_SECONDS
+        return time.monotonic() - self._released_at[row.pk] >= seconds
+
+    def _release(self, rows: list[ChangeRecorder]) -> None:
+        for row in rows:
+            self._released_at[row.pk] = time.monotonic()
+            if row.schedule.upload_seconds == DEFAULT_UPLOAD_SECONDS:
+                del self._released_at[row.pk]  # no further segment is held
+            with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
+                LogUpkeep(row, self._catalog, self._pace).release_held()
 
     def _upload(self, destination: Place) -> None:
         deadline = time.monotonic() + _REOPEN_SECONDS

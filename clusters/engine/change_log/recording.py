@@ -21,6 +21,7 @@ from clusters.backups.change_log import (
     pack_records,
 )
 from clusters.core.backups.change_log import (
+    DEFAULT_UPLOAD_SECONDS,
     EXPECTED_GAPS,
     MAX_BACKLOG,
     PERIOD_SECONDS,
@@ -49,7 +50,7 @@ from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.clock import database_now
 from clusters.models.panel_state import require_active_panel
 
-SEGMENT_SECONDS = 4.0
+SEGMENT_SECONDS = float(DEFAULT_UPLOAD_SECONDS)
 USERS_SECONDS = 30.0
 _RETRY_SECONDS = 2.0
 # Often enough to find the TTL of a lease of 2 s.
@@ -59,6 +60,8 @@ _SYNC_SECONDS, _SYNC_POLL_SECONDS = 2.0, 0.02
 _MAX_SEGMENT_BYTES = 32 << 20
 _FROZEN_SECONDS = 2.0
 _MAX_LEASES = 100_000
+# A held segment that is not merged within this time is uploaded as it is.
+_MERGE_GRACE_SECONDS = 15
 
 
 class _GapError(Exception):
@@ -313,11 +316,20 @@ class Recording:
                 self._renew(**state)
                 size = self._folder.publish(staged, segment)
                 fields = {"size": size, "activity": pending.activity.as_json()}
+                fields["held_until"] = self._find_hold(segment)
                 ChangeSegment.add(str(self._row.pk), segment, **fields)
             self._stored_at, self._ttls = segment.until, []
         for name, value in state.items():
             setattr(self._row, name, value)
         self._pending = _Pending(pending.revision, pending.tail, until=pending.until)
+
+    def _find_hold(self, segment: Segment) -> float:
+        """Return the segment's `held_until`, by the current upload interval."""
+        seconds: int = self._own.values_list(
+            "schedule__upload_seconds", flat=True
+        ).get()
+        is_held = seconds > DEFAULT_UPLOAD_SECONDS
+        return segment.until + seconds + _MERGE_GRACE_SECONDS if is_held else 0
 
     def _note_users(self, users: int | None) -> None:
         if users is None or users == self._row.users:

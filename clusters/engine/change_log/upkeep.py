@@ -1,6 +1,6 @@
 """Merge a change log's small segments, and check it against each following snapshot."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
@@ -59,10 +59,22 @@ class LogUpkeep:
             discard_damaged(self._cluster, error.segment)
         self._require_base()
 
+    def release_held(self) -> None:
+        """Merge the segments that wait for the upload interval, and let them go."""
+        held = list(self._local.exclude(held_until=0).only("name", "size"))
+        try:
+            self._merge_consecutive(held)
+        except DamagedSegmentError as error:
+            discard_damaged(self._cluster, error.segment)
+        finally:
+            self._local.filter(pk__in=[row.pk for row in held]).update(held_until=0)
+
     def _merge_ended_periods(self) -> None:
         now = timezone.now().timestamp()
         ended = self._local.filter(until__lt=now - now % PERIOD_SECONDS)
-        rows = ended.filter(is_foreign=False).only("name", "size")
+        self._merge_consecutive(ended.filter(is_foreign=False).only("name", "size"))
+
+    def _merge_consecutive(self, rows: Iterable[ChangeSegment]) -> None:
         for group in _group(sorted(rows, key=lambda row: row.segment)):
             if len(group) > 1:
                 self._pace()

@@ -14,8 +14,8 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
     add_access_arguments,
     destination_table,
-    disk_warnings,
     read_destination_values,
+    storage_warnings,
     wait_for_sync,
 )
 from clusters.management.progress import explain_delay
@@ -67,7 +67,7 @@ class Command(PanelCommand):
             self.print_json(asdict(destination))
         elif not is_refused:
             self.print_table(destination_table([destination]))
-            for line in disk_warnings([destination]):
+            for line in storage_warnings([destination]):
                 self.print_line(line)
             if destination.usable is None:
                 self.print_line(

@@ -9,7 +9,11 @@ from django.utils.translation import gettext_noop
 from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.destinations import destination_table, disk_warnings, key_notes
+from clusters.management.destinations import (
+    destination_table,
+    key_notes,
+    storage_warnings,
+)
 
 
 class Command(PanelCommand):
@@ -30,7 +34,7 @@ class Command(PanelCommand):
             )
             return ExitCode.DONE
         self.print_table(destination_table(destinations))
-        for line in (*disk_warnings(destinations), *key_notes(destinations)):
+        for line in (*storage_warnings(destinations), *key_notes(destinations)):
             self.print_line(line)
         for destination in destinations:
             if destination.reason:

@@ -11,11 +11,12 @@ from clusters import actions, queries
 from clusters.actions.submission import AccessLevel
 from clusters.core.quantities import HOUR
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.durations import NEVER, interval
+from clusters.management.durations import NEVER, interval, whole_seconds
 from clusters.management.prompts import add_accept
 from clusters.queries import ScheduleView
+from clusters.queries.backups.schedules import describe_uploads
 
-_FIELDS = ("hourly", "daily", "weekly", "continuous", "window_hours")
+_FIELDS = ("hourly", "daily", "weekly", "continuous", "window_hours", "upload_seconds")
 
 
 class Command(PanelCommand):
@@ -56,6 +57,13 @@ class Command(PanelCommand):
             metavar="HOURS",
             help=_("hours of changes to keep"),
         )
+        parser.add_argument(
+            "--upload-interval",
+            dest="upload_seconds",
+            type=whole_seconds,
+            metavar="SECONDS",
+            help=_("seconds between uploads of the change log, from 4 to 600"),
+        )
         add_accept(parser)
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
@@ -92,4 +100,4 @@ def _describe_schedule(found: ScheduleView) -> str:
     )
     if found.continuous:
         text += " " + _("Every change is recorded, and kept for %(window_hours)s h.")
-    return text % asdict(found)
+    return f"{text % asdict(found)} {describe_uploads(found)}".rstrip()

@@ -47,6 +47,7 @@ class DestinationRow:
     approved_for_archives: bool = False
     archives: int = 0
     archived_at: datetime | None = None
+    is_versioned: bool = False
 
 
 def destination_list() -> tuple[DestinationRow, ...]:
@@ -155,6 +156,7 @@ def _row(destination: Place) -> DestinationRow:
         is_bucket=location.is_bucket,
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,
+        is_versioned=destination.is_versioned,
         approved_for_keys=destination.approved_for_keys,
         approved_for_archives=destination.approved_for_archives,
         archives=destination.archive_count,

@@ -6,14 +6,20 @@ from datetime import datetime
 
 from django.utils import timezone
 
-from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS
+from clusters.core.backups.change_log import (
+    DEFAULT_UPLOAD_SECONDS,
+    DEFAULT_WINDOW_HOURS,
+    PERIOD_SECONDS,
+    count_daily_uploads,
+)
 from clusters.core.backups.retention import RetentionRule, select_expired
 from clusters.core.errors import Problem
 from clusters.core.text import say, say_count
-from clusters.models import Snapshot, SnapshotSchedule
+from clusters.models import Place, Snapshot, SnapshotSchedule
 from clusters.models.change_log import load_window
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.texts import translate
 
 MAX_INTERVAL_HOURS = 720
 MAX_RETAINED = 1000
@@ -35,6 +41,8 @@ class ScheduleView:
     weekly: int
     continuous: bool = False
     window_hours: int = DEFAULT_WINDOW_HOURS
+    upload_seconds: int = DEFAULT_UPLOAD_SECONDS
+    daily_uploads: int = count_daily_uploads(DEFAULT_UPLOAD_SECONDS)
     next_at: datetime | None = None
     going: tuple[SnapshotRow, ...] = ()
     problems: tuple[Problem, ...] = field(default=())
@@ -57,6 +65,8 @@ def snapshot_schedule(name: str) -> ScheduleView:
         weekly=row.weekly,
         continuous=row.continuous,
         window_hours=row.window_hours,
+        upload_seconds=row.upload_seconds,
+        daily_uploads=count_daily_uploads(row.upload_seconds),
         next_at=row.find_due_time() or cluster.created_at,
     )
 
@@ -69,6 +79,21 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
     rule = RetentionRule(hourly=found.hourly, daily=found.daily, weekly=found.weekly)
     going = _snapshots_to_delete(name, rule)
     return replace(found, going=going, problems=tuple(_deletion_warnings(going)))
+
+
+def describe_uploads(schedule: ScheduleView) -> str:
+    """Estimate the requests of continuous backup; empty without it or a bucket."""
+    if not (
+        schedule.continuous and any(p.address.is_bucket for p in Place.objects.all())
+    ):
+        return ""
+    text = say(
+        "With an upload every {seconds} s, a busy cluster sends about {count} PUT "
+        "requests a day to each bucket, which may charge for them.",
+        seconds=schedule.upload_seconds,
+        count=f"{schedule.daily_uploads:,}",
+    )
+    return translate(text)
 
 
 def schedule_problems(changes: Mapping[str, int | None]) -> tuple[Problem, ...]:
@@ -91,7 +116,11 @@ def _with_changes(
     continuous = _value_or_current(
         changes, "continuous", current.continuous and bool(hours)
     )
-    problems = (*_problems(hours, rule), *_window_problems(hours, window, continuous))
+    upload = _value_or_current(changes, "upload_seconds", current.upload_seconds)
+    problems = (
+        *_problems(hours, rule),
+        *_change_log_problems(hours, window, upload, continuous),
+    )
     return ScheduleView(
         hours=hours,
         hourly=rule.hourly,
@@ -99,6 +128,8 @@ def _with_changes(
         weekly=rule.weekly,
         continuous=bool(continuous),
         window_hours=window,
+        upload_seconds=upload,
+        daily_uploads=count_daily_uploads(max(upload, DEFAULT_UPLOAD_SECONDS)),
         problems=problems,
     )
 
@@ -129,9 +160,16 @@ def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
             yield Problem(field=name, code="number_invalid", text=text)
 
 
-def _window_problems(
-    hours: int | None, window: int, continuous: int
+def _change_log_problems(
+    hours: int | None, window: int, upload: int, continuous: int
 ) -> Iterator[Problem]:
+    if not DEFAULT_UPLOAD_SECONDS <= upload <= PERIOD_SECONDS:
+        text = say(
+            "Choose from {least} to {most} seconds.",
+            least=DEFAULT_UPLOAD_SECONDS,
+            most=PERIOD_SECONDS,
+        )
+        yield Problem(field="upload_seconds", code="number_invalid", text=text)
     if not 1 <= window <= MAX_INTERVAL_HOURS:
         text = say("Choose from 1 to {most} hours.", most=MAX_INTERVAL_HOURS)
         yield Problem(field="window_hours", code="hours_invalid", text=text)

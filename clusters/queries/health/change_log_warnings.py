@@ -45,7 +45,8 @@ def change_log_warnings(
             found = HostWarning(code="change_log_gap", label=label, what=what, do=do)
             yield row.pk, found
     for place in Place.objects.filter(created_at__lt=now - timedelta(minutes=5)):
-        pending = ChangeSegment.pending_uploads(place).filter(until__lt=late).order_by()
+        pending = ChangeSegment.pending_uploads(place).order_by()
+        pending = pending.filter(until__lt=late, held_until__lt=late)
         behind = set(pending.values_list("cluster_uuid", flat=True).distinct())
         what = say(
             "The change log has not reached the destination {name}.", name=place.name

@@ -1,6 +1,7 @@
 """The page for a cluster's snapshot schedule and retention."""
 
 import hashlib
+from dataclasses import replace
 from typing import Any
 
 from django.contrib import messages
@@ -11,7 +12,8 @@ from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
-from clusters.core.quantities import HOUR, parse_duration, parse_integer
+from clusters.core.quantities import HOUR, SECOND, parse_duration, parse_integer
+from clusters.queries.backups.schedules import describe_uploads
 from clusters.queries.texts import translate
 from clusters.web.responses import (
     error_status,
@@ -42,7 +44,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
     except SpecError as error:
         return _render_form(request, name, found, status=error_status(error))
     message = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
-    messages.success(request, message)
+    messages.success(request, f"{message} {describe_uploads(found)}".rstrip())
     return redirect("cluster_backups", name=name)
 
 
@@ -59,6 +61,10 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
         changes["continuous"] = "continuous" in request.POST
         changes["window_hours"] = (
             parse_duration(request.POST.get("window_hours", ""), HOUR) or _INVALID
+        )
+    if "upload_seconds" in request.POST:
+        changes["upload_seconds"] = (
+            parse_duration(request.POST.get("upload_seconds", ""), SECOND) or _INVALID
         )
     return changes
 
@@ -89,5 +95,7 @@ def _render_form(
         "seen": _deletion_digest(found),
         "errors": errors,
         "window": request.POST.get("window_hours", found.window_hours),
+        "upload": request.POST.get("upload_seconds", found.upload_seconds),
+        "uploads": describe_uploads(replace(found, continuous=not errors)),
     }
     return render(request, "snapshots/schedule.html", context, status=status)
