@@ -36,7 +36,7 @@ def s3_proxy(url: str, intercept: Intercept) -> Iterator[str]:
                 self.end_headers()
                 self.wfile.write(body)
 
-        do_GET = do_PUT = do_POST = do_DELETE = _any  # noqa: N815 (http.server's names)
+        do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = _any  # noqa: N815 (http.server's names)
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as proxy:
         thread = threading.Thread(target=proxy.serve_forever)

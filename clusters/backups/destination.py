@@ -74,7 +74,7 @@ class SnapshotDestination:
     """One backup destination.
 
     Methods raise BackendError if it rejects a call and Unavailable if it is
-    unreachable. `is_versioned` is None until a file has been written.
+    unreachable. `is_versioned` is None until a marker or a manifest is written.
     """
 
     def __init__(
@@ -130,6 +130,7 @@ class SnapshotDestination:
                 created_identity = self._create_identity(passphrase)
             marker = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
             self._create(_MARKER_FILE, marker)
+            self._detect_versioning(_MARKER_FILE)
             marker = (
                 self._read_small(_MARKER_FILE) or marker
             )  # another panel may have been first
@@ -350,7 +351,19 @@ class SnapshotDestination:
         return {}
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
-        self._write_json(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", content)
+        name = f"{key}{self._suffix(_MANIFEST_SUFFIX)}"
+        self._write_json(name, content)
+        self._detect_versioning(name)
+
+    def _detect_versioning(self, written: str) -> None:
+        """Ask for a new file's version ID, which is "null" if versioning is suspended.
+
+        Cloudflare R2 has no versioning, but its answer to a PUT has a version ID.
+        """
+        if self._location.is_bucket and self.is_versioned is None:
+            with suppress(BackendError, FileNotFoundError), translate_store_errors():
+                version = obstore.head(self._store, written)["version"]
+                self.is_versioned = version not in {None, "", "null"}
 
     def _write_json(self, name: str, content: dict[str, Any]) -> None:
         chunks = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
@@ -424,9 +437,7 @@ class SnapshotDestination:
 
     def _write_small(self, name: str, content: bytes) -> None:
         with translate_store_errors():
-            version = obstore.put(self._store, name, content)["version"]
-        # A bucket whose versioning is suspended answers "null".
-        self.is_versioned = version not in {None, "", "null"}
+            obstore.put(self._store, name, content)
         self._sync(name)
 
     def _sync(self, name: str) -> None:

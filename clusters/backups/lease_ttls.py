@@ -1,6 +1,6 @@
 """Find the TTLs of leases that a snapshot and the changes after it do not have."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 
 from clusters.backups.change_log import ChangeLogFolder
@@ -16,12 +16,14 @@ def find_ttls(
     snapshots: SnapshotFolder,
     cluster_uuid: str,
     sources: Sequence[Segment | Manifest],
+    pace: Callable[[], None],
     leases: Collection[int],
 ) -> dict[int, int]:
-    """Read the sources in order, until every lease has a TTL."""
+    """Read the sources in order, until every lease has a TTL. `pace` may raise."""
     found: dict[int, int] = {}
     tables = _read_sources(snapshots, cluster_uuid, sources)
     while len(found) < len(leases) and (ttls := next(tables, None)) is not None:
+        pace()
         found = {one: ttl for one, ttl in ttls.items() if one in leases} | found
     return found
 

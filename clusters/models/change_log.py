@@ -13,6 +13,7 @@ from django.utils import timezone
 from clusters.core.backups.change_log import (
     LOG_DOWNLOADING,
     MISMATCH_SUFFIX,
+    PERIOD_SECONDS,
     GapReason,
     Segment,
     get_log,
@@ -105,7 +106,7 @@ class ChangeSegment(models.Model):
     activity = models.JSONField(null=True)
     # The log up to this revision has the HashKV of a snapshot.
     verified_revision = models.BigIntegerField(default=0)
-    # It is not uploaded before this time, so that it can first be merged with others.
+    # When its upload is due, if not at once. Until then, it waits to be merged.
     held_until = models.FloatField(default=0, db_default=0)
     is_damaged = models.BooleanField(default=False)
     is_here = models.BooleanField(default=True)
@@ -148,17 +149,24 @@ class ChangeSegment(models.Model):
 
     @classmethod
     def intact(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+        """Select the segments and mismatch files that are not deleted or damaged."""
         rows = cls.objects.filter(cluster_uuid=cluster_uuid)
         return rows.filter(deleted_at=None, is_damaged=False)
 
     @classmethod
     def usable(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+        """Select the intact segments, without the mismatch files."""
         return cls.intact(cluster_uuid).exclude(name__endswith=MISMATCH_SUFFIX)
 
     @classmethod
-    def pending_uploads(cls, destination: Place) -> models.QuerySet[Self]:
+    def pending_uploads(
+        cls, destination: Place, overdue_seconds: float = 0
+    ) -> models.QuerySet[Self]:
+        due = timezone.now().timestamp() - overdue_seconds
         rows = cls.objects.filter(is_here=True, is_damaged=False, deleted_at=None)
-        rows = rows.filter(is_foreign=False, held_until__lte=timezone.now().timestamp())
+        rows = rows.filter(is_foreign=False, held_until__lte=due)
+        if overdue_seconds:
+            rows = rows.filter(until__lt=due)
         return rows.exclude(places=destination).order_by("until")
 
     @classmethod
@@ -218,20 +226,21 @@ class TtlSources:
     snapshots: list[Manifest]
 
     @property
-    def all(self) -> list[Segment | Manifest]:
+    def files(self) -> list[Segment | Manifest]:
         return [*self.segments, *self.snapshots]
 
 
 def find_ttl_sources(source: Manifest, revision: int, at: float) -> TtlSources:
     """Return the segments around a time, and the local snapshots around a revision.
 
-    A lease's TTL may have been recorded after its keys. A segment that only a failing
-    destination has is left out, so that no restore waits for it.
+    A lease's TTL may have been recorded after its keys. So that a restore does not wait
+    long for downloads, these end 10 minutes later and leave out failing destinations.
     """
     cluster = source.cluster_uuid
     run = load_window(cluster).find_run(get_log(source.change_log), revision)
     rows = ChangeSegment.of(cluster, run.select_around(at) if run else ())
-    readable = rows.filter(models.Q(is_here=True) | models.Q(places__code=""))
+    is_downloaded = models.Q(places__code="", until__lte=at + PERIOD_SECONDS)
+    readable = rows.filter(models.Q(is_here=True) | is_downloaded)
     own = Snapshot.taken.filter(
         cluster_uuid=cluster,
         deleted_at=None,

@@ -47,7 +47,7 @@ class Place(models.Model):
     last_archive = models.JSONField(null=True, editable=False)
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
-    # The last upload got a version ID, so the bucket keeps deleted files.
+    # A new file had a version ID, so the bucket keeps deleted files.
     is_versioned = models.BooleanField(default=False, db_default=False, editable=False)
     # The server refused SHA-256 checksums on uploads, so every copy is read back.
     rejects_checksums = models.BooleanField(

@@ -212,7 +212,16 @@ class _Turn:
             raise _stop_error(
                 say("The cluster {name} no longer exists.", name=self._name)
             )
-        changed = [n for n, x in turn.expected.items() if stored.definition.get(n) != x]
+        # The plan of an earlier release lacks the newer fields of a schedule.
+        schedule, known = (
+            stored.definition["snapshots"],
+            turn.expected.get("snapshots", ()),
+        )
+        current = {
+            **stored.definition,
+            "snapshots": {n: schedule.get(n) for n in known},
+        }
+        changed = [n for n, x in turn.expected.items() if current.get(n) != x]
         # A worker may have died between changing a setting and recording that.
         own = ["snapshots" if kind == plan.SCHEDULE else kind]
         if changed and (turn.state == RolloutState.QUEUED or changed != own):

@@ -104,8 +104,8 @@ class Segment:
     The cluster had revision `first - 1` at `since`, and `last` by `until`. The times in
     the file are exact from `timed_from` on; earlier ones are those of a catch-up.
 
-    A file that `is_mismatch` has no changes. It records that those of its revisions did
-    not give the hash of the next snapshot. It is copied and deleted like a segment.
+    A file that `is_mismatch` has no changes. It records that replaying these revisions
+    did not produce the next snapshot's hash. It is copied and deleted like a segment.
     """
 
     log: str

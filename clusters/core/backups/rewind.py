@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count
 
 # For a lease that ended before a snapshot or the change log saw its TTL.
 DEFAULT_LEASE_TTL = 60
@@ -26,10 +26,10 @@ def describe_leases(unknown: UnknownLeases | None) -> Text:
     if not unknown.leases:
         return say("Every lease keeps its ID and its TTL.")
     return say(
-        "Leases with an unknown TTL: {leases}. Their keys: {keys}. Unless clients "
-        "renew these leases, the keys are deleted {seconds} s after a restore.",
-        leases=f"{unknown.leases:,}",
-        keys=f"{unknown.keys:,}",
+        "The TTL is unknown for {leases} with {keys}. Unless clients renew them, such "
+        "leases end {seconds} s after a restore.",
+        leases=say_count(unknown.leases, "{count} lease", "{count} leases"),
+        keys=say_count(unknown.keys, "{count} key", "{count} keys"),
         seconds=DEFAULT_LEASE_TTL,
     )
 

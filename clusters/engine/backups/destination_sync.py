@@ -84,9 +84,7 @@ def _is_due(destination: Place, now: datetime) -> bool:
         pending_uploads(destination),
         pending_deletions(destination),
         unwritten_pins(destination),
-        ChangeSegment.pending_uploads(destination).filter(
-            until__lt=now.timestamp() - _SEGMENT_GRACE_SECONDS
-        ),
+        ChangeSegment.pending_uploads(destination, _SEGMENT_GRACE_SECONDS),
     )
     return state.may_make_changes and (
         destination.epoch < state.epoch
@@ -236,8 +234,6 @@ class _Sync:
                 lambda: may_make_changes() and segments.update() and may_write(),
                 interrupter,
             )
-        if files.is_versioned is not None:
-            _update_destination(destination, is_versioned=files.is_versioned)
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
@@ -274,6 +270,7 @@ class _Sync:
                 return
             for row in rows:
                 self._copy(copier, row)
+                _record_versioning(self._destination, files)
                 if not self._may_write(files):  # a backlog can take hours
                     return
             with self._collect_errors():  # a revocation must not wait for a backlog
@@ -364,6 +361,7 @@ def open_destination(destination: Place) -> ChangeLogDestination:
     # Setting up an empty destination would be a change.
     is_known = is_known or not may_make_changes()
     identity = files.initialize(secrets.passphrase, is_known=is_known)
+    _record_versioning(destination, files)
     locked = ""
     with suppress(BackendError):  # only archives need the key file, and report it
         locked = base64.b64encode(files.archive_keys()[1]).decode()
@@ -383,6 +381,11 @@ def _wrap_unexpected_error(error: Exception) -> BackendError:
         code="place_error",
         advice=say("The worker's log has the details."),
     )
+
+
+def _record_versioning(destination: Place, files: ChangeLogDestination) -> None:
+    if files.is_versioned is not None:
+        _update_destination(destination, is_versioned=files.is_versioned)
 
 
 def _record_success(destination: Place) -> None:

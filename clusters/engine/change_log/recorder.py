@@ -1,5 +1,6 @@
 """The threads of a worker's recorder process."""
 
+import math
 import threading
 import time
 from collections.abc import Callable, Hashable
@@ -73,24 +74,19 @@ class Recorder:
         for destination in Place.objects.exclude(listed_at=None):
             if ChangeSegment.pending_uploads(destination).exists():
                 self._ensure(destination.pk, partial(self._upload, destination))
+        # Both use one thread, so that two merges never overlap.
         if time.monotonic() > self._upkeep_due:
-            self._upkeep_due = time.monotonic() + UPKEEP_SECONDS
             self._ensure("upkeep", partial(self._keep_up, rows))
         elif due := list(filter(self._is_upload_due, rows)):
-            # In the same thread, because two merges of one segment would overlap.
             self._ensure("upkeep", partial(self._release, due))
 
     def _is_upload_due(self, row: ChangeRecorder) -> bool:
-        seconds = row.schedule.upload_seconds
-        if row.pk not in self._released_at:
-            return seconds > DEFAULT_UPLOAD_SECONDS
-        return time.monotonic() - self._released_at[row.pk] >= seconds
+        waited = time.monotonic() - self._released_at.get(row.pk, -math.inf)
+        return DEFAULT_UPLOAD_SECONDS < int(row.schedule.upload_seconds) <= waited
 
     def _release(self, rows: list[ChangeRecorder]) -> None:
         for row in rows:
             self._released_at[row.pk] = time.monotonic()
-            if row.schedule.upload_seconds == DEFAULT_UPLOAD_SECONDS:
-                del self._released_at[row.pk]  # no further segment is held
             with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
                 LogUpkeep(row, self._catalog, self._pace).release_held()
 
@@ -107,7 +103,9 @@ class Recorder:
             self._stop.wait(_REOPEN_SECONDS)
 
     def _keep_up(self, rows: list[ChangeRecorder]) -> None:
+        self._upkeep_due = time.monotonic() + UPKEEP_SECONDS
         for row in rows:
+            self._release(list(filter(self._is_upload_due, rows)))
             with logged_errors(_SUBJECT), suppress(BackendError, Interrupted):
                 LogUpkeep(row, self._catalog, self._pace).run()
 

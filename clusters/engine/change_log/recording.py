@@ -246,7 +246,7 @@ class Recording:
             at = math.ceil((arrived + self._offset) * 1000) / 1000
             pending.add(at, message, response.events, self._new_leases)
         if not error:
-            # The leases stay queued, and the next read of the revision reports it.
+            # The leases stay queued. The next read of the revision reports the error.
             with suppress(BackendError):
                 self._read_leases(stream)
         self._taken_at = time.monotonic()

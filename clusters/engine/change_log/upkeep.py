@@ -17,7 +17,11 @@ from clusters.backups.change_log import (
 )
 from clusters.backups.rewind import CompactedError, compute_hash
 from clusters.backups.snapshot_files import open_intact
-from clusters.core.backups.change_log import PERIOD_SECONDS, Segment
+from clusters.core.backups.change_log import (
+    DEFAULT_UPLOAD_SECONDS,
+    PERIOD_SECONDS,
+    Segment,
+)
 from clusters.core.backups.restore_window import BaseSnapshot, Run
 from clusters.core.errors import BackendError
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
@@ -48,6 +52,8 @@ class LogUpkeep:
         self._local = ChangeSegment.usable(self._cluster).filter(is_here=True)
 
     def run(self) -> None:
+        if self._row.schedule.upload_seconds == DEFAULT_UPLOAD_SECONDS:
+            self.release_held()  # the interval may have been longer
         try:
             for row in self._local.filter(activity=None)[:_MAX_MEASURED]:
                 activity = self._folder.measure(row.segment).as_json()
@@ -60,14 +66,18 @@ class LogUpkeep:
         self._require_base()
 
     def release_held(self) -> None:
-        """Merge the segments that wait for the upload interval, and let them go."""
-        held = list(self._local.exclude(held_until=0).only("name", "size"))
+        """Merge the segments that wait for the upload interval, and make them due."""
+        now = timezone.now().timestamp()
+        if not (
+            held := list(self._local.filter(held_until__gt=now).only("name", "size"))
+        ):
+            return
         try:
             self._merge_consecutive(held)
         except DamagedSegmentError as error:
             discard_damaged(self._cluster, error.segment)
         finally:
-            self._local.filter(pk__in=[row.pk for row in held]).update(held_until=0)
+            self._local.filter(pk__in=[row.pk for row in held]).update(held_until=now)
 
     def _merge_ended_periods(self) -> None:
         now = timezone.now().timestamp()
@@ -94,6 +104,7 @@ class LogUpkeep:
                 merged,
                 size=self._folder.publish(staged, merged),
                 activity=activity.as_json(),
+                held_until=timezone.now().timestamp(),
                 **rows.aggregate(verified_revision=Max("verified_revision")),
             )
             rows.exclude(name=merged.name).update(deleted_at=timezone.now())

@@ -135,8 +135,9 @@ class RewindSnapshot(StepHandler):
                 advice=say("Request it again, to see the nearest choices."),
                 touched=False,
             )
-        others = _find_ttl_sources(source, observed).segments
-        return _check_files(job, source, [*observed.segments, *others])
+        needed = (*observed.segments, *_find_ttl_sources(source, observed).segments)
+        waiting = _await_segments(source, needed)
+        return waiting or _check_space(job, source, observed.segments)
 
     def apply(self, job: Job, observed: RewindState) -> None:
         if (source := observed.source) is None:
@@ -164,13 +165,17 @@ def _find_ttl_sources(source: Manifest, observed: RewindState) -> TtlSources:
     return find_ttl_sources(source, observed.revision, observed.data_time)
 
 
-def _check_files(
-    job: Job, source: Manifest, segments: Sequence[Segment]
-) -> Outcome | None:
+def _await_segments(source: Manifest, segments: Sequence[Segment]) -> NotYet | None:
     try:
         require_local(source.cluster_uuid, segments)
     except ConflictError as error:
         return NotYet(why=error.text, retry_in=1)
+    return None
+
+
+def _check_space(
+    job: Job, source: Manifest, segments: Sequence[Segment]
+) -> Outcome | None:
     rows = ChangeSegment.of(source.cluster_uuid, segments)
     size = source.size + sum(rows.values_list("size", flat=True))
     catalog = job.backends.catalog
@@ -196,11 +201,10 @@ def _rewind(
     snapshots, revision = job.backends.catalog.folder, observed.revision
     log = ChangeLogFolder(snapshots.root, source.cluster_uuid)
     changes = partial(log.read_events, observed.segments or ())
-    others = _find_ttl_sources(source, observed).all
-    ttls = partial(find_ttls, snapshots, source.cluster_uuid, others)
+    pace, files = partial(_check_stop, job), _find_ttl_sources(source, observed).files
+    ttls = partial(find_ttls, snapshots, source.cluster_uuid, files, pace)
     try:
         with open_intact(snapshots, source) as data:
-            pace = partial(_check_stop, job)
             return rewind_database(data, target, revision, pace, changes, ttls)
     except DamagedSegmentError as error:
         discard_damaged(source.cluster_uuid, error.segment)

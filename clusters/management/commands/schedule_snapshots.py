@@ -100,4 +100,5 @@ def _describe_schedule(found: ScheduleView) -> str:
     )
     if found.continuous:
         text += " " + _("Every change is recorded, and kept for %(window_hours)s h.")
-    return f"{text % asdict(found)} {describe_uploads(found)}".rstrip()
+    uploads = describe_uploads(found) if found.continuous else ""
+    return f"{text % asdict(found)} {uploads}".rstrip()

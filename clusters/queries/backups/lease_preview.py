@@ -30,17 +30,20 @@ def preview_unknown_leases(point: RewindPoint) -> UnknownLeases | None:
     source, revision = point.source, point.revision
     if source is None or (segments := find_segments(source, revision)) is None:
         return None
-    uuid, others = source.cluster_uuid, find_ttl_sources(source, revision, point.at)
-    files = ChangeSegment.of(uuid, {*segments, *others.segments})
+    uuid, ttl_sources = (
+        source.cluster_uuid,
+        find_ttl_sources(source, revision, point.at),
+    )
+    files = ChangeSegment.of(uuid, {*segments, *ttl_sources.segments})
     rows = list(files.values_list("size", "is_here"))
-    size = sum(one.size for one in (source, *others.snapshots))
+    size = sum(one.size for one in (source, *ttl_sources.snapshots))
     size += sum(row[0] for row in rows)
     if size > _MAX_BYTES or not all(row[1] for row in rows):
         return None
     snapshots = SnapshotFolder(get_snapshot_root())
     changes = partial(ChangeLogFolder(snapshots.root, uuid).read_events, segments)
-    ttls = partial(find_ttls, snapshots, uuid, others.all)
     pace = partial(_require_time, time.monotonic() + _MAX_SECONDS)
+    ttls = partial(find_ttls, snapshots, uuid, ttl_sources.files, pace)
     # The operation reports a damaged file.
     with (
         suppress(BackendError, CompactedError, _TooSlowError),

@@ -82,10 +82,8 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
 
 
 def describe_uploads(schedule: ScheduleView) -> str:
-    """Estimate the requests of continuous backup; empty without it or a bucket."""
-    if not (
-        schedule.continuous and any(p.address.is_bucket for p in Place.objects.all())
-    ):
+    """Estimate the requests of continuous backup, if a destination is a bucket."""
+    if not any(place.address.is_bucket for place in Place.objects.all()):
         return ""
     text = say(
         "With an upload every {seconds} s, a busy cluster sends about {count} PUT "

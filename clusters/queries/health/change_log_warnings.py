@@ -45,8 +45,7 @@ def change_log_warnings(
             found = HostWarning(code="change_log_gap", label=label, what=what, do=do)
             yield row.pk, found
     for place in Place.objects.filter(created_at__lt=now - timedelta(minutes=5)):
-        pending = ChangeSegment.pending_uploads(place).order_by()
-        pending = pending.filter(until__lt=late, held_until__lt=late)
+        pending = ChangeSegment.pending_uploads(place, MAX_LAG_SECONDS).order_by()
         behind = set(pending.values_list("cluster_uuid", flat=True).distinct())
         what = say(
             "The change log has not reached the destination {name}.", name=place.name

@@ -1,7 +1,6 @@
 """The page for a cluster's snapshot schedule and retention."""
 
 import hashlib
-from dataclasses import replace
 from typing import Any
 
 from django.contrib import messages
@@ -44,7 +43,8 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
     except SpecError as error:
         return _render_form(request, name, found, status=error_status(error))
     message = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
-    messages.success(request, f"{message} {describe_uploads(found)}".rstrip())
+    uploads = describe_uploads(found) if found.continuous else ""
+    messages.success(request, f"{message} {uploads}".rstrip())
     return redirect("cluster_backups", name=name)
 
 
@@ -96,6 +96,6 @@ def _render_form(
         "errors": errors,
         "window": request.POST.get("window_hours", found.window_hours),
         "upload": request.POST.get("upload_seconds", found.upload_seconds),
-        "uploads": describe_uploads(replace(found, continuous=not errors)),
+        "uploads": "" if errors else describe_uploads(found),
     }
     return render(request, "snapshots/schedule.html", context, status=status)

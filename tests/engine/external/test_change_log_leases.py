@@ -1,19 +1,20 @@
 """The TTLs of leases in snapshots that are written from a real etcd's change log."""
 
-import signal
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
+import psutil
 import pytest
 
-from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.backups.rewind import read_lease_ttls
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.manifest import Manifest
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.errors import no_quorum_error
+from clusters.engine.steps import rewind
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.change_stream import ChangeStream
-from clusters.models import Event
+from clusters.models import Event, Snapshot
 from clusters.queries.backups import lease_preview
 from clusters.queries.texts import translate_stored
 from tests.backups import test_rewind as files
@@ -21,6 +22,7 @@ from tests.engine.conftest import ACTOR
 from tests.engine.external import backups, change_logs
 from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
+from tests.engine.external.test_change_log import add_destination, replace_panel, sync
 from tests.external_etcd import running_etcd
 from tests.up.panels import until
 
@@ -30,8 +32,9 @@ pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
 
 
 @pytest.fixture
-def recorded(tmp_path, finish):
+def recorded(tmp_path, finish, monkeypatch):
     """A log whose recorder has taken its base, and a client of its cluster."""
+    monkeypatch.setattr(lease_preview, "_MAX_SECONDS", 600)
     with (
         running_etcd(tmp_path, flags=files.FAST) as etcd,
         (member := files.Member(etcd, tmp_path)).client,
@@ -52,8 +55,8 @@ def revoke(member, lease):
     member.client.leasestub.LeaseRevoke(etcdrpc.LeaseRevokeRequest(ID=lease))
 
 
-def written_ttls(log, **target):
-    manifest = Manifest.from_json(log.write(**target).manifest)
+def read_ttls(log, snapshot):
+    manifest = Manifest.from_json(snapshot.manifest)
     with open_intact(log.catalog.folder, manifest) as data:
         return read_lease_ttls(data)
 
@@ -82,18 +85,25 @@ def test_a_lookup_that_fails_is_repeated(tmp_path, finish, monkeypatch):
         running_etcd(tmp_path, flags=files.FAST) as etcd,
         (member := files.Member(etcd, tmp_path)).client,
     ):
+        leader = psutil.Process(etcd.members[0].process.pid)
 
         def read_first_from_a_frozen_leader(stream, lease):
             if failures:
                 return read_lease(stream, lease)
-            etcd.members[0].process.send_signal(signal.SIGSTOP)
+            leader.suspend()
+            until(
+                lambda: (
+                    {psutil.Process(t.id).status() for t in leader.threads()}
+                    == {"stopped"}
+                )
+            )
             try:
                 return read_lease(stream, lease)
             except BackendError as error:
                 failures.append(error)
                 raise
             finally:
-                etcd.members[0].process.send_signal(signal.SIGCONT)
+                leader.resume()
 
         monkeypatch.setattr(ChangeStream, "read_lease", read_first_from_a_frozen_leader)
         log = Log(finish, store_external("prod", etcd.settings))
@@ -102,21 +112,35 @@ def test_a_lookup_that_fails_is_repeated(tmp_path, finish, monkeypatch):
             revision = put_leased(member, 7)
             until(lambda: recorded_ttls(log))
     assert failures
-    assert written_ttls(log, revision=revision) == {7: 900}
+    assert read_ttls(log, log.write(revision=revision)) == {7: 900}
 
 
-@pytest.mark.parametrize("is_idle", [True, False])
-def test_a_ttl_that_is_recorded_after_its_keys_is_used(is_idle, recorded, monkeypatch):
+def test_a_ttl_that_is_recorded_after_its_keys_is_used(recorded, monkeypatch, tmp_path):
     log, member = recorded
+    add_destination(tmp_path / "nas")
     with log.recording():
         with failing_lookups(monkeypatch):
             log.reach(revision := put_leased(member, -7))
-            if not is_idle:
-                log.reach(member.put(b"later"))
+            log.reach(member.put(b"later"))
         until(lambda: recorded_ttls(log))
     notes = preview_past_snapshot(ACTOR, "prod", revision=revision).notes
     assert notes[-1] == "Every lease keeps its ID and its TTL."
-    assert written_ttls(log, revision=revision) == {-7: 900}
+    sync()
+
+    replace_panel(log)
+    started = take_past_snapshot(ACTOR, "prod", at="latest")
+    Snapshot.objects.update(wanted_here=True)
+    sync()
+    request = rewind.require_local
+
+    def download(*segments):
+        with suppress(ConflictError):
+            request(*segments)
+        sync()
+
+    monkeypatch.setattr(rewind, "require_local", download)
+    assert log.finish(started).state == "succeeded"
+    assert read_ttls(log, Snapshot.objects.get(is_point_in_time=True)) == {-7: 900}
 
 
 def test_the_next_snapshot_gives_ttls_and_the_other_leases_are_counted(
@@ -129,12 +153,12 @@ def test_the_next_snapshot_gives_ttls_and_the_other_leases_are_counted(
         revoke(member, 8)
         log.reach(revision + 1)
         log.take_snapshot()
-    counted = "Leases with an unknown TTL: 1. Their keys: 3."
+    counted = "The TTL is unknown for 1 lease with 3 keys."
     assert counted in preview_past_snapshot(ACTOR, "prod", revision=revision).notes[-1]
 
     monkeypatch.setattr(lease_preview, "_MAX_BYTES", 0)
     notes = preview_past_snapshot(ACTOR, "prod", revision=revision).notes
     assert "is in neither a snapshot nor the change log gets 60 s" in notes[-1]
-    assert written_ttls(log, revision=revision) == {7: 900, 8: 60}
+    assert read_ttls(log, log.write(revision=revision)) == {7: 900, 8: 60}
     messages = Event.objects.values_list("text", flat=True)
     assert any(counted in translate_stored(message) for message in messages)

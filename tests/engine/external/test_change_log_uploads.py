@@ -9,6 +9,7 @@ from django.db import connection
 from django.db.models import F
 
 from clusters import actions, queries
+from clusters.core.backups.change_log import Segment
 from clusters.core.backups.destinations import DestinationAddress, DestinationRequest
 from clusters.engine.change_log import recorder
 from clusters.models import ChangeRecorder, ChangeSegment, Place
@@ -59,8 +60,10 @@ def add_bucket(where):
     actions.add_destination(ACTOR, request)
 
 
-def segment_uploads(requests):
-    return [one for one in requests if one.startswith("PUT") and "/changes/" in one]
+def segment_uploads(requests, after=0):
+    """Return the uploaded segments that end after a revision."""
+    names = (one.rpartition("/")[2] for one in requests if one.startswith("PUT"))
+    return [one for one in map(Segment.parse, names) if one and one.last > after]
 
 
 @contextmanager
@@ -89,14 +92,13 @@ def test_the_changes_of_an_interval_are_merged_before_their_upload(
         log.take_base()
     sync()
     actions.change_schedule(ACTOR, "prod", {"upload_seconds": 600})
-    requests.clear()
     with running_recorder(log) as running:
         until(
             lambda: running._released_at and not running._threads["upkeep"].is_alive()
         )
         last = [log.reach(put(keys, a=str(number))) for number in range(5)][-1]
         sync()
-        assert (segment_uploads(requests), warnings()) == ([], set())
+        assert (segment_uploads(requests, after=last - 5), warnings()) == ([], set())
         actions.change_schedule(ACTOR, "prod", {"upload_seconds": 5})
         until(
             ChangeSegment.objects.filter(
@@ -104,7 +106,7 @@ def test_the_changes_of_an_interval_are_merged_before_their_upload(
             ).exists
         )
     # Under load, a change without an exact time begins another file.
-    assert len(segment_uploads(requests)) < 5
+    assert len(segment_uploads(requests, after=last - 5)) < 5
 
     replace_panel(log)
     assert [run.last for run in log.window.runs if run.bases] == [last]
@@ -145,6 +147,9 @@ def test_a_versioned_bucket_gets_a_reminder(log, server, manage, admin_client):
     versioning = ["-H", "Content-Type: application/xml", "-d", VERSIONING]
     subprocess.run([*curl, *versioning, f"{server}/versioned?versioning="], check=True)
     add_bucket(DestinationAddress(address="s3://versioned/etcd", endpoint=server))
+    sync()
+    assert Place.objects.get().is_versioned  # by its marker
+    Place.objects.update(is_versioned=False)
     log.take_snapshot()
     for _ in range(2):  # the second writes nothing
         sync()
