@@ -26,14 +26,18 @@ demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 
 # CONTRIBUTING.md explains the tiers. SUBJECT="backups tls" selects suites or files, and
 # RESUME=yes leaves out the tests that passed in the previous such run.
-RUN_TIER = exec $(PYTHON) -m tests.run $(if $(filter yes,$(RESUME)),--resume)
+# Only the command line sets them, so that an exported variable leaves out no test.
+SUBJECT =
+RESUME = no
+BAD_RESUME = $(if $(filter-out no No NO n false 0,$(RESUME)),$(error RESUME must be yes or no))
+RUN_TIER = exec $(PYTHON) -m tests.run $(if $(filter yes Yes YES y true 1,$(RESUME)),--resume,$(BAD_RESUME))
 test: $(TOOLS) ## lint, the quick tests and one real cluster; needs only Python and make
 	@$(RUN_TIER) quick $(SUBJECT)
 
 test-ci: $(TOOLS) ## the other tests that decide a merge; needs the test bed
 	@$(RUN_TIER) ci $(SUBJECT)
 
-test-all: $(TOOLS) ## every test, with all versions and hosts; takes SUBJECT and RESUME
+test-all: $(TOOLS) ## every test, with all versions and hosts; all three take SUBJECT and RESUME
 	@$(RUN_TIER) all $(SUBJECT)
 
 # Cheapest first, so that a typo is reported within a second.

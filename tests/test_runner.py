@@ -74,7 +74,7 @@ def run(tmp_path, monkeypatch, pytestconfig):
 def test_a_failure_is_final_and_its_reports_are_kept(run, capsys):
     code, kept = run(FAILS_ONCE + PASSES)
     assert code == 1
-    assert kept.keys() == {"one.xml", "one.record", "summary.txt"}
+    assert kept.keys() == {"one.xml", "one.record", "summary.txt", "files.sha256"}
     assert ET.fromstring(kept["one.xml"]).find(".//failure") is not None
     assert "`make test-ci` took 0 min" in kept["summary.txt"]
     assert "1 passed, 1 failed, 0 skipped" in kept["summary.txt"]
@@ -104,9 +104,16 @@ def test_a_resumed_run_repeats_only_what_has_not_passed(run):
     for count in (1, 0):
         code, kept = run(FAILS_ONCE + PASSES, "--resume", pinned=pinned)
         assert code == 0
-        assert kept["summary.txt"].startswith(f"{2 - count} tests passed in ")
+        assert f"\n{2 - count} more tests passed in " in kept["summary.txt"]
         assert f"\n{count} passed, 0 failed" in kept["summary.txt"]
     assert "\n2 passed, 0 failed" in run(FAILS_ONCE + PASSES)[1]["summary.txt"]
+
+
+def test_a_resumed_run_repeats_a_changed_file_and_ignores_an_empty_run(run):
+    assert run(PASSES)[0] == 0
+    reports.create_report_folder("ci")
+    assert "\n1 more tests passed in " in run(PASSES, "--resume")[1]["summary.txt"]
+    assert run(PASSES.replace(": pass", ": assert 0"), "--resume")[0] == 1
 
 
 @pytest.mark.parametrize(
@@ -128,7 +135,12 @@ def test_a_required_test_that_did_not_run_fails_the_run(run, missing):
 def test_a_skip_fails_only_in_ci(run, monkeypatch):
     assert run(f"{SKIPS}\n{PASSES}")[0] == 0
     monkeypatch.setenv("CI", "true")
-    assert run(f"{SKIPS}\n{PASSES}")[0] == 1
+    code, kept = run(f"{SKIPS}\n{PASSES}")
+    assert code == 1
+    assert "1 passed, 0 failed, 1 skipped" in kept["summary.txt"]
+    assert kept["summary.txt"].endswith(
+        "failure:\n  tests/test_one.py::test_that_skips\n"
+    )
 
 
 @pytest.mark.parametrize(
@@ -145,6 +157,12 @@ def test_an_unknown_subject_fails_before_anything_runs(run, capsys):
         run(PASSES, "one", "brwoser")
     assert "has no suite or file 'brwoser'" in capsys.readouterr().err
     assert not reports.REPORTS.exists()
+
+
+def test_subjects_may_have_commas_capitals_and_longer_paths():
+    given = ["Browser,./tests/test_runner.py", f"{suites.ROOT}/tests/core"]
+    expected = ["browser", "tests/test_runner.py", "tests/core"]
+    assert runner._parse(["all", *given]).subjects == expected
 
 
 def test_only_the_reports_of_the_tiers_recent_runs_are_kept(run, tmp_path):
@@ -193,7 +211,7 @@ def test_skips_are_grouped_by_install_command():
     reasons = {f"no etcd 3.7; {up} etcd": 300, f"no etcd 3.5; {up} etcd": 2, "why": 1}
     result = Result(suite=ONE, code=0, left_out=Counter(reasons))
     assert list(lines(Tier.CI, [result], 1))[-3:] == [
-        "\n303 tests were left out; what gets them:",
+        "\n303 tests were skipped. Command to run, or reason:",
         "    302  tests/testbed/up etcd",
         "      1  why",
     ]

@@ -109,6 +109,10 @@ def test_other_runs_leave_out_nothing(collect, tier):
     [
         ('sampled(one_of=["mode"])', "only versions and hosts are sampled"),
         ('extended(unless=[{"mode": "a"}, {"mode": "renamed"}])', "no case matches"),
+        ('extended(unless={"mdoe": "a"})', "the test has no parameter {'mdoe'}"),
+        ('extended(unles={"mode": "a"})', "takes only `unless=`"),
+        ('extended({"mode": "a"})', "takes only `unless=`"),
+        ("quick", "belongs in `pytestmark`"),
     ],
 )
 def test_a_mark_that_would_hide_a_feature_is_refused(collect, mark, error):

@@ -23,6 +23,7 @@ MARKERS = (
     ),
 )
 Parameters = Mapping[str, object]
+Condition = Parameters | Callable[[Parameters], bool]
 
 
 class Tier(StrEnum):
@@ -79,22 +80,41 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 def pytest_collection_modifyitems(
     config: pytest.Config, items: list[pytest.Item]
 ) -> None:
-    if current_tier() not in {Tier.QUICK, Tier.CI}:
-        return
     tests: defaultdict[str, list[pytest.Item]] = defaultdict(list)
     for item in items:
-        if item.get_closest_marker("extended"):
+        if any(mark.name == "quick" for mark in item.own_markers):
+            raise pytest.UsageError(f"{item.nodeid}: `quick` belongs in `pytestmark`")
+        if mark := item.get_closest_marker("extended"):
+            _check_arguments(item, mark)
             tests[function_id(item.nodeid)].append(item)
+    if current_tier() not in {Tier.QUICK, Tier.CI}:
+        return
     extended = {item for cases in tests.values() for item in _extended(cases)}
     deselect(config, items, extended)
 
 
+def _check_arguments(case: pytest.Item, mark: pytest.Mark) -> None:
+    """Refuse a mistake that would leave all cases of a test out of CI."""
+    if mark.args or mark.kwargs.keys() - {"unless"}:
+        raise pytest.UsageError(f"{case.nodeid}: `extended` takes only `unless=`")
+    named = (one for one in _conditions(mark) if not callable(one))
+    if unknown := {name for one in named for name in one} - _parameters(case).keys():
+        raise pytest.UsageError(f"{case.nodeid}: the test has no parameter {unknown}")
+
+
+def _conditions(mark: pytest.Mark | None) -> list[Condition]:
+    unless = mark.kwargs.get("unless", []) if mark else []
+    return unless if isinstance(unless, list) else [unless]
+
+
+def _parameters(case: pytest.Item) -> Parameters:
+    return case.callspec.params if hasattr(case, "callspec") else {}
+
+
 def _extended(cases: list[pytest.Item]) -> set[pytest.Item]:
     """Return the cases of one extended test that its `unless` does not name."""
-    mark = cases[0].get_closest_marker("extended")
-    unless = mark.kwargs.get("unless", []) if mark else []
     left = set(cases)
-    for wanted in unless if isinstance(unless, list) else [unless]:
+    for wanted in _conditions(cases[0].get_closest_marker("extended")):
         named = {case for case in cases if _matches(wanted, case)}
         if not named:
             raise pytest.UsageError(f"{cases[0].nodeid}: no case matches {wanted}")
@@ -102,10 +122,8 @@ def _extended(cases: list[pytest.Item]) -> set[pytest.Item]:
     return left
 
 
-def _matches(
-    wanted: Parameters | Callable[[Parameters], bool], case: pytest.Item
-) -> bool:
-    parameters = case.callspec.params if hasattr(case, "callspec") else {}
+def _matches(wanted: Condition, case: pytest.Item) -> bool:
+    parameters = _parameters(case)
     if callable(wanted):
         return wanted(parameters)
     return all(parameters[name] == value for name, value in wanted.items())

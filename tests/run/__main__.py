@@ -25,8 +25,9 @@ from tests.run.reports import (
     create_report_folder,
     latest_report_folder,
     record_file,
+    write_digests,
 )
-from tests.run.suites import STATIC, Suite, choose_next, select_suites
+from tests.run.suites import ROOT, STATIC, Suite, choose_next, select_suites
 from tests.run.summary import is_green, lines, progress
 from tests.tiers import Tier
 
@@ -42,25 +43,32 @@ def main(arguments: list[str]) -> int:
     suites = select_suites(tier, options.subjects)
     # Panels start hundreds of times, so cache the bytecode.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-    hash_seed = os.environ.setdefault("PYTHONHASHSEED", str(random.randrange(2**32)))
+    if not (hash_seed := os.environ.get("PYTHONHASHSEED", "")).isdecimal():
+        hash_seed = os.environ["PYTHONHASHSEED"] = str(random.randrange(2**32))
     seeds = f"ETCDPANEL_SEED={sampling.seed()} PYTHONHASHSEED={hash_seed}"
     print(f"To repeat this run, set {seeds}")
     kind = "-".join([tier, *sorted(options.subjects)])
     previous = latest_report_folder(kind) if options.resume else None
     reports = create_report_folder(kind)
     print(f"The JUnit files and the summary are kept in {reports}", flush=True)
-    notes = []
-    if previous:
-        count = copy_passed_tests(previous, reports)
-        notes.append(f"{count} tests passed in {previous.name} and were not repeated.")
+    write_digests(reports, {path for suite in suites for path in suite.paths})
+    earlier = copy_passed_tests(previous, reports) if previous else 0
+    if options.resume:
+        print(
+            f"{earlier} tests passed in the previous run and are left out.", flush=True
+        )
     with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as folder:
         results = _run(suites, tier, Path(folder), reports)
     records = (read_record(record_file(reports, suite)) for suite in suites)
     passed = [test for record in records for test in record.tests(PASSED)]
-    if not passed:
-        notes.append(f"`{tier.command}` has passed no test.")
+    notes = [] if passed else [f"`{tier.command}` has passed no test."]
     missing = [] if options.subjects else required.find_missing(tier, passed)
     notes += lines(tier, results, time.monotonic() - began, missing)
+    if previous:
+        notes.append(
+            f"\n{earlier} more tests passed in {previous.name}. Their files are "
+            "unchanged, but they have not run with later changes to other files."
+        )
     (reports / "summary.txt").write_text("\n".join(notes) + "\n")
     print("", *notes, sep="\n")
     return 0 if passed and is_green(results) and not missing else 1
@@ -81,9 +89,21 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
         help="leave out the tests that passed in the previous run of these subjects",
     )
     options = parser.parse_intermixed_args(arguments)
+    if not (os.environ.get("ETCDPANEL_SEED") or "0").lstrip("-").isdecimal():
+        parser.exit(2, "ETCDPANEL_SEED must be a whole number.\n")
+    options.subjects = [
+        word.removeprefix(f"{ROOT}/").removeprefix("./").lower()
+        for word in " ".join(options.subjects).replace(",", " ").split()
+    ]
     for subject in options.subjects:
         if not select_suites(options.tier, [subject]):
-            parser.error(f"`{options.tier.command}` has no suite or file {subject!r}")
+            names = ", ".join(suite.name for suite in select_suites(options.tier))
+            parser.exit(
+                2,
+                f"`{options.tier.command}` has no suite or file {subject!r}. Give part "
+                "of a test file's path, or use pytest for a single test. The suites "
+                f"are: {names}.\n",
+            )
     return options
 
 

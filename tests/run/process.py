@@ -44,6 +44,7 @@ class Result:
     load: float = 0  # the share of the whole machine's CPU in use meanwhile
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     failed: tuple[str, ...] = ()  # node IDs
+    skipped: tuple[str, ...] = ()  # node IDs, with expected failures
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
     durations: Counter[str] = field(default_factory=Counter)  # milliseconds by test
     messages: dict[str, str] = field(default_factory=dict)  # of failures, by test name
@@ -76,14 +77,15 @@ def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
     idle = (psutil.cpu_times().idle - idle) / (psutil.cpu_count() or 1)
     result.load = max(1 - idle / result.seconds, 0)
     _read_report(result, report)
-    if (
-        not result.code
-        and not record.read_record(record_file(reports, suite)).is_complete
-    ):
+    recorded = record.read_record(record_file(reports, suite))
+    result.skipped = tuple(recorded.tests(record.SKIPPED))
+    if not result.code and not recorded.is_complete:
         result.code = pytest.ExitCode.INTERRUPTED  # a test ended the process
     failed = folder / "cache/v/cache/lastfailed"
     result.failed = tuple(json.loads(failed.read_text())) if failed.exists() else ()
     status = "passed" if result.is_good else "FAILED"
+    if code == pytest.ExitCode.INTERRUPTED and not result.failed:
+        status = "INTERRUPTED"
     print(f"\n=== {suite.name}: {status} in {result.seconds:.0f} s")
     print(output_file.read_text(errors="replace"), flush=True)
     return result

@@ -46,6 +46,9 @@ def lines(
         yield f"  {mark} {times}  {result.suite.name}: {numbers}"
     yield _totals(results)
     yield from _left_out(sum((result.left_out for result in results), Counter()))
+    if skipped := [t for r in results if not r.may_skip for t in r.skipped]:
+        yield "\n`make test` and CI=true allow no skip or expected failure:"
+        yield from (f"  {test}" for test in skipped)
     if missing:
         yield f"\n{len(missing)} tests listed in tests/data/*_tests.txt did not pass:"
         yield from (f"  {test}" for test in missing)
@@ -69,7 +72,7 @@ def _slowest(results: list[Result]) -> Iterator[str]:
 def _totals(results: list[Result]) -> str:
     counts = sum((Counter(result.counts) for result in results), Counter[str]())
     passed = counts["tests"] - counts["failures"] - counts["errors"] - counts["skipped"]
-    silent = sum(not r.is_good and not r.failed for r in results)  # died, or skipped
+    silent = sum(r.code != 0 and not r.failed for r in results)  # pytest died
     failed = sum(len(result.failed) for result in results) + silent
     return f"{passed} passed, {failed} failed, {counts['skipped']} skipped"
 
@@ -78,9 +81,9 @@ def _left_out(reasons: Counter[str]) -> Iterator[str]:
     """Group skipped tests by the command that installs what they need."""
     commands: Counter[str] = Counter()
     for reason, number in reasons.items():
-        commands[reason.partition(INSTALL_HINT)[2] or reason] += number
+        commands[reason.partition(INSTALL_HINT)[2] or reason or "xfail"] += number
     if commands:
-        yield f"\n{commands.total()} tests were left out; what gets them:"
+        yield f"\n{commands.total()} tests were skipped. Command to run, or reason:"
     for command, number in commands.most_common():
         yield f"  {number:5}  {command}"
 
