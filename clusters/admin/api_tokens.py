@@ -9,6 +9,7 @@ from django.contrib.auth import get_user_model
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
+from django.utils.text import capfirst
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
@@ -27,7 +28,7 @@ class TokenForm(forms.ModelForm):
 
     days = DurationField(
         unit=DAY,
-        label=_("days"),
+        label=capfirst(_("days")),
         initial=_MAX_LIFETIME.days,
         min_value=1,
         max_value=_MAX_LIFETIME.days,

@@ -138,6 +138,12 @@ def is_nobody(actor: str) -> bool:
 
 
 @register.filter
+def actor_label(actor: str) -> str:
+    """Return the user's name, or the interface of a request without a user."""
+    return str(labels.INTERFACES.get(actor[1:-1], actor)) if is_nobody(actor) else actor
+
+
+@register.filter
 def step_title(kind: str, name: str) -> str:
     return format_step(kind, name)
 

@@ -41,7 +41,9 @@ POLL_SECONDS = 0.2
 def demo() -> None:
     home = panel_home.from_environment()
     api = ApiClient(*ensure_panel(home))
-    if not cluster_exists_when_idle(api):
+    if cluster_exists_when_idle(api):
+        say(f"The cluster {NAME} already exists.")
+    else:
         create(api)
     print_cluster(api)
 
@@ -112,7 +114,6 @@ def cluster_exists_when_idle(api: ApiClient) -> bool:
         say(f"Waiting for the {cluster['operation_kind']} of {NAME} to finish.")
         follow_operation(api, cluster["operation"])
         return api.find(f"/clusters/{NAME}/") is not None
-    say(f"The cluster {NAME} already exists.")
     return True
 
 

@@ -94,12 +94,12 @@ class _Reader:
         self._names: set[str] = set()
         self._size = 0
         hours = _optional(partial(_number, parse=partial(parse_duration, unit=HOUR)))
-        schedule = dict.fromkeys(("hourly", "daily", "weekly"), _number) | {
+        seconds = partial(_number, parse=partial(parse_duration, unit=SECOND))
+        schedule: dict[str, Callable[[Any], Any]] = {
+            **dict.fromkeys(("hourly", "daily", "weekly"), _number),
             "hours": hours,
             "window_hours": hours,
-            "upload_seconds": partial(
-                _number, parse=partial(parse_duration, unit=SECOND)
-            ),
+            "upload_seconds": seconds,
             "continuous": _flag,
         }
         self._cluster = _readers(FIELDS) | {
