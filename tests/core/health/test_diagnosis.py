@@ -273,3 +273,17 @@ def test_the_gateway_is_not_mistaken_for_a_discovery_client():
     )
     assert explain_log([dial]).code == "discovery_certificate_refused"
     assert explain_log([line("info", msg="serving client traffic"), dial]) is None
+
+
+def test_a_wal_that_needs_space_for_its_repair_is_not_damaged():
+    full = line(
+        "error",
+        msg="failed to preallocate space when creating a new WAL",
+        error="no space left on device",
+    )
+    torn = line(
+        msg="failed to repair WAL",
+        error="unexpected EOF: [wal] max entry size limit exceeded when decoding",
+    )
+    assert explain_log([full, torn]).code == "disk_full"
+    assert explain_log([torn]).code == "data_damaged"

@@ -12,6 +12,7 @@ from clusters.core.health.diagnosis.causes import (
     CAUSES,
     DATA_CAUSES,
     DISCOVERY_CAUSES,
+    DISK_FULL,
     PROCESSOR_CAUSES,
     Cause,
     Remedy,
@@ -57,6 +58,7 @@ _CLIENT_REJECTION = re.compile(r"rejected connection on client endpoint")
 # Older releases do not say whether they rejected a client or a peer.
 _ANY_REJECTION = re.compile(r"rejected connection(?! on )")
 _SERVING = re.compile(rf"serving client traffic|{_CLIENT_REJECTION.pattern}")
+_REPAIR_FAILED = re.compile(r"failed to repair WAL")
 _STACK = re.compile(r"goroutine \d+ (?:gp=\S+ .*)?\[")
 _SKIPPED_FIELDS = frozenset(
     {"level", "ts", "caller", "msg", "error", "stacktrace", "args"}
@@ -151,6 +153,10 @@ def _in_priority_order(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
 
 def _member_candidates(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
     """Yield (line, cause) pairs: fatal lines newest first, then warnings."""
+    # A full disk tears the WAL's last entry. etcd repairs that once it has space for a
+    # copy of the file, and until then exits as if the data were damaged.
+    if any(_REPAIR_FAILED.match(line.text) for line in lines):
+        yield from ((line, DISK_FULL) for line in reversed(lines))
     for line in reversed(lines):
         if line.is_final:
             yield from ((line, cause) for cause in _MEMBER_CAUSES if not cause.is_wait)

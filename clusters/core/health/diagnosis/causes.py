@@ -211,13 +211,14 @@ CAUSES = (
 
 # Data, certificates and peer connections
 
+DISK_FULL = Cause(
+    "disk_full",
+    r"no space left on device",
+    say("The disk is full."),
+    say("Free up disk space, then start the member again."),
+)
 DATA_CAUSES = (
-    Cause(
-        "disk_full",
-        r"no space left on device",
-        say("The disk is full."),
-        say("Free up disk space, then start the member again."),
-    ),
+    DISK_FULL,
     Cause(
         "database_full",
         r"database space exceeded|alarm[:=]\s*NOSPACE",
