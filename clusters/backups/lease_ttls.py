@@ -1,6 +1,6 @@
 """Find the TTLs of leases that a snapshot and the changes after it do not have."""
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 
 from clusters.backups.change_log import ChangeLogFolder
@@ -21,23 +21,22 @@ def find_ttls(
 ) -> dict[int, int]:
     """Read the sources in order, until every lease has a TTL. `pace` may raise."""
     found: dict[int, int] = {}
-    tables = _read_sources(snapshots, cluster_uuid, sources)
-    while len(found) < len(leases) and (ttls := next(tables, None)) is not None:
+    for source in sources:
+        if len(found) == len(leases):
+            break
         pace()
+        ttls = _read_source(snapshots, cluster_uuid, source)
         found = {one: ttl for one, ttl in ttls.items() if one in leases} | found
     return found
 
 
-def _read_sources(
-    snapshots: SnapshotFolder, cluster_uuid: str, sources: Sequence[Segment | Manifest]
-) -> Iterator[dict[int, int]]:
+def _read_source(
+    snapshots: SnapshotFolder, cluster_uuid: str, source: Segment | Manifest
+) -> dict[int, int]:
     """Skip a missing or damaged source: the keys and values do not depend on it."""
-    log = ChangeLogFolder(snapshots.root, cluster_uuid)
-    for source in sources:
-        with suppress(BackendError):
-            if isinstance(source, Segment):
-                ttls = log.read_ttls(source)
-            else:
-                with open_intact(snapshots, source) as data:
-                    ttls = read_lease_ttls(data)
-            yield ttls
+    with suppress(BackendError):
+        if isinstance(source, Segment):
+            return ChangeLogFolder(snapshots.root, cluster_uuid).read_ttls(source)
+        with open_intact(snapshots, source) as data:
+            return read_lease_ttls(data)
+    return {}
