@@ -23,7 +23,7 @@ UNTRANSLATED = {
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
     *("ann", "version", "is"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
-    *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC"),
+    *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC", "PUT"),
     *("KiB", "MiB", "GiB", "TiB", "GB", "MB", "KB", "ms", "bytes"),
 }
 # The admin site also shows stored codes, and labels that Django does not translate.
