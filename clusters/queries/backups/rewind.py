@@ -130,7 +130,9 @@ def find_point(target: RewindTarget) -> RewindPoint:
 
 
 def _require_newest(point: RewindPoint, newest: Snapshot | None) -> None:
-    if newest and newest.taken_at.timestamp() > point.at + 1:
+    if newest is None or (point.source and point.source.key == newest.key):
+        return
+    if newest.taken_at.timestamp() > point.at + 1:
         text = say(
             "The change log ends at {when} UTC. Restore the newer snapshot {id}.",
             when=format_time(point.at),

@@ -487,6 +487,8 @@ def test_the_lost_end_of_a_log_is_not_shown_as_restorable(log, keys):
     log.catalog.maintain()
     (shown,) = log.window.ranges
     assert (shown.last, shown.until < lost.until) == (last - 1, True)
+    # The base may have taken some seconds, and is no alternative to itself.
+    Snapshot.objects.update(taken_at=F("taken_at") + timedelta(seconds=5))
     notes = preview_past_snapshot(ACTOR, "prod", at="latest").notes
     assert notes[0] == restore_window("prod").problem
     assert f"had reached revision {last}," in notes[0]
