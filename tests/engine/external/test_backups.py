@@ -13,6 +13,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import ConflictError
+from clusters.engine import wiring
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.health.divergence import find_divergent_members
@@ -55,6 +56,9 @@ def restore(finish, row):
 def test_first_snapshot_is_due_at_once_and_verified_right_after(
     process_host, finish, tmp_path
 ):
+    # On PostgreSQL, a worker chooses only a process host that is pinned to its home.
+    process_host.engine_id = wiring.get_worker_identity().home
+    process_host.save()
     with running_etcd(tmp_path / "etcd", line="3.4") as etcd:
         etcd.etcdctl("put", "a", "1")
         await_serving(connect(etcd.settings))
