@@ -1,5 +1,7 @@
 """pytest plugin that lets fixtures clean up after Ctrl-C."""
 
+import traceback
+
 import pytest
 
 
@@ -12,5 +14,7 @@ def pytest_sessionfinish(session):
     runner = session.config.pluginmanager.get_plugin("runner")
     try:
         runner.pytest_sessionfinish(session)
-    finally:
-        yield  # the reports are written even if a fixture fails
+    except Exception:  # noqa: BLE001 (the failures so far must still be reported)
+        # `tmp_path` raises KeyError if its test was interrupted during the setup.
+        traceback.print_exc()
+    yield
