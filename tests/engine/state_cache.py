@@ -74,9 +74,16 @@ class PostgresBackup:
             for table in tables:
                 with cursor.copy(f"COPY {table} TO STDOUT") as rows:
                     self._kept[table] = b"".join(rows)
+            cursor.execute(
+                "SELECT sequencename, last_value FROM pg_sequences WHERE last_value > 0"
+            )
+            self._sequences = cursor.fetchall()
 
     def put_back(self):
-        """Restore the rows. Sequences are not reset, so IDs are not reused."""
+        """Restore the rows. Sequences only advance, so IDs are not reused.
+
+        A test that restores a panel archive may have set them back.
+        """
         with transaction.atomic(), connection.cursor() as cursor:
             # Disable foreign key checks, so that table order does not matter.
             cursor.execute("SET LOCAL session_replication_role = replica")
@@ -85,3 +92,7 @@ class PostgresBackup:
                 if rows:
                     with cursor.copy(f"COPY {table} FROM STDIN") as copy:
                         copy.write(rows)
+            cursor.executemany(
+                "SELECT setval(%s, greatest(%s, nextval(%s)))",
+                [(name, last, name) for name, last in self._sequences],
+            )

@@ -1,8 +1,10 @@
 """A host that hangs delays only the work that needs its answer."""
 
+from contextlib import closing
 from threading import Thread
 
 import pytest
+from django.db import connection
 
 from clusters.engine import sweep
 from clusters.engine.health import outdated_definition
@@ -61,7 +63,12 @@ def test_a_delete_waits_for_a_slow_host_with_members_that_the_database_lacks(
 def test_hosts_are_checked_while_another_hangs(host, other, other_world):  # noqa: F811
     Observation.objects.all().delete()
     other_world.hang("facts", 120)
-    checks = Thread(target=sweep.check_hosts)
+
+    def check():
+        with closing(connection):  # on PostgreSQL, it would fail a later test
+            sweep.check_hosts()
+
+    checks = Thread(target=check)
     checks.start()
     try:
         until(other_world.hanging)

@@ -1,6 +1,9 @@
 """A create or join with TLS waits for both directions of every pair of members."""
 
+from contextlib import closing
+
 import pytest
+from django.db import connection
 
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster
@@ -12,7 +15,8 @@ def cut(monkeypatch):
     links = set()
 
     def metrics(_self, name, _seconds):
-        spec = Cluster.objects.get().to_spec()
+        with closing(connection):  # that of a thread which is about to end
+            spec = Cluster.objects.get().to_spec()
         lines = (
             f'etcd_network_active_peers{{Local="1",Remote="{spec.member_id(m):x}"}} '
             f"{int((name, m.name) not in links)}\n"
