@@ -86,4 +86,4 @@ CELERY_BEAT_SCHEDULE = {
     for name, seconds in PERIODIC.items()
 }
 # No state needs to survive a restart, so there is no schedule file to corrupt.
-CELERY_BEAT_SCHEDULER = "celery.beat.Scheduler"
+CELERY_BEAT_SCHEDULER = "etcdpanel.beat_scheduler.SteadyScheduler"
