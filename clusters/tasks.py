@@ -119,11 +119,12 @@ def watch_snapshots() -> None:
 
 
 @shared_task
-def visit_place(place_id: int) -> None:
+def visit_place(place_id: int | str) -> None:
     """Sync snapshots with one backup destination.
 
     A worker only starts the sync process; a direct call syncs in this process.
     """
+    place_id = int(place_id)
     if not wiring.get_snapshot_catalog().is_usable():
         return
     if not _is_delivered(visit_place):

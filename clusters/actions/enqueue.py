@@ -75,6 +75,10 @@ def enqueue_snapshot_maintenance() -> None:
     _enqueue("watch_snapshots")
 
 
+def enqueue_destination_sync(destination_id: int) -> None:
+    _enqueue("visit_place", destination_id)
+
+
 def has_external_broker() -> bool:
     """Return whether messages can reach a worker; `memory://` is in-process."""
     return not str(current_app.conf.broker_url).startswith("memory:")

@@ -99,7 +99,8 @@ def _resubmit(
         gone = file_gone_error()
         raise ConflictError(gone.text, code=gone.code, advice=gone.advice)
     # The host of a test restore, and the source of a rewind, are chosen again.
-    if cluster is None or "spec" in old.request or kind == OperationKind.REWIND:
+    is_tested_elsewhere = "spec" in old.request and kind != OperationKind.RESTORE_KEYS
+    if cluster is None or is_tested_elsewhere or kind == OperationKind.REWIND:
         return _request_again(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept, host = old.request["accept"], old.request.get("host", "")

@@ -21,6 +21,7 @@ from rest_framework import exceptions
 from rest_framework.request import Request
 
 from clusters.models import ApiToken
+from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.roles import has_viewer_rights
 
 log = logging.getLogger(__name__)
@@ -47,9 +48,10 @@ class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untype
         Knox would read all of the user's tokens on every request to delete expired
         ones.
         """
-        if auth_token.was_noted:
-            expiry = auth_token.expiry
-            return expiry is not None and expiry < timezone.now()
+        now, expiry = timezone.now(), auth_token.expiry
+        expired = ApiToken.objects.filter(user=auth_token.user, expiry__lt=now)
+        if auth_token.was_noted or not (expired.exists() and may_delete_by_age()):
+            return expiry is not None and expiry < now
         return bool(super()._cleanup_token(auth_token))
 
 

@@ -35,6 +35,7 @@ _T = TypeVar("_T")
 
 _NAME = struct.Struct(">qcq")
 _COMPACTION_MARKS = (b"scheduledCompactRev", b"finishedCompactRev")
+_AUTH_BUCKETS = frozenset({b"auth", b"authUsers", b"authRoles"})
 _PACE_ENTRIES = 10_000
 # The flags of an entry: it is in the new file; it is a key's value at the target.
 _IS_KEPT, _IS_LIVE = 1, 2
@@ -64,17 +65,20 @@ class Rewound:
     unknown: UnknownLeases
 
 
-def rewind_database(
+def rewind_database(  # noqa: PLR0913
     source: mmap.mmap,
     target: IO[bytes],
     revision: int,
     pace: Callable[[], None],
     changes: Changes = lambda _: (),
     find_ttls: FindTtls = lambda _: {},
+    *,
+    users: Mapping[bytes, list[Entry]] | None = None,
 ) -> Rewound:
     """Write the database at `revision`, which the source or its `changes` must have.
 
-    `pace` is called often and may raise. Raises CompactedError or DamagedDatabaseError.
+    `users`, from `read_users`, replace the source's. `pace` is called often and may
+    raise. Raises CompactedError or DamagedDatabaseError.
     """
     history = _History(source, revision, pace, changes)
     history.compact(max(revision - 1, history.first))
@@ -91,6 +95,7 @@ def rewind_database(
         b"meta": sorted(settings.items()),
         b"lease": sorted([*_read_bucket(database, buckets[b"lease"]), *added]),
         b"alarm": [],  # they are about other data
+        **(users or {}),
     }
     for name in sorted(buckets.keys() - {b"key"}):
         entries = replaced.get(name, _read_bucket(database, buckets[name]))
@@ -128,6 +133,43 @@ def read_lease_ttls(source: mmap.mmap) -> dict[int, int]:
     # This request has the two integer fields of a stored lease, with swapped names.
     leases = (etcdrpc.LeaseGrantRequest.FromString(value) for _, value in entries)
     return {lease.TTL: lease.ID for lease in leases}
+
+
+def read_users(source: mmap.mmap) -> dict[bytes, list[Entry]]:
+    """Return the buckets with the users, the roles and the state of authentication."""
+    database, _ = _open(source)
+    buckets = database.buckets()
+    names = buckets.keys() & _AUTH_BUCKETS
+    return {name: list(_read_bucket(database, buckets[name])) for name in names}
+
+
+def read_auth_revision(source: mmap.mmap) -> int:
+    return int.from_bytes(
+        dict(read_users(source).get(b"auth", ())).get(b"authRevision", b"")
+    )
+
+
+def has_changes(
+    source: mmap.mmap, revision: int, events: Iterable[Any], pace: Callable[[], None]
+) -> bool:
+    """Return whether a revision of the file consists of these watch events.
+
+    etcd compacts only committed revisions, so one that is compacted counts as equal.
+    """
+    from clusters.etcd.compat import etcdrpc
+
+    try:
+        history = _History(source, revision, pace, lambda _: ())
+    except CompactedError:
+        return True
+    prefix = revision.to_bytes(8)
+    stored = [
+        (key, etcdrpc.KeyValue.FromString(data[start:end]) if is_put else None)
+        for name, key, is_put, data, start, end in history.read()
+        if name.startswith(prefix)
+    ]
+    expected = [(event.kv.key, None if event.type else event.kv) for event in events]
+    return history.first == revision or stored == expected
 
 
 def compute_hash(

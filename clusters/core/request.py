@@ -87,6 +87,8 @@ class ClusterRequest:
     volume: str = ""
     member_aliases: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     snapshot: str = ""
+    # The revision to restore, if it is not the snapshot's; see `Choice.as_request`.
+    point: Mapping[str, Any] = field(default_factory=dict)
     preferred_ports: tuple[tuple[int, int], ...] = ()
     # Continue above the revisions of the snapshot's deleted cluster.
     raise_revision: bool = False
@@ -111,6 +113,7 @@ class ClusterRequest:
             "cpus",
             "labels",
             "snapshot",
+            "point",
             "raise_revision",
             "keeps_cas",
             "auto_defragment",

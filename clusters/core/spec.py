@@ -219,6 +219,8 @@ class ClusterSpec:
     raises_revision: bool = False
     # A restore first takes a snapshot of the volumes retained by the previous one.
     saves_earlier: bool = False
+    # A recovery compares the survivors' data with the change log.
+    compares_log: bool = False
     copies_first: str = SafetySnapshot.NO
     moves: tuple[tuple[str, str], ...] = ()
     publishes: tuple[tuple[str, str], ...] = ()
@@ -431,7 +433,7 @@ class ClusterSpec:
         """Serialize, omitting newer fields if empty, to keep old hashes."""
         values = asdict(self)
         newer = ("moves", "publishes", "waits_for_clients", "server_names")
-        for name in (*newer, "tls_rounds", "absent"):
+        for name in (*newer, "tls_rounds", "absent", "compares_log"):
             if not values[name]:
                 del values[name]
         if self.tls == NO_TLS:

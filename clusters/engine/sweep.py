@@ -48,6 +48,7 @@ from clusters.models import (
 )
 from clusters.models.authorities import are_keys_lost
 from clusters.models.check import CheckState
+from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.compiled import compiled_once
 from clusters.models.discovery_token import TokenState
 from clusters.models.event import LogLine
@@ -188,8 +189,9 @@ def check_hosts(
         with isolate_errors(host):
             superseded_data.read_superseded_data(host)
     wiring.get_release_store().remove_unused()
-    StateTransition.delete_expired()
-    RevisionTime.delete_expired()
+    if may_delete_by_age():
+        StateTransition.delete_expired()
+        RevisionTime.delete_expired()
 
 
 def _check_host(host: Host) -> None:

@@ -11,6 +11,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.backups.change_log import (
+    DEFAULT_WINDOW_HOURS,
     LOG_DOWNLOADING,
     MISMATCH_SUFFIX,
     PERIOD_SECONDS,
@@ -108,6 +109,8 @@ class ChangeSegment(models.Model):
     verified_revision = models.BigIntegerField(default=0)
     # When its upload is due, if not at once. Until then, it waits to be merged.
     held_until = models.FloatField(default=0, db_default=0)
+    # The restore window of a deleted cluster, whose schedule is gone; otherwise 0.
+    window_hours = models.PositiveSmallIntegerField(default=0, db_default=0)
     is_damaged = models.BooleanField(default=False)
     is_here = models.BooleanField(default=True)
     wanted_here = models.BooleanField(default=False)
@@ -146,6 +149,17 @@ class ChangeSegment(models.Model):
         for row in rows:
             row.until = row.segment.until
         ChangeSegment.objects.bulk_create(rows, ignore_conflicts=True)
+
+    @classmethod
+    def keep_window(cls, schedule: SnapshotSchedule) -> None:
+        rows = cls.objects.filter(cluster_uuid=str(schedule.pk))
+        rows.update(window_hours=schedule.window_hours)
+
+    @classmethod
+    def get_kept_window(cls, cluster_uuid: str) -> int:
+        rows = cls.objects.filter(cluster_uuid=cluster_uuid)
+        hours = rows.aggregate(hours=models.Max("window_hours"))["hours"]
+        return int(hours or DEFAULT_WINDOW_HOURS)
 
     @classmethod
     def intact(cls, cluster_uuid: str) -> models.QuerySet[Self]:
@@ -199,6 +213,7 @@ def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
         BaseSnapshot(
             get_log(row.manifest["change_log"]),
             row.revision,
+            (row.ordered_at or row.taken_at).timestamp(),
             row.taken_at.timestamp(),
             row.key,
             Manifest.from_json(row.manifest).history_start,

@@ -55,6 +55,8 @@ class Place(models.Model):
     )
     looked_at = models.DateTimeField(_("last checked"), null=True, editable=False)
     listed_at = models.DateTimeField(null=True, editable=False)
+    # A request waits for a listing that begins after this time.
+    listing_wanted_at = models.DateTimeField(null=True, editable=False)
     code = models.CharField(max_length=40, blank=True, editable=False)
     reason = models.JSONField(default=dict, editable=False)
     cure = models.JSONField(default=dict, editable=False)

@@ -25,6 +25,8 @@ class Installation(models.Model):
     foreign_folder_seen_at = models.DateTimeField(null=True, editable=False)
     # Cluster UUIDs by retention warning code, each with the time it was raised.
     snapshot_warnings = models.JSONField(default=dict, editable=False)
+    # The last core.clock.ClockReading.
+    clock = models.JSONField(null=True, editable=False)
     # When a worker's pool last ran a periodic task.
     last_task_at = models.DateTimeField(null=True, editable=False)
     # The panel's own SSH key, generated on first use.

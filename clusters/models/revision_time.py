@@ -54,6 +54,11 @@ class RevisionTime(models.Model):
         return RevisionTimes(sightings)
 
     @classmethod
+    def find_latest(cls, name: str) -> Sighting | None:
+        row = cls.objects.filter(cluster__name=name, expires_at=None).first()
+        return row.to_sighting() if row else None
+
+    @classmethod
     def save_until(cls, cluster: Cluster) -> None:
         """Store the latest sighting's `until`, before the observation is deleted."""
         for latest in cls.read(cluster).sightings[-1:]:

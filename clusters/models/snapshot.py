@@ -1,21 +1,23 @@
 """The database index of all snapshots."""
 
 import uuid
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import ClassVar, Self
 
 from django.db import models
+from django.db.models.functions import Coalesce
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.manifest import Manifest, SnapshotReason, get_snapshot_id
 from clusters.core.backups.retention import RetentionEntry
+from clusters.core.clock import MAX_SKEW
 
-# IDs derive from the snapshot's key, so they stay the same in a new database.
-_ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
+# The order in which a cluster's snapshots were taken, whatever the clock showed.
+ORDER = Coalesce("ordered_at", "taken_at")
 
 
 class _TakenManager(models.Manager["Snapshot"]):
@@ -23,6 +25,21 @@ class _TakenManager(models.Manager["Snapshot"]):
 
     def get_queryset(self) -> models.QuerySet["Snapshot"]:
         return super().get_queryset().filter(is_point_in_time=False)
+
+    def plausible(self) -> models.QuerySet["Snapshot"]:
+        """Leave out those with a time in the future, whose age is unknown."""
+        return self.filter(taken_at__lte=timezone.now() + timedelta(seconds=MAX_SKEW))
+
+
+def of_last_cluster(rows: models.QuerySet["Snapshot"]) -> models.QuerySet["Snapshot"]:
+    """Narrow the snapshots of one name to those of the last cluster that had it.
+
+    ORDER does not compare clusters, since a wrong clock advances it for good.
+    """
+    by_time = rows.order_by("-taken_at", "-pk").values_list("cluster_uuid", flat=True)
+    now = timezone.now() + timedelta(seconds=MAX_SKEW)
+    last = by_time.filter(taken_at__lte=now).first() or by_time.first()
+    return rows.filter(cluster_uuid=last or "")
 
 
 class Snapshot(models.Model):
@@ -38,6 +55,8 @@ class Snapshot(models.Model):
     cluster_uuid = models.CharField(max_length=100)
     cluster_name = models.CharField(_("cluster"), max_length=100)
     taken_at = models.DateTimeField(_("taken"))
+    # Replaces `taken_at` in ORDER if that is not after the previous snapshot's.
+    ordered_at = models.DateTimeField(null=True, editable=False)
     revision = models.BigIntegerField(_("revision"))
     size = models.BigIntegerField(_("size"))
     manifest = models.JSONField(_("manifest"))
@@ -58,7 +77,7 @@ class Snapshot(models.Model):
     taken: ClassVar[_TakenManager] = _TakenManager()
 
     class Meta:
-        ordering: ClassVar = ["-taken_at", "-revision"]
+        ordering: ClassVar = [ORDER.desc(), "-revision"]
         verbose_name = _("snapshot")
         verbose_name_plural = _("snapshots")
         indexes: ClassVar = [
@@ -75,6 +94,8 @@ class Snapshot(models.Model):
         return RetentionEntry(
             key=self.key,
             at=self.taken_at.timestamp(),
+            order=(self.ordered_at or self.taken_at).timestamp(),
+            expires_at=self.manifest.get("rewind", {}).get("expires_at", 0),
             reason=SnapshotReason.parse(self.manifest.get("reason")),
             keys=self.manifest.get("keys", 0),
             keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
@@ -86,11 +107,14 @@ class Snapshot(models.Model):
 
     @staticmethod
     def id_of(key: str) -> uuid.UUID:
-        return uuid.uuid5(_ID_NAMESPACE, key)
+        return get_snapshot_id(key)
 
     @classmethod
     def of(cls, key: str, manifest: Manifest) -> Self:
+        is_point_in_time = manifest.reason == SnapshotReason.POINT_IN_TIME
+        order = 0 if is_point_in_time else manifest.branch.get("order")
         return cls(
+            ordered_at=datetime.fromtimestamp(order, UTC) if order else None,
             id=cls.id_of(key),
             key=key,
             cluster_uuid=manifest.cluster_uuid,
@@ -103,6 +127,6 @@ class Snapshot(models.Model):
             size=manifest.size,
             manifest=manifest.as_json(),
             pinned=manifest.pinned,
-            is_point_in_time=manifest.reason == SnapshotReason.POINT_IN_TIME,
+            is_point_in_time=is_point_in_time,
             proven_at=parse_datetime(manifest.verified_at),
         )

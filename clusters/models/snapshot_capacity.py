@@ -41,8 +41,14 @@ class SnapshotCapacity:
         snapshots = self._capped.get(cluster_uuid)
         if not snapshots:
             return self._free
-        last = max(snapshots, key=lambda one: one.at)
-        new = RetentionEntry(key="", at=last.at + 1, reason=reason, keys=last.keys)
+        last = max(snapshots, key=lambda one: one.position)
+        new = RetentionEntry(
+            key="",
+            at=last.at + 1,
+            order=last.position + 1,
+            reason=reason,
+            keys=last.keys,
+        )
         return self._free + self._spare([*snapshots, new]) - self._spare(snapshots)
 
     def _spare(self, snapshots: Collection[RetentionEntry]) -> int:

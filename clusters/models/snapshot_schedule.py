@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 from typing import ClassVar
 
 from django.db import models
+from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.change_log import (
@@ -11,6 +12,7 @@ from clusters.core.backups.change_log import (
     DEFAULT_WINDOW_HOURS,
 )
 from clusters.core.backups.retention import RetentionRule
+from clusters.core.clock import MAX_SKEW
 from clusters.models.cluster import Cluster
 from clusters.models.snapshot import Snapshot
 
@@ -68,12 +70,15 @@ class SnapshotSchedule(models.Model):
         takeover.
         """
         cluster = self.cluster
-        snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk))
+        snapshots = Snapshot.taken.plausible().filter(cluster_uuid=str(cluster.pk))
         last = snapshots.aggregate(at=models.Max("taken_at"))["at"]
         if cluster.epoch:
             last = last if last and last >= cluster.created_at else None
         elif last is None and cluster.is_managed:
-            last = cluster.created_at
+            is_plausible = cluster.created_at < timezone.now() + timedelta(
+                seconds=MAX_SKEW
+            )
+            last = cluster.created_at if is_plausible else None
         return last + timedelta(hours=self.hours) if last else None
 
     @property

@@ -10,6 +10,7 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.snapshot import ORDER, of_last_cluster
 from clusters.queries.snapshot_losses import find_last_before_reset
 
 _ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
@@ -88,6 +89,26 @@ def find_snapshot_to_restore(
     return found
 
 
+def find_optional_snapshot(reference: str | None, scope: ClusterScope) -> str:
+    """Return the ID that an ID or its prefix means, or "" without one."""
+    return (
+        str(find_snapshot(reference, by_cluster=False, scope=scope))
+        if reference
+        else ""
+    )
+
+
+def find_history(reference: str, *, scope: ClusterScope) -> tuple[str, str]:
+    """Return a cluster's name and, for an ID, the snapshot that selects its history."""
+    named = scope.filter(
+        Snapshot.objects.filter(cluster_name=reference), "cluster_uuid"
+    )
+    if _is_cluster(reference, scope) or named.filter(deleted_at=None).exists():
+        return reference, ""
+    row = Snapshot.objects.get(pk=find_snapshot(reference, scope=scope))
+    return row.cluster_name, str(row.pk)
+
+
 def _is_cluster(name: str, scope: ClusterScope) -> bool:
     return scope.filter(Cluster.objects.filter(name=name), "pk").exists()
 
@@ -97,22 +118,34 @@ def _newest_snapshot(snapshots: QuerySet[Snapshot], name: str) -> list[uuid.UUID
     reused.
     """
     named = snapshots.filter(cluster_name=name, is_point_in_time=False)
-    named = named.order_by("-taken_at", "-pk")
+    named = named.order_by(ORDER.desc(), "-pk")
     cluster = Cluster.objects.filter(name=name).first()
-    own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named
+    own = (
+        named.filter(cluster_uuid=str(cluster.pk))
+        if cluster
+        else of_last_cluster(named)
+    )
     # Safety snapshots come last, or repeating a restore would undo it.
     rows = own.values_list("pk", "manifest__reason")
     ranks = {SnapshotReason.AFTER_RESTORE: 1, SnapshotReason.BEFORE_RESTORE: 2}
     found = [pk for pk, _ in sorted(rows, key=lambda row: ranks.get(row[1], 0))[:1]]
-    if not found and (other := named.first()):
+    if not found:
+        refuse_earlier_cluster(named, name, "snapshot")
+    return found
+
+
+def refuse_earlier_cluster(
+    snapshots: QuerySet[Snapshot], name: str, field: str
+) -> None:
+    """For a cluster without snapshots, name one of an earlier cluster if any."""
+    if other := snapshots.filter(cluster_name=name).first():
         text = say(
             "The cluster {name} has no snapshot yet. Snapshot {id} belongs to an "
             "earlier cluster of that name; give its ID to use it.",
             name=name,
             id=str(other.pk)[:8],
         )
-        raise SpecError([Problem(field="snapshot", code="no_such_snapshot", text=text)])
-    return found
+        raise SpecError([Problem(field=field, code="no_such_snapshot", text=text)])
 
 
 def _operations_with_prefix(

@@ -3,6 +3,7 @@
 import re
 from datetime import UTC, datetime, time, timedelta, timezone, tzinfo
 
+from clusters.core.clock import format_time
 from clusters.core.errors import field_error
 from clusters.core.quantities import SECOND, normalize, parse_duration, parse_integer
 from clusters.core.text import say
@@ -39,11 +40,6 @@ def parse_past_time(
         )
         raise field_error(field, "time_in_future", message)
     return moment
-
-
-def format_time(timestamp: float) -> str:
-    """Format a Unix time in UTC, without the zone and any fraction of a second."""
-    return f"{datetime.fromtimestamp(timestamp, UTC):%Y-%m-%d %H:%M:%S}"
 
 
 def _parse_age(text: str, now: datetime) -> datetime | None:

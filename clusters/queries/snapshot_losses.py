@@ -6,6 +6,7 @@ from django.db.models import QuerySet
 
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.models import Observation, Snapshot
+from clusters.models.snapshot import ORDER
 
 
 def find_last_before_reset(row: Snapshot) -> Snapshot | None:
@@ -29,7 +30,7 @@ def find_last_before_loss(row: Snapshot) -> Snapshot | None:
 
 def _earlier(row: Snapshot) -> QuerySet[Snapshot]:
     own = Snapshot.taken.filter(cluster_uuid=row.cluster_uuid, deleted_at=None)
-    return own.filter(taken_at__lt=row.taken_at).order_by("-taken_at")
+    return own.alias(order=ORDER).filter(order__lt=row.ordered_at or row.taken_at)
 
 
 def _follows_reset(row: Snapshot, watermark: RevisionWatermark) -> bool:

@@ -221,6 +221,12 @@ WARNINGS: Mapping[str, LazyText] = {
     "encrypted_values": _("Kubernetes may be unable to decrypt these values"),
     "disables_authentication": _("authentication is turned off"),
     "from_snapshot": _("writes since the snapshot are lost"),
+    "newer_data": _("the newer data is left out"),
+    "version_changes": _("the cluster runs that version"),
+    "writes_discarded": _("the later writes are discarded"),
+    "other_history": _("the other history is not used"),
+    "destination_not_listed": _("these destinations may have newer data"),
+    "window_shortened": _("these recorded changes are deleted"),
     "upgrade_with_auth": _("etcd does not support this upgrade"),
     "certificates_refused": _("these certificates are refused"),
     "gateway_clients_refused": _(

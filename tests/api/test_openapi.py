@@ -121,6 +121,7 @@ def test_create_body_has_every_cluster_request_field():
         "serves",
         "volume",
         "snapshot",
+        "point",
         "preferred_ports",
         "raise_revision",
         "keeps_cas",

@@ -87,9 +87,8 @@ def test_a_prefix_deleted_by_mistake_is_restored_while_a_client_writes(shop):
         written = len(writer.kept)
         until(lambda: len(writer.kept) > written)
 
-        click(page, "Restore it from a snapshot")
-        click(page, "Compare", "button")
-        click(page, "Restore 2 missing keys", "button")
+        click(page, "Undo the delete")
+        click(page, "Restore the keys", "button")
         wait_for_success(page, "Restore keys")
     assert shop.values("/app/") == {
         b"/app/config/color": b"\nblue\n",

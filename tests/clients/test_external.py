@@ -76,11 +76,10 @@ def test_deleted_config_maps_are_found_on_the_timeline_and_restored(driven, tmp_
             page.locator(".mass-delete a").click()
             first = page.locator("#changes li", has_text=f"{ETCD_PREFIX}app-").first
             first.get_by_role("link", name="Just before this").click()
-            page.get_by_role("button", name="Take this snapshot").click()
-            page.get_by_role("link", name="Compare keys…").click()
+            page.get_by_label("Some keys").check()
             page.get_by_label("Prefix").fill(ETCD_PREFIX)
-            page.get_by_role("button", name="Compare", exact=True).click()
-            restore = page.get_by_role("button", name="Restore 200 missing keys")
+            page.get_by_role("button", name="Preview").click()
+            restore = page.get_by_role("button", name="Restore the keys")
             restore.wait_for()
             for warning in page.locator("input[name=accept]").all():
                 warning.check()

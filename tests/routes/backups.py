@@ -22,6 +22,9 @@ row("snapshots/point-in-time/",
     form(OPERATOR, "snapshot.rewind", {"revision": 1},
         prepare=given.with_timed_revision))
 row("changes/", get(VIEWER))
+row("restore/",
+    form(OPERATOR, "cluster.restore", {"way": "in_place", "confirm": "a", "shown": 1},
+        prepare=given.with_timed_revision))
 row("restore-keys/",
     form(OPERATOR, "cluster.restore_keys", {"which": "missing", "revision": 1},
         query="?prefix=a&snapshot={snapshot_id}"))
@@ -35,6 +38,8 @@ row("recover/", form(OPERATOR, "cluster.recover", prepare=given.without_quorum),
 row = section(CLUSTER_API, token=Token.TARGET, external=External.WORKS)
 row("snapshots/", get(VIEWER), post(OPERATOR, "snapshot.take"))
 row("restore-window/", get(VIEWER))
+row("restore/",
+    post(OPERATOR, "cluster.restore_keys", {"at": "latest", "prefix": "a"}))
 row("snapshots/schedule/", get(VIEWER),
     patch(OPERATOR, "snapshot.change_schedule", {"hours": 2}))
 row("snapshots/<uuid:snapshot_id>/comparison/", get(OPERATOR), external=External.KEYS)

@@ -121,7 +121,7 @@ def test_a_setting_is_saved_from_a_page_that_predates_another_change(
 def test_the_actions_menu_has_restore_and_one_entry_for_space(visitor, cluster):
     menu = visitor.get(TABS["Overview"]).root.id("actions-menu")
     entries = {link.text: link["href"] for link in menu.all("a")}
-    assert entries["Restore…"] == "/clusters/demo/backups/#snapshots"
+    assert entries["Restore…"] == "/clusters/demo/restore/"
     steps = [f"/clusters/demo/{s}/" for s in ("compact", "defragment", "clear-alarms")]
     assert entries["Compact and defragment…"] == "/clusters/demo/free-space/"
     assert not set(steps) & set(entries.values())

@@ -17,6 +17,7 @@ from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import Findings
 from clusters.models import Alert, AlertEvaluation, Cluster, Silence
 from clusters.models.alert import AlertState
+from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.compiled import compiled_once
 from clusters.queries.alerts.conditions.context import Context
 from clusters.queries.alerts.conditions.sources import find_conditions
@@ -79,7 +80,7 @@ def evaluate_alerts() -> bool:
         with transaction.atomic():
             if _claim(last, now, clock, next_full_at=next_full_at):
                 changes.save()
-    if is_full:
+    if is_full and may_delete_by_age():
         _delete_expired(now)
         delete_expired_entries(now)
     return is_full

@@ -3,6 +3,7 @@
 import secrets
 import uuid
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -12,6 +13,7 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.authentication import refresh_users
+from clusters.actions.backups.listing import await_listings
 from clusters.actions.backups.upload_verification import (
     verify_external_snapshot,
     verify_uploaded_snapshot,
@@ -37,7 +39,8 @@ from clusters.queries.backups.external import (
     manual_restore_error,
     refuse_external_recovery,
 )
-from clusters.queries.backups.recovery_preview import preview_recovery
+from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     snapshot_cluster,
@@ -85,7 +88,7 @@ def restore_in_place(
     if row.manifest.get("external"):
         raise manual_restore_error(row.cluster_name, str(row.pk))
     name = snapshot_cluster(row).name
-    _require_confirmation(name, confirm)
+    require_confirmation(name, confirm)
     request = {
         "name": name,
         "snapshot": row.key,
@@ -101,10 +104,11 @@ def restore_in_place(
         problems = (
             *in_place_problems(cluster, row),
             *unreachable_host_problems(cluster),
+            *newer_data_warnings(row),
         )
         require_accepted(actor, problems, accept)
         return start_with_params(
-            actor, OperationKind.RESTORE, request, _build_restore_params(cluster)
+            actor, OperationKind.RESTORE, request, build_restore_params(cluster)
         )
 
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
@@ -124,7 +128,7 @@ def undo_restore(
 
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
-    _require_confirmation(find_cluster(name).name, confirm)
+    require_confirmation(find_cluster(name).name, confirm)
     request = {
         "name": name,
         "undo": True,
@@ -153,14 +157,14 @@ def undo_restore(
             if previous and previous.snapshot
             else PRE_RESTORE_DATA
         )
-        params = {**_build_restore_params(cluster), "snapshot": key}
+        params = {**build_restore_params(cluster), "snapshot": key}
         return start_with_params(actor, OperationKind.RESTORE, request, params)
 
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
 @action("cluster.recover", Policy.CHANGE_CLUSTER, cluster="name")
-def recover_cluster(
+def recover_cluster(  # noqa: PLR0913 (a released signature)
     actor: Actor,
     name: str,
     *,
@@ -169,12 +173,14 @@ def recover_cluster(
     hosts: Sequence[str] = (),
     raise_revision: bool = True,
     shown: str = "",
+    snapshot: str = "",
 ) -> Operation:
-    """Rebuild a cluster that lost its majority from the survivors' data.
+    """Rebuild a cluster that lost its majority from the newest acknowledged data.
 
     `confirm` is the cluster's name. Members of unreachable hosts move to `hosts` in
     turn, or to hosts that the panel chooses. `shown` is the fingerprint of the recovery
-    that the user saw and confirmed.
+    that the user saw and confirmed. If no member has data, the ID of a `snapshot`
+    selects its history.
     """
     refuse_external_recovery(name)
     cluster = find_cluster(name)
@@ -182,14 +188,15 @@ def recover_cluster(
         "name": cluster.name,
         "accept": [BREAKS_QUORUM, *sorted(accept)],
         **({"hosts": list(hosts)} if hosts else {}),
+        **({"history": snapshot} if snapshot else {}),
         **({} if raise_revision else {"raise_revision": False}),
     }
 
     def submit() -> Operation:
-        _require_confirmation(cluster.name, confirm)
+        require_confirmation(cluster.name, confirm)
         refresh_observation(cluster.name)
         require_current_definition(cluster, OperationKind.RECOVER)
-        found = preview_recovery(cluster.name, hosts)
+        found = preview_listed_recovery(cluster.name, hosts, snapshot)
         require_accepted(actor, found.problems, accept)
         if shown and not found.is_as_shown(shown, has_chosen_hosts=bool(hosts)):
             text = say("The remaining data of {name} has changed.", name=name)
@@ -207,10 +214,21 @@ def recover_cluster(
             )
         # Clock skew on a new host must not block a recovery.
         accepted = [*request["accept"], "clock_differs"]
-        params = {**_build_restore_params(cluster), **found.request, "accept": accepted}
+        params = {**build_restore_params(cluster), **found.request, "accept": accepted}
         return start_with_params(actor, OperationKind.RECOVER, request, params)
 
     return run_idempotent(actor, OperationKind.RECOVER, request, submit)
+
+
+def preview_listed_recovery(
+    name: str, hosts: Sequence[str] = (), snapshot: str = ""
+) -> RecoveryView:
+    """Preview a recovery once the destinations are listed, unless it is needless."""
+    if (found := preview_recovery(name, hosts, snapshot)).has_quorum:
+        return found
+    warnings = await_listings()
+    found = preview_recovery(name, hosts, snapshot)
+    return replace(found, problems=(*found.problems, *warnings))
 
 
 def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
@@ -233,15 +251,15 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
         )
     request = dict(old.request)
     if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
-        problems = tuple(in_place_problems(cluster, row))
+        problems = tuple(in_place_problems(cluster, row, request.get("version", "")))
         require_accepted(actor, problems, request["accept"])
     # Volumes that a member has run on are never overwritten.
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
-    params = _build_restore_params(cluster) if has_run else {}
+    params = build_restore_params(cluster) if has_run else {}
     return start_with_params(actor, OperationKind(old.kind), request, params)
 
 
-def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
+def build_restore_params(cluster: Cluster) -> dict[str, Any]:
     """Choose `mark`, the suffix of the new volumes and cluster token."""
     return {"mark": secrets.token_hex(3), **save_pre_restore_request(cluster)}
 
@@ -268,7 +286,7 @@ def start_with_params(
     return operation
 
 
-def _require_confirmation(name: str, confirm: str) -> None:
+def require_confirmation(name: str, confirm: str) -> None:
     if confirm != name:
         text = say(
             "Type {name} to confirm: all clients must reconnect and resync.", name=name

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from django.db import transaction
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor
@@ -12,9 +13,20 @@ from clusters.core.backups.restore_settings import (
     UNCHANGED,
     RestoreSettings,
 )
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.core.request import ClusterRequest
+from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
+    Cluster,
+    Operation,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.models.credentials import encrypt_login
+from clusters.models.history import load_history
+from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.restore_preview import build_restore_request
+from clusters.queries.backups.restore_request import takes_over_clients
 from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
 
@@ -37,10 +49,35 @@ def restore_as_new(
     """
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
-    with transaction.atomic():
-        operation = create_cluster(actor, request)
-        _copy_credentials(operation, row)
+    require_accepted(actor, newer_data_warnings(row), accept)
+    return create_from_snapshot(actor, request, row)
+
+
+@transaction.atomic
+def create_from_snapshot(
+    actor: Actor, request: ClusterRequest, row: Snapshot
+) -> Operation:
+    """Start the create, with what the new cluster inherits from the snapshot's."""
+    operation = create_cluster(actor, request)
+    _copy_credentials(operation, row)
+    if takes_over_clients(row):
+        _keep_continuous_backup(operation, row)
     return operation
+
+
+def _keep_continuous_backup(operation: Operation, row: Snapshot) -> None:
+    """Turn it on for a successor, if the old cluster's last snapshot was a base."""
+    served = [one for b in load_history(row.cluster_uuid).live[:1] for one in b.served]
+    if not (served and served[-1].change_log):
+        return
+    hours = ChangeSegment.get_kept_window(row.cluster_uuid)
+    # A repeated request finds the schedule as a user has saved it since.
+    for schedule in SnapshotSchedule.objects.filter(
+        cluster=operation.cluster, version=0
+    ):
+        schedule.continuous, schedule.window_hours = True, hours
+        schedule.save(update_fields=["continuous", "window_hours"])
+        ChangeRecorder.objects.get_or_create(schedule=schedule)
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:

@@ -1,18 +1,24 @@
 """Request a snapshot of a cluster as it was at a past time or revision."""
 
+from typing import Any
+
 from django.db import transaction
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
+from clusters.actions.backups.listing import await_listings
 from clusters.actions.backups.restore import start_with_params
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, run_idempotent, start_operation
 from clusters.actions.token_scope import TokenScope, require_token_scope
-from clusters.core.errors import field_error
+from clusters.core.backups.choice import Choice
+from clusters.core.errors import Problem, field_error
 from clusters.core.text import say
-from clusters.models import Operation, Snapshot
+from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
 from clusters.models.verification_hosts import choose_verification_host
+from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.rewind import (
     RewindPreview,
     RewindTarget,
@@ -21,7 +27,6 @@ from clusters.queries.backups.rewind import (
     parse_target,
     serialize_point,
 )
-from clusters.queries.backups.rewind_sources import RewindPoint
 
 
 @action("snapshot.rewind", Policy.CHANGE_CLUSTER, cluster="name")
@@ -37,23 +42,19 @@ def take_past_snapshot(
     """Write and verify a point-in-time snapshot. The cluster is only read.
 
     `shown` is the revision of the preview that the user confirmed. `snapshot` is the ID
-    of a base snapshot, and selects its change log. The cluster need not exist anymore.
+    of a snapshot, and selects its history. The cluster need not exist anymore.
     """
     kind, request = OperationKind.REWIND, {"name": name, "at": at, "revision": revision}
     target = parse_target(name, at, revision, snapshot)
     cluster = target.cluster
 
     def submit() -> Operation:
-        point = _find_after_check(actor, target)
+        point, warnings = choose_after_check(actor, target)
+        require_accepted(actor, warnings, [warning.code for warning in warnings])
         if shown not in {0, point.revision}:
             text = say("That time now has another revision. Review it, then confirm.")
             raise field_error("at", "source_changed", text)
-        params = serialize_point(point, target)
-        if not (cluster and cluster.is_managed):
-            own = cluster.version if cluster else ""
-            version = point.source.etcd_version if point.source else own
-            like = Snapshot(cluster_name=name, manifest={"etcd_version": version})
-            params |= choose_verification_host(like)
+        params = serialize_point(point, target) | choose_test_host(name, cluster, point)
         add_details(revision=point.revision)
         if cluster:
             return start_with_params(actor, kind, request, params)
@@ -78,7 +79,9 @@ def preview_past_snapshot(
 ) -> RewindPreview:
     """Describe the snapshot. `zone`, such as UTC+8, applies to a time without one."""
     target = parse_target(name, at, revision, snapshot, zone)
-    return describe_point(_find_after_check(actor, target), target)
+    point, warnings = choose_after_check(actor, target)
+    report_advisory(warnings)
+    return describe_point(point, target)
 
 
 def retry_rewind(actor: Actor, old: Operation) -> Operation:
@@ -86,13 +89,31 @@ def retry_rewind(actor: Actor, old: Operation) -> Operation:
     at, name = old.request["requested_at"], old.cluster_name
     revision = None if at else old.request["revision"]
     base = old.request.get("base", "")
+    if base and not Snapshot.objects.filter(pk=base, deleted_at=None).exists():
+        base = ""
     return take_past_snapshot(actor, name, at=at, revision=revision, snapshot=base)
 
 
-def _find_after_check(actor: Actor, target: RewindTarget) -> RewindPoint:
-    """The time or revision may be later than the last health check."""
+def choose_after_check(
+    actor: Actor, target: RewindTarget
+) -> tuple[Choice, tuple[Problem, ...]]:
+    """Return the data, and a warning about destinations that may have newer data."""
     if target.base:
         require_token_scope(actor, TokenScope.SNAPSHOT, target.base.pk)
-    elif target.cluster:
+    if target.cluster:  # the moment may be later than the last health check
         refresh_observation(target.cluster.name)
-    return find_point(target)
+    warnings = await_listings() if target.is_latest else ()
+    return find_point(target), warnings
+
+
+def choose_test_host(
+    name: str, cluster: Cluster | None, point: Choice
+) -> dict[str, Any]:
+    """Return the `spec` of the test restore, unless the cluster has hosts itself."""
+    if cluster and cluster.is_managed:
+        return {}
+    own = cluster.version if cluster else ""
+    version = point.source.etcd_version if point.source else own
+    return choose_verification_host(
+        Snapshot(cluster_name=name, manifest={"etcd_version": version})
+    )

@@ -221,7 +221,9 @@ class _Turn:
             **stored.definition,
             "snapshots": {n: schedule.get(n) for n in known},
         }
-        changed = [n for n, x in turn.expected.items() if current.get(n) != x]
+        # Only a restore in place changes the token.
+        expected = {n: x for n, x in turn.expected.items() if n != "cluster_token"}
+        changed = [n for n, x in expected.items() if current.get(n) != x]
         # A worker may have died between changing a setting and recording that.
         own = ["snapshots" if kind == plan.SCHEDULE else kind]
         if changed and (turn.state == RolloutState.QUEUED or changed != own):

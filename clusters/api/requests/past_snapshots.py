@@ -10,6 +10,7 @@ from django.http import RawPostDataException
 from rest_framework.exceptions import ParseError, UnsupportedMediaType
 from rest_framework.request import Request
 
+from clusters.actions.backups.restore_past import Moment
 from clusters.api.fields import (
     MAX_NAME_LENGTH,
     MAX_UNKNOWN_FIELDS,
@@ -17,7 +18,10 @@ from clusters.api.fields import (
     StrictIntegerField,
     StrictSerializer,
 )
-from clusters.core.errors import Problem
+from clusters.api.requests.snapshot_keys import KeySelectionBody
+from clusters.api.requests.snapshots import RestoreBody
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.errors import Problem, field_error
 from clusters.core.text import say
 from clusters.queries.advisory import report_advisory
 
@@ -28,15 +32,37 @@ _SEARCHED_BYTES = 1000
 
 
 class TakeSnapshotBody(StrictSerializer):
-    """Empty for the current data, or one field for a point-in-time snapshot."""
+    """Empty for the current data, or `at` or `revision` for an earlier moment."""
 
     at = StrictCharField(
         required=False,
         help_text="A time with its zone, such as `2030-01-31T14:05:30Z` or "
-        "`14:05+08:00`, an age such as `10m ago`, or `latest` for the end of the "
-        "change log.",
+        "`14:05+08:00`, an age such as `10m ago`, or `latest` for the newest "
+        "stored data.",
     )
     revision = StrictIntegerField(required=False)
+    snapshot = StrictCharField(
+        required=False,
+        help_text="The ID of a snapshot, whose history is then used: for a deleted "
+        "cluster whose name was reused, or after `several_histories`.",
+    )
+
+
+class PastRestoreBody(TakeSnapshotBody, RestoreBody, KeySelectionBody):
+    """The data to restore, and one of `in_place`, `name`, `prefix` and `keys`."""
+
+    def to_moment(self) -> Moment:
+        names = self.validated_data.keys() & {"at", "revision", "snapshot"}
+        return Moment(**{name: self.validated_data[name] for name in names})
+
+    def find_selection(self) -> KeySelection | None:
+        """Return None if the whole cluster is to be restored."""
+        values = self.validated_data
+        has_keys = bool(values.keys() & {"prefix", "keys"})
+        if sum((has_keys, values["in_place"], bool(values["name"]))) != 1:
+            text = say("Give exactly one of in_place, name, prefix and keys.")
+            raise field_error("name", "target_required", text)
+        return self.to_selection() if has_keys else None
 
 
 def read_snapshot_body(request: Request) -> dict[str, Any]:

@@ -52,8 +52,8 @@ class SnapshotDiffQuery(RevisionQuery):
     key = StrictCharField(max_length=_MAX_KEY_LENGTH, help_text="The key.")
 
 
-class RestoreKeysBody(StrictSerializer):
-    """The keys to restore: give either `prefix` or `keys`."""
+class KeySelectionBody(StrictSerializer):
+    """The fields that select the keys to restore."""
 
     prefix = StrictCharField(
         required=False,
@@ -73,6 +73,20 @@ class RestoreKeysBody(StrictSerializer):
         "Restore keys whose lease has expired as permanent keys, instead of skipping "
         "them."
     )
+
+    def to_selection(self) -> KeySelection:
+        values = self.validated_data
+        return KeySelection(
+            prefix=values.get("prefix", ""),
+            keys=tuple(values.get("keys", ())),
+            changed=values["changed"],
+            without_lease=values["without_lease"],
+        )
+
+
+class RestoreKeysBody(KeySelectionBody):
+    """The keys to restore: give either `prefix` or `keys`."""
+
     revision = StrictIntegerField(
         default=0,
         min_value=0,
@@ -90,12 +104,3 @@ class RestoreKeysBody(StrictSerializer):
             message = gettext("Choose either single keys or a prefix.")
             raise serializers.ValidationError({"keys": message})
         return attrs
-
-    def to_selection(self) -> KeySelection:
-        values = self.validated_data
-        return KeySelection(
-            prefix=values.get("prefix", ""),
-            keys=tuple(values.get("keys", ())),
-            changed=values["changed"],
-            without_lease=values["without_lease"],
-        )

@@ -142,6 +142,9 @@ class RecoverBody(UndoBody):
         "New hosts for members whose host is unreachable. Default: the hosts with the "
         "fewest members of the cluster."
     )
+    snapshot = optional_text(
+        "If no member has data: the ID of a snapshot, whose history is then used."
+    )
     shown = optional_text(
         "The `fingerprint` of a dry run. The request is refused if the recovery would "
         "now use other data or hosts.",

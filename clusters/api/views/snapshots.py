@@ -13,6 +13,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.actions.backups.restore_dry_run import preview_restore_in_place
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.actions.backups.snapshots import SnapshotFile
@@ -327,7 +328,10 @@ class Recover(ClusterApiView):
         body = RecoverBody(data=request.data, partial=is_dry_run)
         body.is_valid(raise_exception=True)
         if is_dry_run:
-            found = queries.preview_recovery(name, body.validated_data.get("hosts", ()))
+            given = body.validated_data
+            found = preview_listed_recovery(
+                name, given.get("hosts", ()), given.get("snapshot", "")
+            )
             errors = group_by_field(found.problems)
             steps = serialize_many(PlannedStepAnswer, recovery_steps(found))
             return Response(

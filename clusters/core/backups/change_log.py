@@ -22,6 +22,8 @@ PERIOD_SECONDS = 600
 DEFAULT_UPLOAD_SECONDS = 4
 # The resolution at which puts and deletes are counted.
 BUCKET_SECONDS = 10
+# A later change with a time that is this much earlier means that the clock went back.
+CLOCK_STEP_SECONDS = 2.0
 MISMATCH_SUFFIX = ".mismatch"
 LOG_DAMAGED, LOG_DOWNLOADING = "change_log_damaged", "change_log_downloading"
 
@@ -42,6 +44,7 @@ class GapReason(StrEnum):
     BACKLOG = "backlog"
     DAMAGED = "damaged"
     UNTIMED = "untimed"
+    CLOCK = "clock"
 
 
 # A user caused these, so they raise no alert.
@@ -58,6 +61,7 @@ GAP_CAUSES = {
     GapReason.UNTIMED: say(
         "The changes were recorded afterwards, so their times are unknown."
     ),
+    GapReason.CLOCK: say("The panel's clock was changed."),
 }
 
 
@@ -87,6 +91,10 @@ def get_log(tag: str) -> str:
     return tag.partition("/")[0]
 
 
+def get_start(log: str) -> float:
+    return int(log.partition(".")[0]) / 1000
+
+
 def get_etcd_id(log: str) -> str:
     return log.split(".")[1]
 
@@ -102,7 +110,8 @@ class Segment:
     """A file with the revisions `first` to `last`; an empty one marks a time.
 
     The cluster had revision `first - 1` at `since`, and `last` by `until`. The times in
-    the file are exact from `timed_from` on; earlier ones are those of a catch-up.
+    the file are exact from `timed_from` on; earlier ones are those of a catch-up. An
+    empty segment with two times marks a step of the clock from `since` to `timed_from`.
 
     A file that `is_mismatch` has no changes. It records that replaying these revisions
     did not produce the next snapshot's hash. It is copied and deleted like a segment.
@@ -126,6 +135,10 @@ class Segment:
     @property
     def is_empty(self) -> bool:
         return self.last < self.first
+
+    @property
+    def is_step_back(self) -> bool:
+        return self.timed_from < self.since
 
     def overlaps(self, other: Self) -> bool:
         """Return whether the two have a revision in common."""

@@ -5,11 +5,13 @@ the snapshot's consistency and how to create a similar cluster.
 """
 
 import re
+import uuid
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field, fields
 from enum import StrEnum
 from typing import Any, Self
 
+from clusters.core.clock import parse_time
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import LOOPBACK, ClusterSpec
 from clusters.core.text import Text, say, say_count
@@ -22,11 +24,15 @@ FOLDER = "snapshots"
 OWN_SNAPSHOT = "own"
 # Likewise, the point-in-time snapshot that the same operation writes.
 RECORDED_SNAPSHOT = "recorded"
+# Likewise, but its source is a new snapshot of the running cluster.
+REWOUND_SNAPSHOT = "rewound"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
     "If a destination has a copy, move the .db file out of the snapshot folder and "
     "retry: the panel then downloads the copy. Otherwise restore another snapshot."
 )
+# IDs derive from the snapshot's key, so they stay the same in a new database.
+_ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
 _MAX_TIME = 2**36
 _MAX_SEQUENCE = 999_999
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
@@ -84,6 +90,15 @@ class Manifest:
     data, and its `members` are those of the snapshot from which it was written.
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
     `compaction_mark` is the file's own, if it is later than that of the hash.
+
+    `branch` places it in its cluster's `History`:
+
+    - `order`, if its time is not after that of the previous snapshot;
+    - `reset`, the order at which a reset began the branch, or 0;
+    - `in_doubt`, if no user had accepted that reset yet;
+    - `parent`, `parent_order` and `fork`: the cluster ID, order and revision of the
+      snapshot that was restored to begin the branch;
+    - `lineage`, that of the last health check, and `fell` if the revision was lower.
     """
 
     cluster: str
@@ -117,6 +132,7 @@ class Manifest:
     rewind: Mapping[str, int] = field(default_factory=dict)
     change_log: str = ""
     compaction_mark: int = 0
+    branch: Mapping[str, Any] = field(default_factory=dict)
     format: int = 1
 
     @property
@@ -125,6 +141,15 @@ class Manifest:
         stamp = self.taken_at.replace(":", "-")
         suffix = f"-{self.sequence}" if self.sequence else ""
         return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
+
+    @property
+    def timestamp(self) -> float:
+        return parse_time(self.taken_at)
+
+    @property
+    def order(self) -> float:
+        """Return a number that rises with each of a cluster's snapshots."""
+        return float(self.branch.get("order") or self.timestamp + self.sequence / 1e6)
 
     @property
     def history_start(self) -> int:
@@ -147,7 +172,7 @@ class Manifest:
 
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
-        optional = ("external", "rewind", "change_log", "compaction_mark")
+        optional = ("external", "rewind", "change_log", "compaction_mark", "branch")
         return {name: v for name, v in values.items() if v or name not in optional}
 
     @classmethod
@@ -165,6 +190,10 @@ class Manifest:
             return cls(**known)
         except TypeError as error:
             raise ValueError("no manifest of a snapshot") from error
+
+
+def get_snapshot_id(key: str) -> uuid.UUID:
+    return uuid.uuid5(_ID_NAMESPACE, key)
 
 
 def snapshot_file_path(key: str) -> str:
@@ -187,6 +216,19 @@ def _is_optional_time(value: object) -> bool:
     return value is None or (isinstance(value, int | float) and 0 <= value < _MAX_TIME)
 
 
+def _is_valid_branch(branch: Mapping[str, Any]) -> bool:
+    times = ("order", "reset", "parent_order", "lineage")
+    return (
+        all(
+            _is_optional_time(branch[n]) and branch[n] is not None
+            for n in branch
+            if n in times
+        )
+        and isinstance(branch.get("parent", ""), str)
+        and _is_count(branch.get("fork", 0))
+    )
+
+
 # Manifests are untrusted, and these fields are displayed, compared and searched.
 _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("revision", "compact_revision", "keys", "size"), _is_count),
@@ -201,12 +243,14 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "external": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
     "change_log": lambda v: v is None or isinstance(v, str),
+    "branch": lambda v: v is None or (isinstance(v, dict) and _is_valid_branch(v)),
     "rewind": lambda v: (
         v is None
         or (
             isinstance(v, dict)
             and all(map(_is_count, v.values()))
             and _is_optional_time(v.get("source_time"))
+            and _is_optional_time(v.get("expires_at"))
         )
     ),
     # Missing until the first test restore.

@@ -1,14 +1,23 @@
 """What can be restored from a cluster's change log and its base snapshots."""
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
-from itertools import pairwise
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import groupby, pairwise
 
-from clusters.core.backups.change_log import GapReason, Segment, get_reason
+from clusters.core.backups.change_log import (
+    CLOCK_STEP_SECONDS,
+    PERIOD_SECONDS,
+    GapReason,
+    Segment,
+    get_reason,
+    get_start,
+)
 
 # A longer time in which changes got no exact times counts as a gap.
 MAX_UNTIMED_SECONDS = 15
+# A longer time without a file is an outage without changes, or a jump of the clock.
+_MAX_SILENCE_SECONDS = 2 * PERIOD_SECONDS
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -17,12 +26,13 @@ class BaseSnapshot:
 
     log: str
     revision: int
+    order: float
     at: float
     key: str
     history_start: int = 0
 
 
-@dataclass(slots=True)
+@dataclass(eq=False, slots=True)
 class Run:
     """Segments of one log that lack no revision from `start` to `last`.
 
@@ -69,14 +79,31 @@ class Run:
 
 
 @dataclass(frozen=True, slots=True)
+class Part:
+    """A segment with the changes that followed revision `after`, from `since` on."""
+
+    since: float
+    after: int
+    segment: Segment
+
+
+@dataclass(eq=False, slots=True)
 class Range:
-    """A time, without a gap, in which each second can be restored."""
+    """A time, without a gap, in which each second can be restored.
+
+    `cause` separates it from the previous range of its run; None after a silence.
+    """
 
     run: Run
     since: float
     until: float
     first: int
     last: int
+    cause: GapReason | None = None
+    parts: list[Part] = field(default_factory=list)
+
+    def has(self, at: float) -> bool:
+        return self.since <= at <= self.until
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +117,7 @@ class Gap:
     def reason(self) -> GapReason:
         earlier, later = self.before.run, self.after.run
         if earlier is later:
-            return GapReason.UNTIMED
+            return self.after.cause or GapReason.CLOCK
         if earlier.lost_to:
             return GapReason.DAMAGED
         return get_reason(later.log)
@@ -106,7 +133,7 @@ class Gap:
         is_continued = cause not in {GapReason.RESTORED, GapReason.RESET}
         history = self.after.run.bases[0].history_start
         is_rewindable = is_continued and history <= self.before.last + 1
-        return self.reason == GapReason.UNTIMED or is_rewindable
+        return self.before.run is self.after.run or is_rewindable
 
 
 class RestoreWindow:
@@ -132,9 +159,10 @@ class RestoreWindow:
             run.lost_to = ends[run.log] if ends[run.log] > run.last else 0
             own = (base for base in bases if base.log == run.log)
             run.bases = sorted(b for b in own if run.start <= b.revision <= run.last)
-        if self.runs and (self.runs[-1].log, self.runs[-1].last) == (log, revision):
-            self.runs[-1].until = max(self.runs[-1].until, confirmed_at)
-        self.ranges = [one for run in self.runs if run.bases for one in _split(run)]
+        at = confirmed_at
+        confirmed = Segment(log, revision + 1, at, revision, at, at)
+        pieces = [one for run in self.runs for one in _split(run, confirmed)]
+        self.ranges = list(filter(None, map(_from_base, _join_silences(pieces))))
 
     @property
     def gaps(self) -> list[Gap]:
@@ -148,9 +176,6 @@ class RestoreWindow:
     def find_run(self, log: str, revision: int) -> Run | None:
         own = (run for run in self.runs if run.log == log)
         return next((run for run in own if run.start <= revision <= run.last), None)
-
-    def find_range(self, at: float) -> Range | None:
-        return next((one for one in self.ranges if one.since <= at <= one.until), None)
 
 
 def select_before(segments: Sequence[Segment], start: BaseSnapshot) -> list[Segment]:
@@ -174,15 +199,102 @@ def _join(segments: Iterable[Segment]) -> list[Run]:
     return runs
 
 
-def _split(run: Run) -> Iterator[Range]:
-    """Yield the ranges from the first base on, around changes without times."""
-    since, first, base = run.segments[0].timed_from, run.start, run.bases[0]
-    if base.history_start > run.start:
-        since, first = min(base.at + 1, run.until), base.revision
-    for one in run.segments[1:]:
-        is_untimed = one.timed_from - one.since > MAX_UNTIMED_SECONDS
-        if is_untimed and one.timed_from > since:
-            if one.since >= since:
-                yield Range(run, since, one.since, first, one.first - 1)
-            since, first = one.timed_from, one.first
-    yield Range(run, since, run.until, first, run.last)
+def _sort_for_times(run: Run) -> list[Segment]:
+    """Sort by revision; of overlapping segments, those with exact times come first.
+
+    The marks of one revision from before its write follow the others, because they are
+    from after the clock went back.
+    """
+    ordered: list[Segment] = []
+    by_revision = sorted(
+        run.segments, key=lambda s: (s.last, s.is_empty, s.since < s.timed_from)
+    )
+    for (_, is_empty), group in groupby(by_revision, lambda s: (s.last, s.is_empty)):
+        start = (
+            ordered[-1].until if ordered else get_start(run.log)
+        ) - CLOCK_STEP_SECONDS
+        times = ((min(one.since, one.timed_from), one) for one in group)
+        own = [(at < start, at, not one.is_step_back, one) for at, one in times]
+        ordered += [one for *_, one in (sorted(own) if is_empty else own)]
+    return ordered
+
+
+def _split(run: Run, confirmed: Segment) -> list[Range]:
+    """Return the ranges in the order of revisions, and set the run's `until`."""
+    ordered = _sort_for_times(run)
+    if (confirmed.log, confirmed.last) == (run.log, run.last):
+        ordered.append(confirmed)
+    ranges: list[Range] = []
+    reached, until = run.start, ordered[0].since
+    for one in ordered:
+        # A mark of a time may follow a later change, if the recorder was catching up.
+        back = _MAX_SILENCE_SECONDS if one.is_empty else CLOCK_STEP_SECONDS
+        went_back = one.timed_from < until - back or one.is_step_back
+        is_new_mark = one.is_empty and (went_back or one.timed_from >= until)
+        if one.last <= reached and not is_new_mark:
+            continue
+        since = min(one.since, one.timed_from) if went_back else max(one.since, until)
+        is_overlap = one.first <= reached or one.is_empty
+        untimed = one.timed_from - (since if is_overlap else one.since)
+        start = max(one.timed_from, since)
+        if went_back or not ranges:
+            ranges.append(Range(run, start, start, reached, reached, GapReason.CLOCK))
+        elif untimed > MAX_UNTIMED_SECONDS:
+            _end_before(ranges, one.since)
+            cause = GapReason.CLOCK if one.is_empty else GapReason.UNTIMED
+            first = min(reached + 1, one.last)
+            ranges.append(Range(run, start, start, first, reached, cause))
+        elif since - until > _MAX_SILENCE_SECONDS:
+            ranges.append(Range(run, since, since, reached, reached))
+        found = ranges[-1]
+        found.parts.append(Part(since, reached, one))
+        until = found.until = max(found.until, one.until)
+        reached = found.last = one.last
+    run.until = until
+    return ranges
+
+
+def _end_before(ranges: list[Range], confirmed_at: float) -> None:
+    """End the last range before a catch-up, or drop it if it is part of that."""
+    last = ranges[-1]
+    if last.cause == GapReason.UNTIMED and last.since == last.until > confirmed_at:
+        ranges.pop()
+    elif confirmed_at - last.until <= _MAX_SILENCE_SECONDS:
+        last.until = max(last.until, confirmed_at)
+
+
+def _join_silences(pieces: Sequence[Range]) -> list[Range]:
+    """Join the ranges around a silence, unless another has times within it."""
+    joined: list[Range] = []
+    for one in pieces:
+        last = joined[-1] if joined and joined[-1].run is one.run else None
+        if (
+            last is None
+            or one.cause
+            or any(
+                last.until < o.until
+                for o in pieces
+                if o.since <= one.since and o is not one
+            )
+        ):
+            joined.append(one)
+        else:
+            parts = [*last.parts, *one.parts]
+            joined[-1] = replace(last, until=one.until, last=one.last, parts=parts)
+    return joined
+
+
+def _from_base(found: Range) -> Range | None:
+    """Leave out the revisions that precede the run's first base and its history."""
+    if not (bases := found.run.bases):
+        return None
+    base = bases[0]
+    if base.history_start <= found.run.start or base.revision < found.first:
+        return found
+    reaching = (part for part in found.parts if part.segment.last >= base.revision)
+    if (part := next(reaching, None)) is None:
+        return None
+    # The base's time is rounded down to a second, and may be from a wrong clock.
+    is_plausible = part.since <= base.at + 1 and base.at <= found.until
+    since = min(base.at + 1 if is_plausible else part.segment.until, found.until)
+    return replace(found, since=max(since, found.since), first=base.revision)

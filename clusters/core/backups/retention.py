@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.clock import MAX_SKEW, find_latest_times
 
 _HOUR = 3600
 _DAY = 24 * _HOUR
@@ -42,7 +43,11 @@ class RetentionRule:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RetentionEntry:
-    """One snapshot of a cluster; `size` is what it occupies on the panel's disk."""
+    """One snapshot of a cluster; `size` is what it occupies on the panel's disk.
+
+    `order` replaces `at` in deciding which is newer. `expires_at` is set for a
+    point-in-time snapshot that was written only for a restore.
+    """
 
     key: str
     at: float
@@ -53,6 +58,12 @@ class RetentionEntry:
     pinned: bool = False
     verified: bool = False
     in_use: bool = False
+    order: float = 0
+    expires_at: float = 0
+
+    @property
+    def position(self) -> float:
+        return self.order or self.at
 
 
 def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
@@ -72,7 +83,7 @@ def select_expired(
     retained = _protected(snapshots)
     for seconds, count in rule.periods:
         retained |= set(_newest_per_period(snapshots, seconds)[:count])
-    earliest = _earliest_expiry(snapshots)
+    earliest = _earliest_expiry(snapshots, now)
     return tuple(
         snapshot
         for snapshot in reversed(_newest_first(snapshots))
@@ -80,6 +91,12 @@ def select_expired(
         and earliest[snapshot.key] <= now
         and snapshot.key not in retained
     )
+
+
+def select_temporary(snapshots: Iterable[RetentionEntry], now: float) -> list[str]:
+    """Return the keys of the snapshots for a restore whose time is up."""
+    free = (one for one in snapshots if not (one.pinned or one.in_use))
+    return [one.key for one in free if 0 < one.expires_at <= now]
 
 
 def predict_expiry(
@@ -90,12 +107,13 @@ def predict_expiry(
     Permanent snapshots are omitted. The newest one, the newest verified one and those
     in use are retained beyond that time.
     """
-    times = {key: max(at, now) for key, at in _earliest_expiry(snapshots).items()}
+    times = {key: max(at, now) for key, at in _earliest_expiry(snapshots, now).items()}
     scheduled = _scheduled(snapshots)
     if not scheduled:
         return times
     interval = hours * _HOUR
-    due = max(now, max(snapshot.at for snapshot in snapshots) + interval)
+    last = max((one.at for one in snapshots if one.at <= now + MAX_SKEW), default=0)
+    due = max(now, last + interval)
     ends = [(scheduled[0].key, due)]
     for seconds, count in rule.periods:
         is_open = _period(due, seconds) == _period(scheduled[0].at, seconds)
@@ -178,24 +196,29 @@ def _protected(snapshots: Collection[RetentionEntry]) -> set[str]:
     }
 
 
-def _earliest_expiry(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
+def _earliest_expiry(
+    snapshots: Collection[RetentionEntry], now: float
+) -> dict[str, float]:
     """Return the earliest expiry time of each snapshot that can expire."""
-    drops = key_drops(snapshots)
+    drops, ordered = key_drops(snapshots), _newest_first(snapshots)[::-1]
+    times = find_latest_times([one.at for one in ordered], now)
     return {
         snapshot.key: max(
-            snapshot.at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
-            drops[snapshot.key] + KEY_DROP_SECONDS if snapshot.key in drops else 0,
+            at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
+            max(drops[snapshot.key], at) + KEY_DROP_SECONDS
+            if snapshot.key in drops
+            else 0,
         )
-        for snapshot in snapshots
+        for snapshot, at in zip(ordered, times, strict=True)
         if snapshot.reason in (SnapshotReason.SCHEDULED, *_SAFETY)
         and not snapshot.pinned
     }
 
 
 def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
-    """Omit point-in-time snapshots, which never expire and replace no other."""
+    """Omit point-in-time snapshots, which replace no other."""
     taken = (one for one in snapshots if one.reason != SnapshotReason.POINT_IN_TIME)
-    return sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
+    return sorted(taken, key=lambda one: (one.position, one.key), reverse=True)
 
 
 def _scheduled(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:

@@ -6,6 +6,7 @@ FULL = "snapshots_full"
 CAPPED = "snapshots_capped"
 SHORTENED = "restore_window_shortened"
 SUSPENDED = "retention_suspended"
+CLOCK_JUMPED = "clock_jumped"
 
 # Label, description and advice for each code.
 MESSAGES = {
@@ -37,5 +38,13 @@ MESSAGES = {
             "change of this cluster's snapshot schedule."
         ),
         say("Check the snapshot schedule and save it again."),
+    ),
+    CLOCK_JUMPED: (
+        say("clock jumped"),
+        say(
+            "The panel's clock has jumped, or the panel was off for over an hour. "
+            "Nothing is deleted for its age until the panel has run for a day."
+        ),
+        say("Check the time on the machines that run the panel."),
     ),
 }

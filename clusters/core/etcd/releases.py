@@ -185,3 +185,9 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
             ),
         )
     return ()
+
+
+def is_newer_line(version: str, other: str) -> bool:
+    """Return whether `version` has a higher minor version; False if one is invalid."""
+    first, second = Version.parse(version), Version.parse(other)
+    return bool(first and second and first.major_minor > second.major_minor)

@@ -4,8 +4,11 @@ All times are Unix timestamps by the database's clock.
 """
 
 import math
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import zip_longest
+
+from clusters.core.clock import MAX_SKEW
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86_400
 # One sighting in each period of this many seconds is kept for this long.
@@ -50,11 +53,17 @@ class RevisionTimes:
 
     def __init__(self, sightings: Sequence[Sighting]) -> None:
         self.sightings = sightings
-        self._lineages = sorted({(one.lineage, one.etcd_id) for one in sightings})
+        self.lineages = list(dict.fromkeys((s.lineage, s.etcd_id) for s in sightings))
+
+    def find_next(self, lineage: float) -> float:
+        """Return the lineage after this one, or the same if there is none yet."""
+        starts = [start for start, _ in self.lineages]
+        later = starts[starts.index(lineage) + 1 :] if lineage in starts else []
+        return later[0] if later else lineage
 
     def find_lineage(self, etcd_id: str, at: float) -> float:
         """Return the lineage that the cluster with this ID had then; 0 if unknown."""
-        starts = [start for start, own_id in self._lineages if own_id == etcd_id]
+        starts = [start for start, own_id in self.lineages if own_id == etcd_id]
         earlier = (start for start in starts if start <= at)
         return max(earlier, default=starts[0] if starts else 0)
 
@@ -75,11 +84,29 @@ class RevisionTimes:
             (one.revision for one in self.sightings if one.lineage == lineage), 0
         )
 
-    def around(self, at: float) -> tuple[Sighting | None, Sighting | None]:
-        """Return the last revision known to exist then, and the next one seen."""
-        earlier = [one for one in self.sightings if one.since <= at]
-        later = (one for one in self.sightings if one.since > at)
-        return earlier[-1] if earlier else None, next(later, None)
+    def around(self, at: float, now: float) -> list[tuple[Sighting, Sighting | None]]:
+        """Return the last revision known to exist then, and the next one seen.
+
+        There are several such pairs if the clock showed that time more than once.
+        """
+        pairs = []
+        plausible = list(self._iter_plausible(now))
+        for one, following in zip_longest(plausible, plausible[1:]):
+            end = max(following.since, one.until) if following else math.inf
+            if one.since <= at < end:
+                pairs.append((one, following))
+        return pairs
+
+    def _iter_plausible(self, now: float) -> Iterator[Sighting]:
+        """Reduce a sighting to its ends if the clock may have jumped between them."""
+        previous = 0.0
+        for one in self.sightings:
+            if one.since < previous or one.until > now + MAX_SKEW:
+                yield replace(one, until=one.since)
+                yield replace(one, since=one.until)
+            else:
+                yield one
+            previous = one.until
 
     def written_between(
         self, lineage: float, revision: int

@@ -25,6 +25,7 @@ from clusters.core.plan.order import (
     with_first_starter,
 )
 from clusters.core.plan.paths import path_check_steps
+from clusters.core.plan.restore import point_steps
 from clusters.core.plan.snapshots import safety_snapshot_steps
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
@@ -39,6 +40,8 @@ def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     plan = with_dependencies(_create_steps(spec, observed))
     if not spec.capabilities.images:  # the probes need no etcd there
         plan = with_early_path_check(plan)
+    if steps := point_steps(spec, observed):
+        plan = _with_written_snapshot(plan, steps)
     if spec.snapshot:  # it may carry alarms, or exceed the quota
         plan += in_sequence([verify_writes(spec)], after=plan)
     # Members that use a registry do not ask each other whether the cluster exists.
@@ -47,6 +50,21 @@ def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         if spec.bootstrap in BY_REGISTRY
         else with_first_starter(plan, spec.asked_first.name)
     )
+
+
+def _with_written_snapshot(plan: Plan, steps: list[Step]) -> Plan:
+    """Write the snapshot after the hosts are ready, and before any member gets it."""
+    kinds = {StepKind.CHECK_HOST, StepKind.PULL_IMAGE}
+    ready = [step for step in plan if step.kind in kinds]
+    writing = in_sequence(steps, after=ready)
+    rest = (
+        replace(s, needs=(*s.needs, writing[-1].key))
+        if s.kind == StepKind.RESTORE_DATA
+        else s
+        for s in plan
+        if s.kind not in kinds
+    )
+    return (*ready, *writing, *rest)
 
 
 def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

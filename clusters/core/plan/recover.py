@@ -8,15 +8,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.backups.manifest import OWN_SNAPSHOT, RECORDED_SNAPSHOT
+from clusters.core.backups.manifest import OWN_SNAPSHOT
 from clusters.core.observed import ObservedCluster, RunState
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
 from clusters.core.plan.paths import path_check_steps
 from clusters.core.plan.restore import (
     collect_old_data,
+    point_steps,
     restore_phases,
-    rewind_steps,
     with_restore,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -41,15 +41,19 @@ def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition of the recovered cluster.
 
     Its data comes from the surviving members, or from a snapshot if there are none,
-    to which the change log is applied if the request has a `point`.
+    to which the change log is applied if the request has a `point`. With
+    `compares_log`, the log replaces the survivors' data if it has more.
     Members with a new host or address get the locations in the request's `places`.
     """
     locations = request.get("places", {})
     members = (replace(m, **locations.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
-    recorded = {"snapshot": RECORDED_SNAPSHOT} if "point" in request else {}
-    target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request, **recorded})
+    target = replace(
+        with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request}),
+        version=request.get("version", spec.version),
+        compares_log="compares_log" in request,
+    )
     renumbered = tuple(
         (new.name, new.published_address)
         for old, new in zip(spec.members, target.members, strict=True)
@@ -70,7 +74,7 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     ]
     pulls, *restore = restore_phases(spec, observed)
     unproven = [m for m in spec.peers if _needs_path_check(spec, m, observed)]
-    steps = rewind_steps(spec, observed) if spec.snapshot == RECORDED_SNAPSHOT else ()
+    steps = point_steps(spec, observed)
     paths = path_check_steps(spec, unproven)
     return in_phases((checks, pulls, paths, *([step] for step in steps), *restore))
 

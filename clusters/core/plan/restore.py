@@ -7,7 +7,11 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.backups.manifest import OWN_SNAPSHOT
+from clusters.core.backups.manifest import (
+    OWN_SNAPSHOT,
+    RECORDED_SNAPSHOT,
+    REWOUND_SNAPSHOT,
+)
 from clusters.core.labels import spec_hash
 from clusters.core.names import volume_name
 from clusters.core.observed import ObservedCluster
@@ -27,12 +31,23 @@ PRE_RESTORE_DATA = "earlier"
 
 def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition with the snapshot that the operation uses."""
-    return replace(spec, snapshot=request["snapshot"])
+    return replace(spec, snapshot=_get_source(request, request["snapshot"]))
+
+
+def _get_source(request: Mapping[str, Any], default: str) -> str:
+    """Return a placeholder if the operation writes the snapshot of a `point`."""
+    if not request.get("point"):
+        return default
+    return RECORDED_SNAPSHOT if request["snapshot"] else REWOUND_SNAPSHOT
 
 
 def with_revision_choice(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition with the request's choice to bump the revision."""
-    return replace(spec, raises_revision=request.get("raise_revision", False))
+    return replace(
+        spec,
+        raises_revision=request.get("raise_revision", False),
+        snapshot=_get_source(request, spec.snapshot),
+    )
 
 
 def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -49,15 +64,24 @@ def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 def plan_rewind(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan a point-in-time snapshot from `spec.snapshot`, or else from a new one."""
+    return in_sequence(_rewind_steps(spec, observed))
+
+
+def point_steps(spec: ClusterSpec, observed: ObservedCluster) -> list[Step]:
+    """Return the steps that write the snapshot to restore, if it is not stored."""
+    is_written = spec.snapshot in {RECORDED_SNAPSHOT, REWOUND_SNAPSHOT}
+    return _rewind_steps(spec, observed) if is_written else []
+
+
+def _rewind_steps(spec: ClusterSpec, observed: ObservedCluster) -> list[Step]:
     cause = say("no stored snapshot has the revision")
-    save = [] if spec.snapshot else [_cluster_step(spec, StepKind.SAVE_HISTORY, cause)]
-    return in_sequence([*save, *rewind_steps(spec, observed)])
-
-
-def rewind_steps(spec: ClusterSpec, observed: ObservedCluster) -> list[Step]:
+    is_live = spec.snapshot in {"", REWOUND_SNAPSHOT}
+    save = [_cluster_step(spec, StepKind.SAVE_HISTORY, cause)] if is_live else []
     cause = say("later revisions are left out")
+    if spec.compares_log:
+        cause = say("the change log may have writes that the survivors lack")
     rewind = _cluster_step(spec, StepKind.REWIND_SNAPSHOT, cause)
-    return [rewind, *plan_verification(spec, observed)]
+    return [*save, rewind, *plan_verification(spec, observed)]
 
 
 def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
@@ -71,7 +95,7 @@ def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     return replace(
         with_computed_size(replace(spec, members=tuple(members))),
         token=f"{spec.name}-{suffix}",
-        snapshot=request.get("snapshot", PRE_RESTORE_DATA),
+        snapshot=_get_source(request, request.get("snapshot", PRE_RESTORE_DATA)),
         raises_revision=request.get("raise_revision", True),
         saves_earlier=bool(request.get("earlier")),
     )
@@ -108,7 +132,8 @@ def collect_old_data(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, 
 
 
 def plan_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    return in_phases(restore_phases(spec, observed))
+    pulls, *restore = restore_phases(spec, observed)
+    return in_phases((pulls, *([s] for s in point_steps(spec, observed)), *restore))
 
 
 def restore_phases(
@@ -155,6 +180,8 @@ def _stop_and_save(
     ]
     cause = say("the most up-to-date member has all surviving writes")
     yield [_cluster_step(spec, StepKind.TAKE_OFFLINE_SNAPSHOT, cause)]
+    if spec.compares_log:
+        yield from ([step] for step in _rewind_steps(spec, observed))
 
 
 def commit_step(spec: ClusterSpec) -> Step:

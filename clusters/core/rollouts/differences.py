@@ -1,5 +1,6 @@
 """Compare a definition from a file with that of a running cluster."""
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -53,6 +54,11 @@ def describe_spec(spec: ClusterSpec) -> dict[str, Any]:
     }
 
 
+def has_generated_token(spec: ClusterSpec) -> bool:
+    pattern = rf"{re.escape(spec.name)}-[0-9a-f]{{6}}"
+    return bool(spec.snapshot and re.fullmatch(pattern, spec.token))
+
+
 def find_differences(
     spec: ClusterSpec, current: Mapping[str, Any], wanted: Mapping[str, Any]
 ) -> Differences:
@@ -81,7 +87,9 @@ def _pair_plain(
         yield name, getattr(spec, name), new or invalid or new
     for name in ("size", "tls", "auto_defragment", "extra_members"):
         yield name, current[name], wanted.get(name, current[name])
-    for name in ("bootstrap", "cluster_token", "bind_address", "network"):
+    # Each restore in place generates another token.
+    token = () if has_generated_token(spec) else ("cluster_token",)
+    for name in ("bootstrap", *token, "bind_address", "network"):
         yield name, current[name], wanted.get(name) or current[name]
     if "server_names" in wanted:
         names = normalize_server_names(wanted["server_names"])

@@ -33,7 +33,7 @@ DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
     """Return local snapshots that the destination lacks, newest first."""
     local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    return local_snapshots.exclude(copies__place=destination).order_by("-taken_at")
+    return local_snapshots.exclude(copies__place=destination)
 
 
 def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:

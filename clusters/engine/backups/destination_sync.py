@@ -75,7 +75,14 @@ def _is_due(destination: Place, now: datetime) -> bool:
     is_wanted = any(rows.exists() for rows in downloads)
     if is_wanted and _may_fetch(destination, now):
         return True
-    if destination.next_try_at is not None and destination.next_try_at > now:
+    wanted_at, tried_at = destination.listing_wanted_at, destination.looked_at
+    if wanted_at and not (destination.code and tried_at and tried_at >= wanted_at):
+        return True
+    # A later time than the longest backoff is from a wrong clock.
+    if (
+        destination.next_try_at
+        and now < destination.next_try_at < now + 2 * _MAX_BACKOFF
+    ):
         return False
     if _is_listing_stale(destination) or is_wanted:
         return True
@@ -110,7 +117,7 @@ def _may_fetch(destination: Place, now: datetime) -> bool:
 def _is_listing_stale(destination: Place) -> bool:
     return (
         destination.listed_at is None
-        or destination.listed_at < timezone.now() - LIST_INTERVAL
+        or abs(timezone.now() - destination.listed_at) > LIST_INTERVAL
     )
 
 
@@ -242,6 +249,8 @@ class _Sync:
         self, files: ChangeLogDestination, copier: SnapshotCopier, archives: ArchiveSync
     ) -> None:
         began, segments = timezone.now(), self._segments(files)
+        own = Place.objects.filter(pk=self._destination.pk)
+        wanted_at = own.values_list("listing_wanted_at", flat=True).first()
         may_write, known_segments = self._may_write(files), segments.load_copies()
         with files.one_listing():
             # First, so that no snapshot is offered for a restore without its keys.
@@ -250,6 +259,8 @@ class _Sync:
             segments.index(known_segments)
             archives.index()
             _update_destination(self._destination, listed_at=began)
+            if wanted_at:
+                own.filter(listing_wanted_at=wanted_at).update(listing_wanted_at=None)
             if not may_write:
                 return
             with self._collect_errors():

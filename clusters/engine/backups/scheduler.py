@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from clusters.core.backups.change_log import EXPECTED_GAPS, get_etcd_id, get_reason
 from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.clock import MAX_SKEW
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.facts import ClusterHealthFacts
@@ -83,7 +84,7 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     is_same = recorder.log and get_etcd_id(recorder.log) == cluster.etcd_id
     if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
         return False
-    recent = cluster.operations.filter(
+    recent = _past_operations(cluster, now).filter(
         request__has_key="base_of", created_at__gt=now - _HISTORY_LIFETIME / 2
     )
     if get_reason(recorder.log) in EXPECTED_GAPS:  # only its own attempts count
@@ -216,14 +217,20 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
 def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
     """Return the newest local snapshot, unless one was verified within a day."""
     snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    if snapshots.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
+    recent = (now - _VERIFY_INTERVAL, now + timedelta(seconds=MAX_SKEW))
+    if snapshots.filter(proven_at__range=recent).exists():
         return None
-    return snapshots.filter(is_here=True).order_by("-taken_at").first()
+    return snapshots.filter(is_here=True).first()
+
+
+def _past_operations(cluster: Cluster, now: datetime) -> QuerySet[Operation]:
+    """Leave out those that a wrong clock has dated in the future."""
+    return cluster.operations.filter(created_at__lte=now + timedelta(seconds=MAX_SKEW))
 
 
 def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
     """Return whether the retry delay since the last attempt has passed."""
-    latest = Operation.objects.filter(cluster=cluster, kind=kind).first()
+    latest = _past_operations(cluster, now).filter(kind=kind).first()
     if latest is None or not latest.is_over:
         return latest is None
     planned_for = (latest.plan or {}).get("generation", cluster.generation)

@@ -5,11 +5,11 @@ import threading
 import time
 import zlib
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from django.db import connection, transaction
-from django.db.models import F
+from django.db.models import F, Max
 from django.utils import timezone
 
 from clusters.backups.change_log import (
@@ -21,6 +21,7 @@ from clusters.backups.change_log import (
     pack_records,
 )
 from clusters.core.backups.change_log import (
+    CLOCK_STEP_SECONDS,
     DEFAULT_UPLOAD_SECONDS,
     EXPECTED_GAPS,
     MAX_BACKLOG,
@@ -48,6 +49,7 @@ from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.keyspace.change_stream import ChangeStream
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.clock import database_now
+from clusters.models.clock_guard import read_uptime
 from clusters.models.panel_state import require_active_panel
 
 SEGMENT_SECONDS = float(DEFAULT_UPLOAD_SECONDS)
@@ -128,6 +130,8 @@ class Recording:
         self._is_duplex = False
         # Added to the monotonic clock, it gives the database's time, plus an error.
         self._offset = self._error = 0.0
+        # How long the machine has been suspended, which the monotonic clock leaves out.
+        self._asleep = 0.0
         self._stored_at = self._taken_at = 0.0
 
     def run(self) -> None:
@@ -188,7 +192,10 @@ class Recording:
 
     def _begin_log(self, stream: ChangeStream, etcd_id: str, gap: GapReason) -> None:
         now, revision = self._now(), self._pending.revision
-        log = name_log(now, etcd_id, gap, self._row.log)
+        with database_slot():  # the row forgets its log while recording is off
+            own = ChangeSegment.objects.filter(cluster_uuid=str(self._row.pk))
+            last = own.aggregate(name=Max("name"))["name"] or ""
+        log = name_log(now, etcd_id, gap, max(self._row.log, last))
         state: dict[str, Any] = {"log": log, "users": stream.read_users() or 0}
         if gap not in EXPECTED_GAPS:
             state |= {"gap_at": timezone.now(), "gap_reason": gap}
@@ -272,17 +279,20 @@ class Recording:
 
         Without any, store an empty segment for new TTLs, and once in a period.
         """
-        row, pending, offset = self._row, self._pending, self._offset
+        row, pending = self._row, self._pending
+        offset, error, asleep = self._offset, self._error, self._asleep
         with database_slot():
             self._read_clock()
             if pending.records:
                 _require_space(self._catalog)
-        if self._offset - self._error > offset + _FROZEN_SECONDS:
-            # After a suspend, the pending times are too early, so they are dropped.
+        if abs(self._offset - offset) - error - self._error > CLOCK_STEP_SECONDS:
+            # After a suspend or a clock step, the pending times may be wrong.
+            self._mark_step(self._offset - offset - (self._asleep - asleep))
             raise errors.unavailable_error(say("the watch has fallen behind"))
         segment = None
         is_new_period = (
             confirmed_at // PERIOD_SECONDS > self._stored_at // PERIOD_SECONDS
+            or 0 < confirmed_at < self._stored_at - PERIOD_SECONDS
         )
         if pending.records:
             since = timed_from = pending.records[0][1]
@@ -293,6 +303,14 @@ class Recording:
         elif is_new_period or (confirmed_at and self._ttls):
             segment = self._mark_time(confirmed_at)
         self._store(segment, confirmed_at=confirmed_at or row.confirmed_at)
+
+    def _mark_step(self, seconds: float) -> None:
+        """Mark the last time before a suspend or a step, and the size of a step."""
+        self._pending = _Pending(self._row.revision, self._row.tail)
+        self._store(mark := self._mark_time(self._row.confirmed_at))
+        if abs(seconds) > CLOCK_STEP_SECONDS:
+            at = round(mark.since + seconds, 3)
+            self._store(replace(mark, timed_from=at, until=at), confirmed_at=at)
 
     def _mark_time(self, at: float) -> Segment:
         last = self._row.revision
@@ -355,6 +373,7 @@ class Recording:
         before = time.monotonic()
         self._offset = database_now(self._own).timestamp() - before
         self._error = time.monotonic() - before
+        self._asleep = read_uptime() - time.monotonic()
 
     def _now(self) -> float:
         return round(time.monotonic() + self._offset, 3)

@@ -18,6 +18,7 @@ from clusters.backups.change_log import (
 from clusters.backups.rewind import CompactedError, compute_hash
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.change_log import (
+    CLOCK_STEP_SECONDS,
     DEFAULT_UPLOAD_SECONDS,
     PERIOD_SECONDS,
     Segment,
@@ -174,7 +175,8 @@ def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:
         if last and not (
             (last.log, last.last + 1) == (one.log, one.first)
             and last.until // PERIOD_SECONDS == one.until // PERIOD_SECONDS
-            and one.since == one.timed_from
+            and one.since == one.timed_from >= last.until - CLOCK_STEP_SECONDS
+            and not last.is_step_back
             and size <= _MAX_MERGED_BYTES
         ):
             yield group

@@ -24,6 +24,7 @@ from clusters.models import (
     Observation,
     Operation,
 )
+from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind, Via
 
@@ -152,7 +153,9 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
         and now - datetime.fromisoformat(data.since) > timedelta(days=data.days)
     ]
     old = [data.volume for data in due if _may_remove(spec, data)]
-    if not old or _started_recently(cluster, OperationKind.CLEAN_UP, CLEAN_UP_COOLDOWN):
+    if not (old and may_delete_by_age()):
+        return False
+    if _started_recently(cluster, OperationKind.CLEAN_UP, CLEAN_UP_COOLDOWN):
         return False
     text = say(
         "The retention period of old data has ended: {names}", names=", ".join(old)

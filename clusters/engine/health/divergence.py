@@ -21,7 +21,7 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
     Every snapshot compares the members: hourly with the default schedule.
     """
     snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    rows = snapshots.order_by("-taken_at").values_list("manifest", "taken_at")
+    rows = snapshots.values_list("manifest", "taken_at")
     manifest, taken_at = rows.first() or (None, None)
     divergent = get_divergent_members(Manifest.from_json(manifest)) if manifest else ()
     if not divergent:

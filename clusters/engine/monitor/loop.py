@@ -38,6 +38,7 @@ from clusters.models import (
     StateTransition,
     Store,
 )
+from clusters.models.clock_guard import may_delete_by_age
 
 TICK_SECONDS = 0.5
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
@@ -328,8 +329,9 @@ class Monitor:
             del self._first_checks[cluster_id]
         self.channels.close_idle()
         wiring.close_idle_connections()
-        StateTransition.delete_expired()
-        RevisionTime.delete_expired()
+        if may_delete_by_age():
+            StateTransition.delete_expired()
+            RevisionTime.delete_expired()
         self._general_pool.submit("releases", wiring.get_release_store().remove_unused)
 
 

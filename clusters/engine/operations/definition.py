@@ -15,6 +15,8 @@ from clusters.core.plan.restore import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.hosts.left_behind import record_unreached
 from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
     Cluster,
     ExternalCluster,
     Host,
@@ -23,6 +25,7 @@ from clusters.models import (
     Operation,
     Place,
     RevisionTime,
+    SnapshotSchedule,
     StepRecord,
 )
 from clusters.models.examinations import store_examination
@@ -74,6 +77,8 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         queue_key_copies(Place.objects.all(), clusters)
         keep_revocations(clusters)
         record_unreached(operation)
+        for schedule in SnapshotSchedule.objects.filter(cluster__in=clusters):
+            ChangeSegment.keep_window(schedule)
         clusters.delete()
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
@@ -135,6 +140,7 @@ def _save_definition(
         cluster.etcd_id = as_hex(before.predicted_cluster_id())
     if spec.ticket.attach_on != before.ticket.attach_on:
         cluster.ticket = cluster.ticket | {"attach_on": spec.ticket.attach_on}
+    _request_base(cluster, before, spec)
     cluster.size = spec.size
     cluster.options = dict(spec.options)
     cluster.version, cluster.image = spec.version, spec.image
@@ -149,6 +155,13 @@ def _save_definition(
             "tls",
         ]
     )
+
+
+def _request_base(cluster: Cluster, before: ClusterSpec, after: ClusterSpec) -> None:
+    """A snapshot that is written from the change log has the version of its base."""
+    if after.version != before.version:
+        for recorder in ChangeRecorder.of(str(cluster.pk)):
+            recorder.request_base()
 
 
 def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
@@ -215,6 +228,7 @@ def _apply_restore(
         members=target.members,
         size=target.size,
         token=target.token,
+        version=target.version,
         snapshot=record.result.get("snapshot", target.snapshot),
         bind_address=target.bind_address,
         old_data=collect_old_data(before, target),

@@ -21,7 +21,9 @@ from clusters.engine.snapshot_catalog.stale_schedules import (
     mark_stale_schedules,
 )
 from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
+from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.folder_identity import require_folder
+from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.panel_state import may_make_changes
 from clusters.models.snapshot_capacity import (
@@ -96,6 +98,9 @@ class SnapshotCatalog:
             sequence=self._next_sequence(manifest),
             schedule_version=schedule.version if schedule else 0,
         )
+        if manifest.reason != SnapshotReason.POINT_IN_TIME:
+            branch = load_history(manifest.cluster_uuid).describe_next(numbered)
+            numbered = replace(numbered, branch=branch)
         return self.folder.save(numbered, chunks, guard, complete)
 
     def _next_sequence(self, manifest: Manifest) -> int:
@@ -164,10 +169,12 @@ class SnapshotCatalog:
         mark_stale_schedules(self.folder.root)
         clusters = load_snapshots_by_cluster()
         self._record_key_drops(clusters)
-        logs = LogRetention(self.folder.root)
+        logs, by_age = LogRetention(self.folder.root), may_delete_by_age()
         with _logging_failure(SEGMENT_FOLDER):
-            logs.expire()
-        apply_retention(clusters, self.max_bytes, logs, undecided)
+            if by_age:
+                logs.expire()
+            logs.remove_files()
+        apply_retention(clusters, self.max_bytes, logs, undecided, by_age=by_age)
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:

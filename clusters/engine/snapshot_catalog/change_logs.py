@@ -9,8 +9,10 @@ from django.db.models import Q, QuerySet, Sum
 from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
-from clusters.core.backups.change_log import DEFAULT_WINDOW_HOURS, SEGMENT_FOLDER
+from clusters.core.backups.change_log import SEGMENT_FOLDER
+from clusters.core.backups.choice import list_newest
 from clusters.core.backups.restore_window import select_before
+from clusters.core.clock import MAX_SKEW, find_latest_times
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
@@ -18,7 +20,8 @@ from clusters.models import (
     Place,
     SnapshotSchedule,
 )
-from clusters.models.change_log import load_bases, load_window
+from clusters.models.change_log import find_segments, load_bases, load_window
+from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.snapshot_capacity import get_capped_clusters
 
@@ -49,10 +52,15 @@ def index_segments(root: Path) -> None:
 def removable_segments() -> QuerySet[ChangeSegment]:
     """Select the deleted segments that nothing reads anymore."""
     kinds = (OperationKind.REWIND, OperationKind.RECOVER)
-    active = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=kinds)
-    sources = active.values_list("request__snapshot", flat=True)
-    reading = {str(key).partition("/")[0] for key in sources}
-    rows = ChangeSegment.objects.filter(deleted_at__lt=timezone.now() - READ_GRACE)
+    reads_log = Q(kind__in=kinds) | Q(request__has_key="point")
+    active = Operation.objects.filter(reads_log, state__in=ACTIVE_STATES)
+    subjects = active.values_list("cluster", "request__snapshot")
+    reading = {str(one).partition("/")[0] for pair in subjects for one in pair}
+    now = timezone.now()  # a much later time is from a wrong clock
+    recent = (now - READ_GRACE, now + timedelta(seconds=MAX_SKEW))
+    rows = ChangeSegment.objects.exclude(deleted_at=None).exclude(
+        deleted_at__range=recent
+    )
     return rows.exclude(cluster_uuid__in=reading)
 
 
@@ -60,6 +68,17 @@ def measure_logs(**filters: str) -> int:
     """Return the bytes that count toward the disk cap."""
     rows = ChangeSegment.objects.filter(is_here=True, is_foreign=False, deleted_at=None)
     return int(rows.filter(**filters).aggregate(total=Sum("size"))["total"] or 0)
+
+
+def _delete(cluster_uuid: str, rows: QuerySet[ChangeSegment]) -> None:
+    """While several branches may be the live one, spare the newest data of each."""
+    if not rows.exists():
+        return
+    newest = list_newest(load_history(cluster_uuid))
+    for one in newest if len(newest) > 1 else ():
+        needed = find_segments(one.source, one.revision) if one.source else None
+        rows = rows.exclude(name__in=[segment.name for segment in needed or ()])
+    rows.update(deleted_at=timezone.now())
 
 
 class LogRetention:
@@ -84,17 +103,20 @@ class LogRetention:
         unlisted = Q(listed_at=None) | Q(listed_at__lt=timezone.now() - _LISTED_WITHIN)
         for cluster, bases in self._bases.items():
             row = by_cluster.get(cluster)
-            hours = row.window_hours if row else DEFAULT_WINDOW_HOURS
-            cutoff = timezone.now().timestamp() - hours * _HOUR
-            rows = self._own.filter(cluster_uuid=cluster)
+            hours = row.window_hours if row else ChangeSegment.get_kept_window(cluster)
+            now = timezone.now().timestamp()
+            cutoff, rows = now - hours * _HOUR, self._own.filter(cluster_uuid=cluster)
+            times = find_latest_times([base.at for base in bases], now)
             has_ended = not (row and row.continuous) and cluster in self._deletable
             if has_ended and not rows.filter(until__gte=cutoff).exists():
                 self._bases[cluster] = []
-                rows.update(deleted_at=timezone.now())
+                _delete(cluster, rows)
             elif not (bases or Place.objects.filter(unlisted).exists()):
-                rows.filter(until__lt=cutoff).update(deleted_at=timezone.now())
-            elif cluster in self._deletable and bases and bases[0].at <= cutoff:
-                self._begin_at(cluster, sum(base.at <= cutoff for base in bases) - 1)
+                _delete(cluster, rows.filter(until__lt=cutoff))
+            elif cluster in self._deletable and bases and times[0] <= cutoff:
+                self._begin_at(cluster, sum(at <= cutoff for at in times) - 1)
+
+    def remove_files(self) -> None:
         for old in removable_segments().filter(is_here=True):
             ChangeLogFolder(self._root, old.cluster_uuid).remove(old.name)
 
@@ -125,5 +147,5 @@ class LogRetention:
         older = rows.filter(Q(name__lt=bases[index].log) | Q(until__lt=bases[index].at))
         segments = sorted(row.segment for row in older.only("name"))
         expired = ChangeSegment.of(cluster, select_before(segments, bases[index]))
-        expired.update(deleted_at=timezone.now())
+        _delete(cluster, expired)
         self._bases[cluster] = bases[index:]

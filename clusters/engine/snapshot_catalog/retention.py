@@ -5,16 +5,25 @@ from collections.abc import Collection, Mapping
 from django.db import transaction
 from django.utils import timezone
 
+from clusters.core.backups.choice import list_newest
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.retention import (
     select_expendable,
     select_expired,
     select_over_cap,
+    select_temporary,
     total_size,
 )
-from clusters.core.backups.storage_warnings import CAPPED, FULL, SHORTENED, SUSPENDED
+from clusters.core.backups.storage_warnings import (
+    CAPPED,
+    CLOCK_JUMPED,
+    FULL,
+    SHORTENED,
+    SUSPENDED,
+)
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, measure_logs
 from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
+from clusters.models.history import load_history
 from clusters.models.snapshot_capacity import (
     SnapshotCapacity,
     SnapshotsByCluster,
@@ -29,11 +38,14 @@ def apply_retention(
     max_bytes: int,
     logs: LogRetention,
     undecided: Collection[str] = (),
+    *,
+    by_age: bool = True,
 ) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
-    Change logs are shortened first. Their bases and `undecided` do not expire.
+    Change logs are shortened first. Their bases and `undecided` do not expire, and
+    nothing does unless `by_age`.
     """
     now, kept = timezone.now(), {*undecided, *logs.base_keys}
     expired = {
@@ -44,6 +56,10 @@ def apply_retention(
         )
         if one.key not in kept
     }
+    expired |= {
+        k for own in clusters.values() for k in select_temporary(own, now.timestamp())
+    }
+    expired = _spare_newest_data(expired) if by_age else set()
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()
     shortened = set(
@@ -55,14 +71,21 @@ def apply_retention(
     over = {o.key for o in select_over_cap(remaining, room, now.timestamp(), exempt)}
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
-    lost = over - copied
+    lost = _spare_newest_data(over - copied)
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
     rows.filter(key__in=copied).update(is_here=False, is_settled=False)
     deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
     deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
     full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
-    _record_warnings(full, {CAPPED: capped, SHORTENED: shortened})
+    _record_warnings(full, {CAPPED: capped, SHORTENED: shortened}, by_age=by_age)
+
+
+def _spare_newest_data(keys: set[str]) -> set[str]:
+    """Spare the newest data of each branch that may be the live one."""
+    histories = map(load_history, {key.partition("/")[0] for key in keys})
+    newest = (one for history in histories for one in list_newest(history))
+    return keys - {one.source.key for one in newest if one.source}
 
 
 def _find_room_for_logs(clusters: SnapshotsByCluster, max_bytes: int) -> int:
@@ -86,7 +109,7 @@ def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
 
 @transaction.atomic
 def _record_warnings(
-    full: Collection[str], losses: Mapping[str, Collection[str]]
+    full: Collection[str], losses: Mapping[str, Collection[str]], *, by_age: bool
 ) -> None:
     now = timezone.now().timestamp()
     before = Installation.objects.select_for_update().get().snapshot_warnings
@@ -95,6 +118,10 @@ def _record_warnings(
         code: {cluster: before.get(code, {}).get(cluster, now) for cluster in clusters}
         for code, clusters in ((FULL, full), (SUSPENDED, stale))
     }
+    if not by_age:
+        affected = map(str, Cluster.objects.values_list("pk", flat=True))
+        since = before.get(CLOCK_JUMPED, {})
+        warnings[CLOCK_JUMPED] = {one: since.get(one, now) for one in affected}
     for code, clusters in losses.items():
         warnings[code] = {
             cluster: at

@@ -13,7 +13,6 @@ from clusters.core.backups.manifest import (
 )
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.topology import quorum
-from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
@@ -21,6 +20,7 @@ from clusters.core.plan.restore import PRE_RESTORE_DATA, PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
+from clusters.engine.backups.survivors import find_stored_rival, is_behind
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore_state import (
@@ -31,7 +31,8 @@ from clusters.engine.steps.restore_state import (
     with_old_members,
 )
 from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
-from clusters.models import Cluster, Observation, Snapshot
+from clusters.models import Cluster, Snapshot
+from clusters.models.history import load_history
 
 # The key in `Job.made` for the reason why no snapshot could be taken.
 _SKIPPED = "skipped"
@@ -193,26 +194,12 @@ def _find_fallback_snapshot(job: Job) -> Manifest | None:
 
 
 def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
-    """Find an earlier snapshot with writes that the survivors never received.
-
-    One above the last observed revision predates a reset of the data under the same ID.
-    """
-    observed = Observation.objects.filter(cluster__name=job.spec.name).first()
-    rows = Snapshot.taken.filter(
-        cluster_uuid=saved.cluster_uuid,
-        deleted_at=None,
-        revision__gt=saved.revision,
-        revision__lte=RevisionWatermark.from_facts(
-            observed.cluster_facts if observed else {}
-        ).revision,
-    )
-    for row in rows.order_by("-taken_at", "-revision"):
-        manifest = job.backends.catalog.folder.manifest(row.key)
-        if manifest is None or manifest.cluster_id != saved.cluster_id:
-            continue
-        if manifest.is_consistent and (manifest.is_verified or not manifest.proof):
-            return manifest
-    return None
+    """Find a local snapshot with writes that the survivors never received."""
+    rival = find_stored_rival(load_history(saved.cluster_uuid), saved)
+    if job.spec.compares_log or not (rival and rival.source):
+        return None  # a later step compares them
+    folder = job.backends.catalog.folder
+    return folder.manifest(rival.source.key) if is_behind(saved, rival) else None
 
 
 def _with_step_tag(job: Job) -> Job:

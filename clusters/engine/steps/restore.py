@@ -138,6 +138,8 @@ class VerifySnapshot(StepHandler):
         return get_source_snapshot(_with_tested_snapshot(job))
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        if job.spec.compares_log and not get_step_result(job, StepKind.REWIND_SNAPSHOT):
+            return Done(message=say("not needed: no snapshot was written"))
         if observed is None:
             return await_download(_with_tested_snapshot(job))
         is_tested = observed.proof.get("operation") == job.operation

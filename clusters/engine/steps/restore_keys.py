@@ -20,6 +20,7 @@ from clusters.engine.job import Job
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore import await_download
+from clusters.engine.steps.restore_state import get_source_snapshot
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import Cluster, StepRecord
 
@@ -51,7 +52,7 @@ class KeyRestore:
     def run(self) -> bool:
         """Return True once all keys are done, and False if they are to be continued."""
         folder = self._job.backends.catalog.folder
-        if (manifest := folder.manifest(self._job.spec.snapshot)) is None:
+        if (manifest := get_source_snapshot(self._job)) is None:
             return False
         selection = KeySelection.from_json(self._request["selection"])
         scope = KeyScope.parse(selection.prefix, selection.keys)
@@ -59,6 +60,10 @@ class KeyRestore:
         with closing(SnapshotKeys(path, manifest.sha256, scope.prefix)) as keys:
             if any(self._must_stop() for _step in keys.index()):
                 return False
+            # A request for a moment could not compare the keys beforehand.
+            if "moment" in self._request and not (scope.keys or keys.count()):
+                text = say("The snapshot has no key with this prefix.")
+                raise BackendError(text, code="no_such_key")
             return self._write_with_retries(keys, scope, selection)
 
     def _write_with_retries(
@@ -144,7 +149,7 @@ class RestoreKeys(WriteKeys):
     """Write the selected keys of a snapshot, once it is on the panel's disk."""
 
     def observe(self, job: Job) -> Manifest | None:
-        return job.backends.catalog.folder.manifest(job.spec.snapshot)
+        return get_source_snapshot(job)
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
         return await_download(job) if observed is None else None

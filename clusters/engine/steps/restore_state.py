@@ -11,6 +11,7 @@ from django.utils import timezone
 from clusters.core.backups.manifest import (
     OWN_SNAPSHOT,
     RECORDED_SNAPSHOT,
+    REWOUND_SNAPSHOT,
     Manifest,
     SnapshotReason,
 )
@@ -34,6 +35,7 @@ HIGHEST_REVISION_KEY = "highest_revision"
 TAKEN_BY = {
     OWN_SNAPSHOT: StepKind.TAKE_OFFLINE_SNAPSHOT,
     RECORDED_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
+    REWOUND_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
     PRE_RESTORE_DATA: StepKind.SAVE_PREVIOUS_DATA,
 }
 
@@ -59,10 +61,17 @@ def get_saved_snapshot(job: Job, kind: StepKind) -> Manifest | None:
 
 def get_source_snapshot(job: Job) -> Manifest | None:
     """Return the snapshot that the operation restores."""
-    key = job.spec.snapshot
-    if key in TAKEN_BY:
-        return get_saved_snapshot(job, TAKEN_BY[key])
-    return job.backends.catalog.folder.manifest(key) if key else None
+    key = _get_source_key(job.operation, job.spec)
+    return job.backends.catalog.folder.manifest(key) if "/" in key else None
+
+
+def _get_source_key(operation: str, spec: ClusterSpec) -> str:
+    """Resolve a placeholder, if the step that takes the snapshot has finished."""
+    if (key := spec.snapshot) not in TAKEN_BY:
+        return key
+    kinds = [StepKind.REWIND_SNAPSHOT] if spec.compares_log else []
+    keys = (_result(operation, kind).get("key") for kind in (*kinds, TAKEN_BY[key]))
+    return next(filter(None, keys), key)
 
 
 def with_old_members(job: Job) -> Job:
@@ -163,9 +172,7 @@ def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
 
 def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     """Build the result stored with the restored definition, from the database only."""
-    key = planned.snapshot
-    if key in TAKEN_BY:
-        key = _result(operation, TAKEN_BY[key]).get("key", key)
+    key = _get_source_key(operation, planned)
     restored = Snapshot.objects.filter(key=key).first()
     before = _result(operation, StepKind.PREPARE_RESTORE).get(HIGHEST_REVISION_KEY, 0)
     highest = max(before, restored.revision if restored else 0)

@@ -1,15 +1,18 @@
 """The steps that write a point-in-time snapshot."""
 
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import IO
 
+from django.utils import timezone
+
 from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.lease_ttls import find_ttls
-from clusters.backups.rewind import CompactedError, Rewound, rewind_database
+from clusters.backups.rewind import CompactedError, Rewound, read_users, rewind_database
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.change_log import (
     GAP_CAUSES,
@@ -17,37 +20,45 @@ from clusters.core.backups.change_log import (
     GapReason,
     Segment,
 )
+from clusters.core.backups.choice import Choice
 from clusters.core.backups.manifest import (
-    RECORDED_SNAPSHOT,
+    REWOUND_SNAPSHOT,
     Manifest,
     SnapshotReason,
     describe_snapshot,
 )
+from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.backups.rewind import (
     UnknownLeases,
     describe_compacted,
     describe_leases,
 )
 from clusters.core.errors import BackendError, ConflictError, Unavailable
+from clusters.core.etcd.releases import is_newer_line
 from clusters.core.keyspace.errors import REVISION_COMPACTED
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.disk import translate_os_errors
 from clusters.drivers.restore_support import restore_stopped_error
+from clusters.engine.backups import survivors
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore import await_download
-from clusters.engine.steps.restore_state import get_step_result, with_old_members
+from clusters.engine.steps.restore_state import (
+    get_saved_snapshot,
+    get_step_result,
+    with_old_members,
+)
 from clusters.engine.steps.snapshots import (
     SnapshotState,
     TakeSnapshot,
     cap_reached_failure,
     disk_full_failure,
 )
-from clusters.models import ChangeSegment, Operation
+from clusters.models import ChangeSegment, Operation, Place
 from clusters.models.change_log import (
     TtlSources,
     discard_damaged,
@@ -55,9 +66,15 @@ from clusters.models.change_log import (
     find_ttl_sources,
     require_local,
 )
+from clusters.models.history import load_history
+from clusters.models.operation import OperationKind
 from clusters.models.snapshot_capacity import get_available_bytes
 
 _REASON = SnapshotReason.POINT_IN_TIME
+# In `Job.scratch`: the stored revision that a recovery's survivor was found to lack.
+_LACKS = "lacks"
+# How long a recovery with a survivor waits for files at failing destinations.
+DOWNLOAD_SECONDS = 30.0
 
 
 class SaveHistory(TakeSnapshot):
@@ -67,22 +84,38 @@ class SaveHistory(TakeSnapshot):
     """
 
     def observe(self, job: Job) -> SnapshotState:
-        return super().observe(with_old_members(job))
+        return super().observe(_for_source(job))
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
-        return super().evaluate(with_old_members(job), observed)
+        return super().evaluate(_for_source(job), observed)
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
-        super().apply(with_old_members(job), observed)
+        super().apply(_for_source(job), observed)
+
+
+def _for_source(job: Job) -> Job:
+    """Use the running members, and a tag apart from the snapshot before a restore."""
+    old = with_old_members(job)
+    is_restore = job.spec.snapshot != ""
+    return (
+        replace(old, operation=f"{job.operation}/{job.step.kind}")
+        if is_restore
+        else old
+    )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RewindState:
     """The finished snapshot, its source, and the operation's request.
 
-    `segments` lead from the source to the revision; None if the log lacks some.
+    `segments` lead from the source to the revision; None if the log lacks some. `kind`
+    is the operation's. The `survivor` of a recovery lacks writes, unless the segments
+    to compare it with are still `awaited`.
     """
 
+    kind: str
+    survivor: Manifest | None
+    awaited: Sequence[Segment]
     written: Manifest | None
     source_key: str
     source: Manifest | None
@@ -96,15 +129,25 @@ class RewindState:
 class RewindSnapshot(StepHandler):
     """Write the snapshot of a revision from a later one, or with the change log."""
 
-    def observe(self, job: Job) -> RewindState:
+    def observe(self, job: Job) -> RewindState | None:
         catalog = job.backends.catalog
-        request = Operation.objects.values_list("request", flat=True).get(
-            pk=job.operation
-        )
-        key = request["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
-        point, source = request.get("point", request), catalog.folder.manifest(key)
+        rows = Operation.objects.values_list("kind", "request")
+        kind, request = rows.get(pk=job.operation)
+        point, survivor = request.get("point", request), None
+        awaited: Sequence[Segment] = ()
+        if job.spec.compares_log:
+            survivor = get_saved_snapshot(job, StepKind.TAKE_OFFLINE_SNAPSHOT)
+            rival, awaited = _compare(job, survivor) if survivor else (None, ())
+            if rival is None:
+                return None
+            point = rival.as_request()
+        key = point["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
+        source = catalog.folder.manifest(key)
         names = ("cluster_id", "revision", "data_time", "uncertain_seconds")
         return RewindState(
+            kind=kind,
+            survivor=survivor,
+            awaited=awaited,
             written=catalog.find_by_writer(_writer(job), key.partition("/")[0]),
             source_key=key,
             source=source,
@@ -112,44 +155,106 @@ class RewindSnapshot(StepHandler):
             **{name: point[name] for name in names},
         )
 
-    def evaluate(self, job: Job, observed: RewindState) -> Outcome | None:
-        written, source = observed.written, observed.source
-        if written:
-            result = {"key": written.key, "keys": written.keys}
+    def evaluate(self, job: Job, observed: RewindState | None) -> Outcome | None:
+        if observed and (written := observed.written):
+            names = ("key", "keys", "revision", "taken_at")
+            result = {name: getattr(written, name) for name in names}
             return Done(message=_describe_written(written), result=result)
-        if source is None:
-            spec = replace(job.spec, snapshot=observed.source_key)
-            return await_download(replace(job, spec=spec))
-        is_replaced = not job.spec.snapshot and source.revision < observed.revision
-        if source.cluster_id != observed.cluster_id or is_replaced:
-            return Failed(
-                code="data_replaced",
-                why=say("The cluster's data was replaced after the request."),
-                advice=say("Request the point-in-time snapshot again."),
-                touched=False,
+        if observed is None:
+            return Done(
+                message=say("not needed: no stored data is ahead of the survivor")
             )
-        if observed.segments is None:
-            return Failed(
-                code=LOG_DAMAGED,
-                why=GAP_CAUSES[GapReason.DAMAGED],
-                advice=say("Request it again, to see the nearest choices."),
-                touched=False,
+        outcome = _check_source(job, observed)
+        if observed.survivor and (why := _find_obstacle(job, observed, outcome)):
+            text = say(
+                "The survivor's data is used. It has revision {own}, and the stored "
+                "data has revision {revision}. {why}",
+                own=observed.survivor.revision,
+                revision=observed.revision,
+                why=why,
             )
-        needed = (*observed.segments, *_find_ttl_sources(source, observed).segments)
-        waiting = _await_segments(source, needed)
-        return waiting or _check_space(job, source, observed.segments)
+            return Done(message=text)
+        return outcome
 
-    def apply(self, job: Job, observed: RewindState) -> None:
-        if (source := observed.source) is None:
+    def apply(self, job: Job, observed: RewindState | None) -> None:
+        if observed is None or (source := observed.source) is None:
             return
         catalog = job.backends.catalog
         with (
             translate_os_errors(catalog.folder.root),
+            _discarding_damage(source),
             tempfile.TemporaryFile(dir=catalog.folder.root) as scratch,
         ):
-            rewound = _rewind(job, source, observed, scratch)
-            manifest = _build_manifest(job, observed, source, rewound)
+            manifest = _write(job, source, observed, scratch)
             catalog.save(manifest, stream_as_snapshot(job, scratch), job.guard)
+
+
+def _compare(job: Job, survivor: Manifest) -> tuple[Choice | None, Sequence[Segment]]:
+    """Return the stored data that the survivor may lack, and the files to await."""
+    history = load_history(survivor.cluster_uuid)
+    rival = survivors.find_stored_rival(history, survivor)
+    is_known = rival and job.scratch.get(_LACKS) == str(rival.revision)
+    if rival is None or is_known or survivors.is_behind(survivor, rival):
+        return rival, ()
+    last = survivors.find_last_segments(history, rival)
+    if ChangeSegment.of(survivor.cluster_uuid, last).filter(is_here=False).exists():
+        return rival, last
+    folder, pace = job.backends.catalog.folder, partial(_check_stop, job)
+    with _discarding_damage(survivor):
+        if survivors.has_all_writes(folder, survivor, rival, last, pace):
+            return None, ()
+    job.scratch[_LACKS] = str(rival.revision)
+    return rival, ()
+
+
+def _find_obstacle(job: Job, observed: RewindState, outcome: Outcome | None) -> Text:
+    """Return why a recovery cannot use the stored data, and goes on without it."""
+    source = observed.source
+    if source and is_newer_line(source.etcd_version, job.spec.version):
+        return say("It is from etcd {version}.", version=source.etcd_version)
+    if not isinstance(outcome, NotYet) or job.waited < DOWNLOAD_SECONDS:
+        return NOTHING
+    cluster = observed.source_key.partition("/")[0]
+    working = Place.objects.filter(code="")
+    downloads = (
+        working.filter(
+            copies__snapshot__key=observed.source_key,
+            copies__snapshot__wanted_here=True,
+        ),
+        working.filter(segments__cluster_uuid=cluster, segments__wanted_here=True),
+    )
+    is_failing = Place.objects.exclude(code="").exists()
+    is_stuck = is_failing and not any(rows.exists() for rows in downloads)
+    return outcome.why if is_stuck else NOTHING
+
+
+def _check_source(job: Job, observed: RewindState) -> Outcome | None:
+    if observed.awaited:
+        waiting = _await_segments(observed.source_key, observed.awaited)
+        return waiting or NotYet(
+            why=say("The change log is being copied to the panel's disk."), retry_in=0
+        )
+    if (source := observed.source) is None:
+        spec = replace(job.spec, snapshot=observed.source_key)
+        return await_download(replace(job, spec=spec))
+    is_new = job.spec.snapshot in {"", REWOUND_SNAPSHOT}
+    has_gone_back = is_new and source.revision < observed.revision
+    if source.cluster_id != observed.cluster_id or has_gone_back:
+        return Failed(
+            code="data_replaced",
+            why=say("The cluster's data was replaced after the request."),
+            advice=say("Request the point-in-time snapshot again."),
+            touched=False,
+        )
+    if observed.segments is None:
+        return Failed(
+            code=LOG_DAMAGED,
+            why=GAP_CAUSES[GapReason.DAMAGED],
+            advice=say("Request it again, to see the nearest choices."),
+            touched=False,
+        )
+    needed = (*observed.segments, *_find_ttl_sources(source, observed).segments)
+    return _await_segments(source.key, needed) or _check_space(job, source, observed)
 
 
 def _describe_written(written: Manifest) -> Text:
@@ -165,18 +270,16 @@ def _find_ttl_sources(source: Manifest, observed: RewindState) -> TtlSources:
     return find_ttl_sources(source, observed.revision, observed.data_time)
 
 
-def _await_segments(source: Manifest, segments: Sequence[Segment]) -> NotYet | None:
+def _await_segments(source_key: str, segments: Sequence[Segment]) -> NotYet | None:
     try:
-        require_local(source.cluster_uuid, segments)
+        require_local(source_key.partition("/")[0], segments)
     except ConflictError as error:
         return NotYet(why=error.text, retry_in=1)
     return None
 
 
-def _check_space(
-    job: Job, source: Manifest, segments: Sequence[Segment]
-) -> Outcome | None:
-    rows = ChangeSegment.of(source.cluster_uuid, segments)
+def _check_space(job: Job, source: Manifest, observed: RewindState) -> Outcome | None:
+    rows = ChangeSegment.of(source.cluster_uuid, observed.segments or ())
     size = source.size + sum(rows.values_list("size", flat=True))
     catalog = job.backends.catalog
     # The file is written twice: its checksum needs the first pages, written last.
@@ -184,8 +287,8 @@ def _check_space(
     if free < needed:
         return disk_full_failure(needed, free)
     capacity = get_available_bytes(source.cluster_uuid, catalog.max_bytes, _REASON)
-    # The disk cap never blocks a recovery.
-    if capacity < source.size and job.spec.snapshot != RECORDED_SNAPSHOT:
+    # The disk cap never blocks a restore or a recovery.
+    if capacity < source.size and observed.kind == OperationKind.REWIND:
         return cap_reached_failure(source.size, max(capacity, 0))
     return None
 
@@ -195,26 +298,40 @@ def _writer(job: Job) -> str:
     return f"{job.operation}/{_REASON}"
 
 
-def _rewind(
+@contextmanager
+def _discarding_damage(source: Manifest) -> Iterator[None]:
+    try:
+        yield
+    except DamagedSegmentError as error:
+        discard_damaged(source.cluster_uuid, error.segment)
+        raise Unavailable(error.text, code=error.code) from error
+
+
+def _write(
     job: Job, source: Manifest, observed: RewindState, target: IO[bytes]
-) -> Rewound:
+) -> Manifest:
     snapshots, revision = job.backends.catalog.folder, observed.revision
     log = ChangeLogFolder(snapshots.root, source.cluster_uuid)
     changes = partial(log.read_events, observed.segments or ())
     pace, files = partial(_check_stop, job), _find_ttl_sources(source, observed).files
     ttls = partial(find_ttls, snapshots, source.cluster_uuid, files, pace)
+    survivor, users, authentication = observed.survivor, None, source.authentication
+    if survivor and survivors.has_newer_users(snapshots, survivor, source):
+        with open_intact(snapshots, survivor) as data:
+            users, authentication = read_users(data), survivor.authentication
     try:
         with open_intact(snapshots, source) as data:
-            return rewind_database(data, target, revision, pace, changes, ttls)
-    except DamagedSegmentError as error:
-        discard_damaged(source.cluster_uuid, error.segment)
-        raise Unavailable(error.text, code=error.code) from error
+            rewound = rewind_database(
+                data, target, revision, pace, changes, ttls, users=users
+            )
     except CompactedError as error:
         raise BackendError(
             describe_compacted(revision, error.revision),
             code=REVISION_COMPACTED,
             advice=say("Request that revision, or restore an earlier snapshot."),
         ) from error
+    manifest = _build_manifest(job, observed, source, rewound)
+    return replace(manifest, authentication=authentication)
 
 
 def _check_stop(job: Job) -> None:
@@ -226,8 +343,11 @@ def _build_manifest(
     job: Job, observed: RewindState, source: Manifest, rewound: Rewound
 ) -> Manifest:
     taken_at = f"{datetime.fromtimestamp(observed.data_time, UTC):%Y-%m-%dT%H:%M:%SZ}"
+    is_kept = observed.kind in {OperationKind.REWIND, OperationKind.RECOVER}
+    expiry = {"expires_at": int(timezone.now().timestamp()) + SAFETY_SECONDS}
     return replace(
         source,
+        branch={"order": source.order},
         taken_at=taken_at if source.change_log else min(taken_at, source.taken_at),
         revision=observed.revision,
         compact_revision=rewound.compact_revision,
@@ -241,6 +361,7 @@ def _build_manifest(
             "uncertain_seconds": observed.uncertain_seconds,
             "default_ttl_leases": rewound.unknown.leases,
             "default_ttl_keys": rewound.unknown.keys,
+            **({} if is_kept else expiry),
         },
         change_log="",
         compaction_mark=0,

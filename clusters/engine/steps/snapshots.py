@@ -6,6 +6,7 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
+from typing import Any
 
 from clusters.core.backups.change_log import get_etcd_id
 from clusters.core.backups.manifest import (
@@ -17,9 +18,11 @@ from clusters.core.backups.manifest import (
 from clusters.core.backups.source import choose_snapshot_source
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.ids import as_hex
+from clusters.core.health.revision_times import Sighting
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
 from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
@@ -31,7 +34,7 @@ from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots
-from clusters.models import ChangeRecorder, Cluster, Operation
+from clusters.models import ChangeRecorder, Cluster, Operation, RevisionTime
 from clusters.models.operation import OperationKind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
@@ -42,7 +45,6 @@ _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DISCONNECT: SnapshotReason.BEFORE_DELETE,
     OperationKind.RESTORE: SnapshotReason.BEFORE_RESTORE,
     OperationKind.RECOVER: SnapshotReason.RECOVERY,
-    OperationKind.REWIND: SnapshotReason.BEFORE_REWIND,
 }
 # The disk cap never blocks a restore, an undo or a recovery.
 _UNCAPPED = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
@@ -58,6 +60,7 @@ class SnapshotState:
     free: int = 0
     capacity: int = 0
     recorder: ChangeRecorder | None = None
+    seen: Sighting | None = None
 
 
 class TakeSnapshot(StepHandler):
@@ -68,6 +71,7 @@ class TakeSnapshot(StepHandler):
         if manifest := catalog.find_by_operation(job.operation, job.spec.name):
             return SnapshotState(taken=manifest)
         # Before the probe, so that no member of the same history is behind it.
+        seen = RevisionTime.find_latest(job.spec.name)
         recorders = ChangeRecorder.objects.filter(schedule__cluster__name=job.spec.name)
         recorder = recorders.exclude(log="").first()
         reports: Mapping[str, MemberReport] = probe_with_retry(
@@ -82,6 +86,7 @@ class TakeSnapshot(StepHandler):
             free=catalog.folder.free(),
             capacity=catalog.available_bytes(job.spec.name, _reason(job)),
             recorder=recorder,
+            seen=seen,
         )
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
@@ -129,6 +134,8 @@ class TakeSafetySnapshot(TakeSnapshot):
 
 
 def _reason(job: Job) -> SnapshotReason:
+    if job.step.kind == StepKind.SAVE_HISTORY:
+        return SnapshotReason.BEFORE_REWIND
     rows = Operation.objects.values_list("kind", "via", "request")
     kind, via, request = rows.get(pk=job.operation)
     if request.get(SnapshotReason.AFTER_RESTORE):
@@ -170,7 +177,16 @@ def _build_manifest(
         reason=_reason(job),
         operation=job.operation,
         change_log=_find_base_tag(observed.recorder, report),
+        branch=_describe_lineage(observed.seen, report),
     )
+
+
+def _describe_lineage(seen: Sighting | None, report: MemberReport) -> dict[str, Any]:
+    """Relate the member's data to the last health check, which may precede a reset."""
+    if seen is None or seen.etcd_id != as_hex(report.cluster_id):
+        return {}
+    has_fallen = report.serves and report.revision < seen.revision
+    return {"lineage": seen.lineage, "fell": has_fallen}
 
 
 def _find_base_tag(recorder: ChangeRecorder | None, report: MemberReport) -> str:

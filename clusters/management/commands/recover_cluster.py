@@ -9,6 +9,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
+from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.operation_start import OperationStartCommand
@@ -20,6 +21,7 @@ from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.recovery_preview import SurvivorView
+from clusters.queries.lookup import find_optional_snapshot
 
 
 class Command(OperationStartCommand):
@@ -49,6 +51,11 @@ class Command(OperationStartCommand):
             help=_("can_return, if members that still have data will not return"),
         )
         parser.add_argument(
+            "--snapshot",
+            metavar="ID",
+            help=_("if no member has data: use the history of this snapshot"),
+        )
+        parser.add_argument(
             "--dry-run",
             action="store_true",
             help=_("show the plan and what would be lost, and change nothing"),
@@ -59,7 +66,8 @@ class Command(OperationStartCommand):
     def run(self, args: Namespace) -> ExitCode:
         refuse_external_recovery(args.name)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
-        found = queries.preview_recovery(args.name, hosts)
+        snapshot = find_optional_snapshot(args.snapshot, self.actor.scope)
+        found = preview_listed_recovery(args.name, hosts, snapshot)
         if args.dry_run:
             return self._print_dry_run(args, found)
         if not args.json:
@@ -76,6 +84,7 @@ class Command(OperationStartCommand):
                 confirm=confirm,
                 accept=codes,
                 hosts=hosts,
+                snapshot=snapshot,
                 shown=found.fingerprint if args.confirm is None else "",
                 raise_revision=not args.keep_revision,
             ),

@@ -1,7 +1,9 @@
 """Restore a snapshot from the command line."""
 
 from argparse import Namespace
+from collections.abc import Callable
 from dataclasses import asdict, replace
+from functools import partial
 from uuid import UUID
 
 from django.core.management.base import CommandParser
@@ -10,11 +12,19 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions.backups.restore_dry_run import preview_restore_in_place
+from clusters.actions.backups.restore_past import (
+    check_as_new,
+    check_in_place,
+    restore_past_as_new,
+    restore_past_in_place,
+)
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.restore_settings import RestoreSettings
+from clusters.core.errors import Problem
 from clusters.core.request import ClusterRequest
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
+from clusters.management.moments import add_moment_arguments, has_moment, preview_moment
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import (
@@ -23,6 +33,7 @@ from clusters.management.restore_arguments import (
     parse_restore_settings,
 )
 from clusters.management.snapshots import add_snapshot_argument
+from clusters.models import Operation
 from clusters.queries import OperationProgress
 from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
@@ -35,16 +46,19 @@ from clusters.queries.texts import translate
 class Command(OperationStartCommand):
     """Requires either --as or --in-place, so that neither happens by mistake."""
 
-    help = gettext_noop("Restore a snapshot, as a new cluster or in place.")
+    help = gettext_noop(
+        "Restore a snapshot or a past time, as a new cluster or in place."
+    )
     examples = (
-        "shop --as shop2 --wait",
-        "shop --in-place --dry-run",
+        "shop --at latest --as shop2 --wait",
+        "shop --at '10m ago' --in-place --dry-run",
         "1f3a9c2e --in-place --wait",
     )
     performs = actions.restore_in_place
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
+        add_moment_arguments(parser)
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument(
             "--as",
@@ -93,6 +107,8 @@ class Command(OperationStartCommand):
             require_token_scope(self.actor, TokenScope.REFUSED)
 
     def run(self, args: Namespace) -> ExitCode:
+        if has_moment(args):
+            return self._restore_moment(args)
         found = find_snapshot_to_restore(args.snapshot, scope=self.actor.scope)
         settings = parse_restore_settings(args)
         if not args.in_place:
@@ -118,6 +134,42 @@ class Command(OperationStartCommand):
                 raise_revision=not args.keep_revision,
                 accept=codes,
             ),
+            _("Do it anyway? [y/N] "),
+        )
+        return self.report_operation(args, operation)
+
+    def _restore_moment(self, args: Namespace) -> ExitCode:
+        settings, raises = parse_restore_settings(args), not args.keep_revision
+        name, moment, past = preview_moment(self, args)
+        problems: tuple[Problem, ...] = ()
+        if args.in_place:
+            settings.refuse_in_place()
+            problems = check_in_place(name, moment, past, args.accept)
+        elif args.dry_run:
+            chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
+            check_as_new(name, past, args.new_name, **chosen)
+        if args.dry_run:
+            if args.json:
+                self.print_json(asdict(past) | {"problems": problems_json(problems)})
+            for line in () if args.json else plan_lines((), problems):
+                self.print_line(line)
+            return dry_run_exit_code(problems)
+        start: Callable[..., Operation] = partial(
+            restore_past_as_new,
+            new_name=args.new_name,
+            hosts=args.host,
+            settings=replace(settings, raise_revision=raises),
+        )
+        if args.in_place:
+            question = _("Type %s to restore it to this data: ")
+            confirm = read_confirmation(self, args, name, question)
+            start = partial(
+                restore_past_in_place, confirm=confirm, raise_revision=raises
+            )
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: start(self.actor, name, moment, accept=codes),
             _("Do it anyway? [y/N] "),
         )
         return self.report_operation(args, operation)

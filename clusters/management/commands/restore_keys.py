@@ -13,11 +13,15 @@ from clusters.actions.backups.key_restore import (
     preview_key_restore,
     restore_keys,
 )
+from clusters.actions.backups.restore_past import check_keys, restore_past_keys
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.key_restore import KeySelection
+from clusters.core.errors import field_error
+from clusters.core.text import say
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
+from clusters.management.moments import add_moment_arguments, has_moment, preview_moment
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.snapshot_keys import (
@@ -36,7 +40,7 @@ class Command(OperationStartCommand):
     help = gettext_noop("Restore single keys from a snapshot, without downtime.")
     examples = (
         "shop --prefix /config/ --dry-run",
-        "shop --prefix /config/ --changed --wait",
+        "shop --at '10m ago' --prefix /config/ --changed --wait",
         "1f3a9c2e --key /config/limits --wait",
     )
     performs = restore_keys
@@ -44,6 +48,7 @@ class Command(OperationStartCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_subject_arguments(parser)
+        add_moment_arguments(parser)
         scope = parser.add_mutually_exclusive_group(required=True)
         scope.add_argument(
             "--prefix", help=_("restore the missing keys with this prefix ('' for all)")
@@ -82,13 +87,15 @@ class Command(OperationStartCommand):
         return AccessLevel.READ_VALUES if args.dry_run else self.access
 
     def run(self, args: Namespace) -> ExitCode:
-        name, snapshot_id = find_subjects(self, args)
         selection = KeySelection(
             prefix=args.prefix or "",
             keys=tuple(args.key or ()),
             changed=args.changed,
             without_lease=args.without_lease,
         )
+        if has_moment(args):
+            return self._restore_moment(args, selection)
+        name, snapshot_id = find_subjects(self, args)
         subjects = (self.actor, name, snapshot_id, selection)
         preview = after_download(
             self,
@@ -107,6 +114,30 @@ class Command(OperationStartCommand):
                 accept=codes,
             ),
             _("Do it anyway? [y/N] "),
+        )
+        return self.report_operation(args, operation)
+
+    def _restore_moment(self, args: Namespace, selection: KeySelection) -> ExitCode:
+        name, moment, past = preview_moment(self, args)
+        if args.cluster and not (args.cluster == name and moment.parse(name).cluster):
+            text = say("For another cluster, first write a snapshot of that time.")
+            raise field_error("cluster", "other_cluster", text)
+        if args.dry_run:
+            check_keys(name, moment, selection)
+            if args.json:
+                self.print_json(asdict(past))
+            return ExitCode.DONE
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: restore_past_keys(
+                self.actor,
+                name,
+                moment,
+                selection,
+                revision=args.revision,
+                accept=codes,
+            ),
         )
         return self.report_operation(args, operation)
 

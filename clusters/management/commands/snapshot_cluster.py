@@ -15,6 +15,7 @@ from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
 from clusters.queries import OperationProgress
 from clusters.queries.backups.rewind import find_rewound_snapshot
+from clusters.queries.lookup import find_optional_snapshot
 
 
 class Command(OperationStartCommand):
@@ -42,6 +43,11 @@ class Command(OperationStartCommand):
             help=_("save the data of this revision"),
         )
         parser.add_argument(
+            "--snapshot",
+            metavar="ID",
+            help=_("with --at or --revision: use the history of this snapshot"),
+        )
+        parser.add_argument(
             "--dry-run",
             action="store_true",
             help=_("with --at or --revision: describe the snapshot and take none"),
@@ -49,11 +55,18 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        if args.at is None and args.revision is None and not args.dry_run:
+        if (
+            args.at is None
+            and args.revision is None
+            and not (args.dry_run or args.snapshot)
+        ):
             operation = actions.take_snapshot(self.actor, args.name)
             return self.report_operation(args, operation)
         at, revision = args.at or "", args.revision
-        preview = preview_past_snapshot(self.actor, args.name, at=at, revision=revision)
+        history = find_optional_snapshot(args.snapshot, self.actor.scope)
+        preview = preview_past_snapshot(
+            self.actor, args.name, at=at, revision=revision, snapshot=history
+        )
         if not args.json:
             for note in preview.notes:
                 self.print_line(note)
@@ -64,7 +77,12 @@ class Command(OperationStartCommand):
         at = preview.requested_at.isoformat() if preview.requested_at else at
         shown = preview.revision if preview.requested_at else 0  # `latest` moves on
         operation = take_past_snapshot(
-            self.actor, args.name, at=at, revision=revision, shown=shown
+            self.actor,
+            args.name,
+            at=at,
+            revision=revision,
+            shown=shown,
+            snapshot=history,
         )
         return self.report_operation(args, operation)
 

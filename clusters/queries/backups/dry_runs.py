@@ -4,15 +4,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import Problem
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Snapshot
 from clusters.models.operation import OperationKind
+from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.recovery_preview import RecoveryView
 from clusters.queries.backups.restore_preview import RestorePreview
 from clusters.queries.backups.restore_validation import (
@@ -46,14 +48,20 @@ class InPlacePreview(RestorePreview):
 def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
     """Describe the restore of one of the cluster's own snapshots."""
     spec = cluster.to_spec()
-    problems = (*in_place_problems(cluster, row), *unreachable_host_problems(cluster))
+    problems = (
+        *in_place_problems(cluster, row),
+        *unreachable_host_problems(cluster),
+        *newer_data_warnings(row),
+    )
     is_planned = all(problem.can_accept for problem in problems)
     request = {"snapshot": row.key}
-    reached = RevisionWatermark.from_facts(observed_facts(cluster))
-    difference = reached.revision - row.revision
-    is_comparable = 0 <= difference < MARGIN and not reached.went_back
-    lost_revisions = difference if is_comparable else None
+    lost_revisions = _count_lost(cluster, row.revision)
     has_tls = spec.tls.mode != TlsMode.OFF
+    first = say(
+        "All writes after {when} UTC (revision {revision}) would be lost.",
+        when=f"{row.taken_at:%Y-%m-%d %H:%M:%S}",
+        revision=row.revision,
+    )
     tls_note = say("The CAs and client certificates stay the same.")
     return InPlacePreview(
         name=spec.name,
@@ -65,7 +73,7 @@ def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
         snapshot=str(row.pk),
         revision=row.revision,
         lost_revisions=lost_revisions,
-        lost=_describe_loss(row, lost_revisions),
+        lost=translate(_describe_loss(first, lost_revisions)),
         steps=_plan(cluster, OperationKind.RESTORE, request) if is_planned else (),
         problems=problems,
     )
@@ -92,13 +100,26 @@ def _plan(
     return tuple(map(planned_step, rules.planner(target, observed)))
 
 
-def _describe_loss(row: Snapshot, lost_revisions: int | None) -> str:
+def discarded_writes_warning(cluster: Cluster, revision: int) -> Problem:
+    first = say(
+        "All writes after revision {revision} would be lost.", revision=revision
+    )
+    text = _describe_loss(first, _count_lost(cluster, revision))
+    code = "writes_discarded"
+    return Problem(
+        field="accept", code=code, text=text, can_accept=True, is_advisory=True
+    )
+
+
+def _count_lost(cluster: Cluster, revision: int) -> int | None:
+    reached = RevisionWatermark.from_facts(observed_facts(cluster))
+    difference = reached.revision - revision
+    return difference if 0 <= difference < MARGIN and not reached.went_back else None
+
+
+def _describe_loss(first: Text, lost_revisions: int | None) -> Text:
     sentences = [
-        say(
-            "All writes after {when} UTC (revision {revision}) would be lost.",
-            when=f"{row.taken_at:%Y-%m-%d %H:%M:%S}",
-            revision=row.revision,
-        ),
+        first,
         say("Their number is unknown.")
         if lost_revisions is None
         else say(
@@ -111,4 +132,4 @@ def _describe_loss(row: Snapshot, lost_revisions: int | None) -> str:
             days=PRE_RESTORE_DATA_DAYS,
         ),
     ]
-    return " ".join(map(translate, sentences))
+    return join_sentences(*sentences)

@@ -6,12 +6,12 @@ from functools import partial
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.choice import Choice
 from clusters.core.backups.rewind import UnknownLeases
 from clusters.core.errors import BackendError
 from clusters.models import ChangeSegment
 from clusters.models.change_log import find_segments, find_ttl_sources
 from clusters.queries.backups.recorded_changes import get_snapshot_root
-from clusters.queries.backups.rewind_sources import RewindPoint
 
 # A page waits for the count. Beyond these limits, only the operation reports it.
 _MAX_BYTES, _MAX_SECONDS = 64 << 20, 2.0
@@ -21,7 +21,7 @@ class _TooSlowError(Exception):
     """The count has taken _MAX_SECONDS."""
 
 
-def preview_unknown_leases(point: RewindPoint) -> UnknownLeases | None:
+def preview_unknown_leases(point: Choice) -> UnknownLeases | None:
     """Return None if the files are not on the panel's disk, or are too large."""
     from clusters.backups.lease_ttls import find_ttls
     from clusters.backups.rewind import CompactedError, count_unknown_leases

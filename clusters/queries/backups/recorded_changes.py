@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from itertools import groupby, islice
+from os.path import commonprefix
 from pathlib import Path
 from typing import Any
 
@@ -34,14 +35,16 @@ _SEARCH_SECONDS = 5.0
 class Change:
     """The matching changes of one revision; `key` is that of the first.
 
-    Unless `is_timed`, they were made before `at`. `base` is the ID of the snapshot from
-    which the previous revision can be written, if there is one.
+    `prefix` is common to the deleted keys. Unless `is_timed`, the changes were made
+    before `at`. `base` is the ID of the snapshot from which the previous revision can
+    be written, if there is one.
     """
 
     revision: int
     at: datetime
     is_timed: bool
     key: str
+    prefix: str
     puts: int
     deletes: int
     base: str
@@ -82,6 +85,17 @@ def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change],
         if time.monotonic() > deadline:
             return found, end
     return found, ""
+
+
+def count_later_deletes(cluster: Cluster, prefix: bytes, revision: int) -> int:
+    """Count the recorded deletes that followed a revision, in one page of changes."""
+    uuid = str(cluster.pk)
+    runs = (r for r in load_window(uuid).runs[::-1] if r.start <= revision <= r.last)
+    if not (run := next(runs, None)):
+        return 0
+    cursor = _to_cursor(run.log, revision)
+    wanted = ChangeFilter(prefix=prefix, only_deletes=True, since=1, cursor=cursor)
+    return sum(change.deletes for change in list_changes(uuid, wanted)[0])
 
 
 def read_recorded_value(cluster: Cluster, key: bytes, revision: int) -> KeyValue | None:
@@ -131,13 +145,15 @@ def _scan(
         if not _is_after_cursor(wanted, cursor := _to_cursor(run.log, revision)):
             continue
         (at, first), *others = group
-        deletes = first.type + sum(event.type for _, event in others)
+        deleted = [e.kv.key for _, e in ((at, first), *others) if e.type]
+        deletes = len(deleted)
         base = run.find_base(revision - 1)
         yield Change(
             revision=revision,
             at=to_datetime(at),
             is_timed=at > segment.timed_from or segment.since == segment.timed_from,
             key=key_to_text(first.kv.key),
+            prefix=key_to_text(commonprefix(deleted) or b""),  # noqa: RUF071 (keys)
             puts=1 + len(others) - deletes,
             deletes=deletes,
             base=str(Snapshot.id_of(base.key)) if base else "",

@@ -6,11 +6,15 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
+from clusters.core.backups.choice import Choice, Wanted, list_newest
+from clusters.core.backups.history import History
+from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.recovery_messages import (
     describe_stale_survivor,
     describe_superseded_risk,
 )
-from clusters.core.errors import Problem
+from clusters.core.clock import format_time
+from clusters.core.errors import Problem, field_error
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED
 from clusters.core.health.facts import MemberHealthFacts
@@ -24,17 +28,20 @@ from clusters.core.plan.recover import get_changed_locations
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
 from clusters.core.text import say
 from clusters.models import Host, Member, Snapshot
+from clusters.models.history import load_history
 from clusters.queries.backups.recovery_reports import describe_lost_writes
 from clusters.queries.backups.recovery_validation import (
     SurvivorSummary,
-    find_recovery_point,
-    newest_snapshot,
+    find_recovery_version,
     recovery_problems,
+    version_warning,
 )
+from clusters.queries.backups.restore_validation import may_have_authentication
+from clusters.queries.backups.restored_users import restored_user_warnings
+from clusters.queries.backups.rewind import find_subject
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
-from clusters.queries.past_times import format_time
 from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.texts import translate
 
@@ -124,8 +131,13 @@ class RecoveryView:
         return tuple(member for member in self.members if member.is_left)
 
 
-def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
-    """Preview from the last health check; `hosts` replace unreachable ones."""
+def preview_recovery(
+    name: str, hosts: Sequence[str] = (), snapshot_id: str = ""
+) -> RecoveryView:
+    """Preview from the last health check; `hosts` replace unreachable ones.
+
+    If no member has data, a snapshot's ID selects its history.
+    """
     cluster = find_cluster(name)
     spec = cluster.to_spec()
     rows = cluster.members.select_related("host__observation", "observation")
@@ -147,27 +159,34 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         has_data=any(member.is_left for member in members),
         can_return=len(startable) >= needed,
     )
-    snapshot = None if remaining.has_data else newest_snapshot(cluster)
-    point = find_recovery_point(cluster, snapshot) if snapshot else None
-    if point and point.source:
-        snapshot = Snapshot.objects.get(key=point.source.key)
-    problems = tuple(recovery_problems(cluster, remaining, snapshot, relocation, point))
+    history = load_history(str(cluster.pk))
+    newest = list_newest(history, _read_history(name, snapshot_id, remaining))
+    point = newest[0] if len(newest) == 1 else None
+    source = point.source if point and not remaining.has_data else None
+    snapshot = Snapshot.objects.get(key=source.key) if source else None
+    problems = tuple(
+        recovery_problems(cluster, remaining, snapshot, relocation, newest)
+    )
     target = (
         relocate_members(relocation) if all(p.can_accept for p in problems) else spec
     )
     problems += tuple(added_name_problems(spec, target, "hosts"))
     reached = RevisionWatermark.from_facts(observed_facts(cluster))
-    source = point or snapshot
-    known_revision = (
-        source.revision if source else max((m.revision for m in members), default=0)
-    )
     request = _build_request(relocation, target, members, reached, snapshot)
-    if point:
-        request["point"] = point.as_request()
-        request["found"] |= {
-            "revision": point.revision,
-            "taken_at": format_time(point.at),
-        }
+    request |= _build_source_request(history, snapshot, newest, request["found"])
+    is_ahead = (
+        point
+        and point.uses_log
+        and point.revision > max((m.revision for m in members), default=0)
+    )
+    stored = point.source if point and (snapshot or is_ahead) else None
+    if version := find_recovery_version(cluster, stored.etcd_version if stored else ""):
+        request["version"] = version
+        problems += () if snapshot else (version_warning(version),)
+    if stored and not snapshot and stored.authentication:
+        is_enabled = may_have_authentication(cluster)
+        base = Snapshot.objects.get(key=stored.key)
+        problems += tuple(restored_user_warnings(cluster, base, is_enabled=is_enabled))
     located = tuple(_with_location(member, spec, target) for member in members)
     return RecoveryView(
         cluster=name,
@@ -176,15 +195,67 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         can_return=remaining.can_return,
         problems=problems,
         lost=_describe_renumbering(located)
-        or _describe_downtime(voters)
-        or describe_lost_writes(reached, known_revision),
+        or _describe_loss(voters, reached, point, is_source=bool(snapshot)),
         snapshot=snapshot_row(snapshot.pk) if snapshot else None,
         lone_host=_single_host(spec, target),
         risk=_describe_risk(members, is_paused=cluster.hands_off),
         places=relocation.usable if relocation.moving_members else (),
         request=request,
-        recorded_revision=point.revision if point else None,
+        recorded_revision=request.get("point", {}).get("revision"),
     )
+
+
+def _read_history(name: str, snapshot_id: str, remaining: SurvivorSummary) -> Wanted:
+    target = find_subject(name, snapshot_id) if snapshot_id else None
+    if not (target and target.base):
+        return Wanted()
+    target.require_cluster()
+    if remaining.has_data:
+        text = say(
+            "A member of {name} has data, so the recovery continues its history. "
+            "Restore the other one afterwards.",
+            name=name,
+        )
+        raise field_error("snapshot", "has_survivor", text)
+    return Wanted(snapshot=Manifest.from_json(target.base.manifest))
+
+
+def _build_source_request(
+    history: History,
+    snapshot: Snapshot | None,
+    newest: Sequence[Choice],
+    found: Mapping[str, Any],
+) -> dict[str, Any]:
+    """Return the request's fields that say how stored data is used."""
+    if snapshot is None:
+        is_remote = any(c.source and c.source.key in history.remote for c in newest)
+        has_log = any(branch.runs for branch in history.live)
+        return {"compares_log": True} if has_log or is_remote else {}
+    if not (point := newest[0]).uses_log:
+        return {}
+    found = {**found, "revision": point.revision, "taken_at": format_time(point.at)}
+    return {"point": point.as_request(), "found": found}
+
+
+def _describe_loss(
+    voters: Collection[Member],
+    reached: RevisionWatermark,
+    stored: Choice | None,
+    *,
+    is_source: bool,
+) -> str:
+    if stored and is_source:
+        return describe_lost_writes(reached, stored.revision)
+    revision = max((_survivor(row).revision for row in voters), default=0)
+    if not (stored and stored.uses_log):
+        return _describe_downtime(voters) or describe_lost_writes(reached, revision)
+    text = say(
+        "{timing} The recovery uses the change log, unless a survivor has all "
+        "of its writes.",
+        timing=stored.timing,
+    )
+    lost = describe_lost_writes(reached, max(revision, stored.revision))
+    return f"{translate(text)} {lost}"
 
 
 def _describe_risk(members: Collection[SurvivorView], *, is_paused: bool) -> str:

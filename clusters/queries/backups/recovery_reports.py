@@ -76,8 +76,10 @@ def recovery_report(name: str) -> RecoveryReport | None:
         return None  # older panel versions recorded less
     step = last.steps.filter(kind=StepKind.TAKE_OFFLINE_SNAPSHOT).first()
     data = step.result if step and "snapshot" not in last.request else found
-    for written in last.steps.filter(kind=StepKind.REWIND_SNAPSHOT):
-        data |= {"keys": written.result["keys"]}
+    rewinds = last.steps.filter(kind=StepKind.REWIND_SNAPSHOT)
+    for written in filter(None, rewinds.values_list("result", flat=True)):
+        taken_at = written.get("taken_at", "").replace("T", " ").removesuffix("Z")
+        data |= written | {"member": "", "taken_at": taken_at or data["taken_at"]}
     current_hosts = {member.name: member.host.name for member in cluster.members.all()}
     moved = last.request.get("places", {})
     return RecoveryReport(

@@ -1,25 +1,21 @@
-"""Validate a recovery and choose the snapshot that it would start from."""
+"""Validate a recovery."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from django.db.models import Q
-
-from clusters.core.backups.manifest import Manifest
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.choice import Choice, describe_choice
+from clusters.core.backups.choice_messages import several_histories_error
 from clusters.core.backups.rewind import describe_leases, describe_recorded_source
+from clusters.core.clock import format_time
 from clusters.core.errors import Problem
+from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation, Snapshot
-from clusters.models.operation import OperationKind
-from clusters.queries.backups.recorded_points import find_continuation
+from clusters.models import Cluster, Snapshot
 from clusters.queries.backups.restore_validation import in_place_problems
-from clusters.queries.backups.rewind_sources import RewindPoint
-from clusters.queries.past_times import format_time
-
-_DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,40 +28,25 @@ class SurvivorSummary:
     can_return: bool
 
 
-def newest_snapshot(cluster: Cluster) -> Snapshot | None:
-    """Return the latest snapshot of the data that the cluster last served.
+def find_recovery_version(cluster: Cluster, written: str) -> str:
+    """Return the version that wrote the data if the cluster's is too old, or else "".
 
-    After a restore, that is the restored snapshot or one taken since; those in between
-    hold data that the user discarded. One that failed verification comes last.
+    A custom image decides the version, so it cannot change then.
     """
-    rows = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    rows = rows.filter(Q(is_point_in_time=False) | Q(key=cluster.snapshot))
-    ranked = sorted(
-        rows.order_by("-taken_at", "-revision"),
-        key=lambda row: (
-            row.manifest["cluster_id"] != cluster.etcd_id,
-            row.key != cluster.snapshot,
-        ),
+    return (
+        written if is_newer_line(written, cluster.version) and not cluster.image else ""
     )
-    damaged = Operation.objects.filter(cluster=cluster, code__in=_DAMAGED_SNAPSHOT)
-    tests = damaged.filter(kind=OperationKind.PROVE).order_by("created_at")
-    failed = {test.request["snapshot"]: test.created_at for test in tests}
-    usable = (
-        row
-        for row in ranked
-        if row.key not in failed or (row.proven_at and row.proven_at > failed[row.key])
-    )
-    return next(usable, ranked[0] if ranked else None)
 
 
-def find_recovery_point(cluster: Cluster, snapshot: Snapshot) -> RewindPoint | None:
-    """Return the newest recorded revision, unless it has failed its test restore."""
-    point = find_continuation(snapshot)
-    # After a restore, the old log has the writes that the user discarded.
-    if point is None or point.etcd_id != cluster.etcd_id:
-        return None
-    failed = cluster.operations.filter(code__in=_DAMAGED_SNAPSHOT)
-    return None if failed.filter(request__point__revision=point.revision) else point
+def version_warning(version: str) -> Problem:
+    text = say(
+        "The cluster will run etcd {version}, which wrote the stored data.",
+        version=version,
+    )
+    code = "version_changes"
+    return Problem(
+        field="name", code=code, text=text, can_accept=True, is_advisory=True
+    )
 
 
 def recovery_problems(
@@ -73,7 +54,7 @@ def recovery_problems(
     remaining: SurvivorSummary,
     snapshot: Snapshot | None,
     relocation: Relocation,
-    point: RewindPoint | None = None,
+    newest: Sequence[Choice],
 ) -> Iterator[Problem]:
     """Yield the problems; `snapshot` is the source if no member has data."""
     name = cluster.name
@@ -81,7 +62,9 @@ def recovery_problems(
         text = say("{name} has a quorum, so it needs no recovery.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
         return
-    if not remaining.has_data and snapshot is None:
+    if len(newest) > 1:
+        yield from _several_histories(newest, has_data=remaining.has_data)
+    elif not remaining.has_data and snapshot is None:
         yield Problem(
             field="name", code="nothing_left", text=_no_data_message(name, relocation)
         )
@@ -92,10 +75,27 @@ def recovery_problems(
         )
         yield Problem(field="name", code="can_return", text=text, can_accept=True)
     if snapshot is not None:
-        yield from in_place_problems(cluster, snapshot)
-        yield _snapshot_warning(name, snapshot, point)
+        version = find_recovery_version(cluster, snapshot.manifest["etcd_version"])
+        yield from in_place_problems(cluster, snapshot, version)
+        yield _snapshot_warning(name, snapshot, newest[0], version)
     yield from relocation_problems(relocation)
     yield from _old_quorum_warnings(relocation, remaining.needed)
+
+
+def _several_histories(
+    newest: Sequence[Choice], *, has_data: bool
+) -> Sequence[Problem]:
+    choices = map(describe_choice, newest)
+    if not has_data:
+        return several_histories_error("snapshot", choices).problems
+    first = say(
+        "The recovery continues the survivors' history, which is one of several."
+    )
+    text = join_sentences(first, *choices)
+    code = "other_history"
+    return [
+        Problem(field="name", code=code, text=text, can_accept=True, is_advisory=True)
+    ]
 
 
 def _old_quorum_warnings(relocation: Relocation, needed: int) -> Iterator[Problem]:
@@ -124,16 +124,16 @@ def _no_data_message(name: str, relocation: Relocation) -> Text:
 
 
 def _snapshot_warning(
-    name: str, snapshot: Snapshot, point: RewindPoint | None
+    name: str, snapshot: Snapshot, point: Choice, version: str
 ) -> Problem:
     text = say(
         "No member of {name} has reachable data. Recovery would use the newest "
         "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",
         name=name,
         when=snapshot.taken_at.strftime("%Y-%m-%d %H:%M"),
-        keys=f"{Manifest.from_json(snapshot.manifest).keys:,}",
+        keys=f"{snapshot.manifest['keys']:,}",
     )
-    if point:
+    if point.uses_log:
         when = format_time(snapshot.taken_at.timestamp())
         text = say(
             "No member of {name} has reachable data. {timing} {source} {leases}",
@@ -142,4 +142,6 @@ def _snapshot_warning(
             source=describe_recorded_source(when),
             leases=describe_leases(None),
         )
+    if version:
+        text = join_sentences(text, version_warning(version).text)
     return Problem(field="name", code="from_snapshot", text=text, can_accept=True)

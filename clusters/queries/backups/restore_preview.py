@@ -13,6 +13,7 @@ from clusters.core.provisioning.versions import with_full_version
 from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
 from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.restore_request import request_from_snapshot
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
@@ -59,15 +60,20 @@ def preview_restore(
     hosts: Sequence[str],
     accept: Sequence[str],
     settings: RestoreSettings,
+    is_base: bool = False,
 ) -> RestorePreview:
-    """Describe the new cluster; raise SpecError if the restore would be refused."""
+    """Describe the new cluster; raise SpecError if the restore would be refused.
+
+    If the snapshot `is_base` of a chosen revision, newer data is no surprise.
+    """
     row, candidates = get_snapshot(snapshot_id), host_candidates()
     request = build_restore_request(row, name, hosts, accept, settings)
     with_hosts = with_default_host(request, candidates)
     spec = build_spec(with_hosts, candidates, discovery_resources())
     if problems := name_problems(spec.name):
         raise SpecError(problems)
-    report_advisory(request_warnings(request))
+    newer = () if is_base else newer_data_warnings(row)
+    report_advisory((*request_warnings(request), *newer))
     tls = tls_of_request(row, request)
     return RestorePreview(
         name=spec.name,

@@ -65,7 +65,7 @@ def request_from_snapshot(
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
-            "raise_revision": _takes_over_clients(row, manifest),
+            "raise_revision": takes_over_clients(row),
             "tls": tls.cas != RestoredCas.NONE,
             "keeps_cas": tls.cas == RestoredCas.SAME,
             "server_names": tls.server_names,
@@ -85,11 +85,12 @@ def _with_fitting_quota(options: Options, row: Snapshot) -> Options:
     return {**options, QUOTA: quota} if quota else options
 
 
-def _takes_over_clients(row: Snapshot, manifest: Manifest) -> bool:
+def takes_over_clients(row: Snapshot) -> bool:
     """Return whether clients of the old cluster may go on with the new one.
 
     An external cluster is usually restored to replace it, even while it is connected.
     """
+    manifest = Manifest.from_json(row.manifest)
     return bool(manifest.external) or (_is_deleted(row) and not manifest.uploaded)
 
 

@@ -1,11 +1,12 @@
 """Validate an in-place restore of a snapshot."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from clusters.core.auth.state import AuthState
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import NotFoundError, Problem
-from clusters.core.etcd.releases import Version
+from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.reconfiguration.options import QUOTA
@@ -49,9 +50,12 @@ def unverified_problems(row: Snapshot) -> Iterator[Problem]:
         yield Problem(field="snapshot", code="snapshot_unverified", text=text)
 
 
-def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
-    """Yield the problems with restoring this snapshot in place."""
+def in_place_problems(
+    cluster: Cluster, row: Snapshot, version: str = ""
+) -> Iterator[Problem]:
+    """Yield the problems with restoring this snapshot in place, or on that version."""
     spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
+    spec = replace(spec, version=version or spec.version)
     yield from unverified_problems(row)
     yield from restore_problems(spec, manifest.etcd_version)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
@@ -86,6 +90,19 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
         )
 
 
+def past_in_place_problems(
+    cluster: Cluster, source: Snapshot | None
+) -> Iterator[Problem]:
+    """Yield the problems with restoring a moment; without a `source`, etcd has it."""
+    spec = cluster.to_spec()
+    yield from (
+        in_place_problems(cluster, source)
+        if source
+        else restore_problems(spec, spec.version)
+    )
+    yield from unreachable_host_problems(cluster)
+
+
 def may_have_authentication(cluster: Cluster) -> bool:
     """Return whether authentication is on, or seems to be if no member serves.
 
@@ -109,15 +126,7 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
             "A member is still joining. Wait for it to join, or remove it first."
         )
         yield Problem(field="snapshot", code="member_joining", text=text)
-    cluster_version, snapshot_version = (
-        Version.parse(spec.version),
-        Version.parse(data_version),
-    )
-    if (
-        cluster_version
-        and snapshot_version
-        and snapshot_version.major_minor > cluster_version.major_minor
-    ):
+    if is_newer_line(data_version, spec.version):
         text = say(
             "The snapshot is from etcd {then}. {name} runs {now}, which cannot read "
             "it. Upgrade {name} first, or restore the snapshot as a new cluster.",

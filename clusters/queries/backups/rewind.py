@@ -1,30 +1,35 @@
 """Resolve a request for a point-in-time snapshot, and describe what it will hold."""
 
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any
+from typing import Any, cast
 
-from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
-from clusters.core.backups.restore_window import Run
-from clusters.core.backups.rewind import describe_leases, describe_recorded_source
-from clusters.core.errors import field_error
-from clusters.core.health.revision_times import RevisionTimes
-from clusters.core.text import Text, say
-from clusters.models import Cluster, Installation, RevisionTime, Snapshot
-from clusters.models.change_log import load_window
-from clusters.models.clock import database_now
-from clusters.queries.backups.lease_preview import preview_unknown_leases
-from clusters.queries.backups.recorded_points import (
-    find_latest,
-    find_recorded_revision,
-    find_recorded_time,
+from clusters.core.backups.change_log import Segment
+from clusters.core.backups.choice import (
+    Choice,
+    Wanted,
+    choose,
+    describe_choice,
+    list_newest,
 )
-from clusters.queries.backups.rewind_sources import RewindPoint, RewindSources
+from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
+from clusters.core.backups.rewind import describe_leases, describe_recorded_source
+from clusters.core.clock import format_time
+from clusters.core.errors import NotFoundError, field_error
+from clusters.core.text import Text, say, say_count
+from clusters.models import Cluster, Installation, Snapshot
+from clusters.models.clock import database_now
+from clusters.models.history import load_history
+from clusters.models.snapshot import of_last_cluster
+from clusters.queries.backups.lease_preview import preview_unknown_leases
+from clusters.queries.backups.recorded_changes import read_events
+from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import SnapshotRow, get_snapshot, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.past_times import format_time, parse_past_time
+from clusters.queries.lookup import refuse_earlier_cluster
+from clusters.queries.past_times import parse_past_time
 from clusters.queries.texts import translate
 
 _MAX_REVISION = 2**63 - 2
@@ -49,7 +54,7 @@ class RewindTarget:
     """A request that is valid in itself: a time, a revision, or neither for the latest.
 
     With a `base` snapshot, `cluster` may be None. If the user chose that snapshot,
-    only its change log is used.
+    it selects the branch of the history.
     """
 
     cluster: Cluster | None
@@ -57,6 +62,22 @@ class RewindTarget:
     is_base_chosen: bool = False
     at: datetime | None = None
     revision: int = 0
+
+    @property
+    def cluster_uuid(self) -> str:
+        return (
+            self.base.cluster_uuid
+            if self.base
+            else str(self.cluster and self.cluster.pk)
+        )
+
+    @property
+    def is_latest(self) -> bool:
+        return not (self.at or self.revision)
+
+    def require_cluster(self) -> Cluster:
+        """Return the cluster; raise NotFoundError if the data is a deleted one's."""
+        return self.cluster or snapshot_cluster(cast("Snapshot", self.base))
 
 
 def parse_target(
@@ -77,14 +98,15 @@ def parse_target(
 
 
 def find_subject(name: str, snapshot: str) -> RewindTarget:
-    """Without such a cluster, use the change log of the last one with this name."""
-    bases = Snapshot.taken.filter(
-        cluster_name=name, deleted_at=None, manifest__has_key="change_log"
-    )
+    """Without such a cluster, use the history of the last one with this name."""
     cluster = Cluster.objects.filter(name=name).first()
-    if snapshot:
-        bases = bases.filter(pk=get_snapshot(snapshot).pk)
-    base = bases.first() if snapshot or cluster is None else None
+    base = get_snapshot(snapshot) if snapshot else None
+    if base and base.cluster_name != name:
+        text = say("That snapshot is not one of {name}.", name=name)
+        raise NotFoundError(text, code="no_such_snapshot")
+    if not (base or cluster):
+        own = Snapshot.taken.filter(cluster_name=name, deleted_at=None)
+        base = of_last_cluster(own.exclude(manifest__uploaded=True)).first()
     if base is None:
         return RewindTarget(cluster=find_cluster(name), base=None)
     is_own = cluster and str(cluster.pk) == base.cluster_uuid
@@ -93,81 +115,58 @@ def find_subject(name: str, snapshot: str) -> RewindTarget:
     )
 
 
-def find_point(target: RewindTarget) -> RewindPoint:
+def find_point(target: RewindTarget) -> Choice:
     """Raise SpecError, with the nearest choices, if nothing has that data."""
-    cluster, base = target.cluster, target.base
-    cluster_uuid = base.cluster_uuid if base else str(cluster and cluster.pk)
-    rows = Snapshot.taken.filter(cluster_uuid=cluster_uuid, deleted_at=None)
-    stored = rows.order_by("-is_here", "-taken_at").values_list("manifest", flat=True)
-    usable = (
-        m for m in map(Manifest.from_json, stored) if m.is_verified or not m.proof
+    base = target.base if target.is_base_chosen else None
+    wanted = Wanted(
+        at=target.at.timestamp() if target.at else None,
+        revision=target.revision,
+        snapshot=Manifest.from_json(base.manifest) if base else None,
     )
-    snapshots = sorted(usable, key=lambda manifest: not manifest.is_consistent)
-    window, now = load_window(cluster_uuid), _read_clock().timestamp()
-    times = RevisionTime.read(cluster) if cluster else RevisionTimes(())
-    sources = RewindSources(
-        times, snapshots, cluster.etcd_id if cluster else "", now, window
-    )
-    runs = [run for run in reversed(window.runs) if run.bases]
-    if base and target.is_base_chosen:
-        runs = [run for run in runs if base.manifest["change_log"].startswith(run.log)]
-    if target.at:
-        at = target.at.timestamp()
-        point = find_recorded_time(cluster_uuid, window, at) or sources.find_time(at)
-    elif target.revision:
-        point = _find_revision(cluster_uuid, target, runs, sources)
-    elif runs and (latest := find_latest(runs[0])):
-        point = latest
-        _require_newest(point, None if target.is_base_chosen else rows.first())
-    else:
-        text = say(
-            "There is no change log with a base snapshot yet. Give a time or a "
-            "revision."
+
+    def read_times(segment: Segment) -> list[tuple[float, int]]:
+        events = read_events(target.cluster_uuid, [segment])
+        return list(
+            dict.fromkeys((at, event.kv.mod_revision) for at, _, event in events)
         )
-        raise field_error("at", "no_change_log", text)
-    is_replaced = point.source and cluster and sources.is_replaced(point.source)
-    return replace(point, is_replaced=bool(is_replaced))
+
+    history = load_history(target.cluster_uuid)
+    if target.is_latest:
+        if target.cluster and not any(one.snapshots for one in history.branches):
+            refuse_earlier_cluster(
+                Snapshot.taken.filter(deleted_at=None), target.cluster.name, "at"
+            )
+        return choose(history, wanted)
+    return choose(history, wanted, _read_clock().timestamp(), read_times)
 
 
-def _require_newest(point: RewindPoint, newest: Snapshot | None) -> None:
-    if newest is None or (point.source and point.source.key == newest.key):
-        return
-    if newest.taken_at.timestamp() > point.at + 1:
-        text = say(
-            "The change log ends at {when} UTC. Restore the newer snapshot {id}.",
-            when=format_time(point.at),
-            id=str(newest.pk)[:8],
-        )
-        raise field_error("at", "no_change_log", text)
+def list_histories(cluster_uuid: str) -> list[tuple[str, str]]:
+    """Return a snapshot's ID and a description of each, if several may be live."""
+    found = list_newest(load_history(cluster_uuid))
+    return [
+        (str(Snapshot.id_of(one.source.key)), translate(describe_choice(one)))
+        for one in found
+        if one.source and len(found) > 1
+    ]
 
 
-def _find_revision(
-    cluster_uuid: str, target: RewindTarget, runs: Sequence[Run], sources: RewindSources
-) -> RewindPoint:
-    """Without a base, health checks tell which history has the number."""
-    point = None if target.base else sources.find_revision(target.revision)
-    if point:
-        tag = point.source.change_log if point.source else ""
-        runs = [run for run in runs if tag.startswith(run.log)]
-    found = (find_recorded_revision(cluster_uuid, run, target.revision) for run in runs)
-    return next(filter(None, found), point) or sources.find_revision(target.revision)
-
-
-def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
+def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
     source = say(
         "A new snapshot is taken and rewound, unless etcd has compacted that revision. "
         "Users and roles are the current ones."
     )
     leases = describe_leases(preview_unknown_leases(point))
     if point.source:
-        when = format_time(datetime.fromisoformat(point.source.taken_at).timestamp())
+        when = format_time(point.source.timestamp)
         source = say(
             "The snapshot of {when} UTC is rewound. Users and roles are those of that "
             "snapshot.",
             when=when,
         )
-        if point.source.revision < point.revision:
+        if point.uses_log:
             source = describe_recorded_source(when)
+        elif point.source.revision == point.revision:
+            source = say("The snapshot of {when} UTC has that data.", when=when)
     return RewindPreview(
         revision=point.revision,
         requested_at=target.at,
@@ -177,9 +176,9 @@ def describe_point(point: RewindPoint, target: RewindTarget) -> RewindPreview:
     )
 
 
-def serialize_point(point: RewindPoint, target: RewindTarget) -> dict[str, Any]:
+def serialize_point(point: Choice, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
-    base = Snapshot.id_of(point.source.key) if target.base and point.source else ""
+    base = Snapshot.id_of(point.source.key) if point.source else ""
     at = target.at.isoformat() if target.at else ""
     return point.as_request() | {"requested_at": at, "base": str(base)}
 
@@ -191,7 +190,13 @@ def find_rewound_snapshot(operation_id: uuid.UUID | str) -> SnapshotRow | None:
     return next(iter(snapshot_rows(rows.filter(is_point_in_time=True))), None)
 
 
-def _warnings(point: RewindPoint) -> Iterator[Text]:
+def _warnings(point: Choice) -> Iterator[Text]:
+    if point.missing:
+        yield say_count(
+            point.missing,
+            "The cluster had reached {count} later revision, which is not stored.",
+            "The cluster had reached {count} later revisions, which are not stored.",
+        )
     if point.is_replaced:
         yield say("This data is from before the cluster was restored or reset.")
     if point.source and DataComparison.OTHER in point.source.members.values():

@@ -13,6 +13,7 @@ from clusters.core.backups.change_log import (
     count_daily_uploads,
 )
 from clusters.core.backups.retention import RetentionRule, select_expired
+from clusters.core.clock import format_time
 from clusters.core.errors import Problem
 from clusters.core.text import say, say_count
 from clusters.models import Place, Snapshot, SnapshotSchedule
@@ -78,7 +79,30 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
         return found
     rule = RetentionRule(hourly=found.hourly, daily=found.daily, weekly=found.weekly)
     going = _snapshots_to_delete(name, rule)
-    return replace(found, going=going, problems=tuple(_deletion_warnings(going)))
+    problems = (*_deletion_warnings(going), *_window_warnings(name, found.window_hours))
+    return replace(found, going=going, problems=problems)
+
+
+def _window_warnings(name: str, hours: int) -> Iterator[Problem]:
+    """Warn if a shorter window leaves out times that can be restored now."""
+    if hours >= snapshot_schedule(name).window_hours:
+        return
+    start = timezone.now().timestamp() - hours * 3600
+    ranges = load_window(str(find_cluster(name).pk)).ranges
+    if (first := min((one.since for one in ranges), default=start)) < start:
+        text = say(
+            "The shorter window deletes recorded changes from {start} to {end} UTC.",
+            start=format_time(first),
+            end=format_time(start),
+        )
+        code = "window_shortened"
+        yield Problem(
+            field="window_hours",
+            code=code,
+            text=text,
+            can_accept=True,
+            is_advisory=True,
+        )
 
 
 def describe_uploads(schedule: ScheduleView) -> str:

@@ -3,11 +3,12 @@
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from django.db.models import (
     CharField,
+    F,
     Func,
     OuterRef,
     Q,
@@ -29,6 +30,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, OperationKind
+from clusters.models.snapshot import ORDER
 from clusters.queries.backups.expiry import expiry_times
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate, translate_stored
@@ -108,14 +110,15 @@ def snapshot_list(
     rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
     if not with_point_in_time:
         rows = rows.filter(is_point_in_time=False)
+    rows = rows.annotate(order=ORDER if cluster_uuid else F("taken_at"))
     if before:
         last = get_snapshot(before)
         if not scope.includes(last.cluster_uuid):
             text = say("There is no such snapshot.")
             raise NotFoundError(text, code="no_such_snapshot")
-        same = Q(taken_at=last.taken_at, pk__lt=last.pk)
-        rows = rows.filter(Q(taken_at__lt=last.taken_at) | same)
-    found = list(rows.order_by("-taken_at", "-pk")[: limit + 1])
+        end = (last.ordered_at if cluster_uuid else None) or last.taken_at
+        rows = rows.filter(Q(order__lt=end) | Q(order=end, pk__lt=last.pk))
+    found = list(rows.order_by("-order", "-pk")[: limit + 1])
     page = _rows(found[:limit])
     return page, (page[-1].id if len(found) > limit else None)
 
@@ -168,7 +171,7 @@ def is_old(taken_at: datetime) -> bool:
 
 def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
     rows = Snapshot.taken.filter(deleted_at=None, cluster_uuid=cluster_uuid)
-    return rows.exclude(proven_at=None).order_by("-taken_at")
+    return rows.exclude(proven_at=None).order_by(ORDER.desc())
 
 
 def last_verification(cluster_uuid: str) -> VerificationView | None:
@@ -252,6 +255,11 @@ def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
     return tuple(_row(r, existing, expiry.get(r.key), failed.get(r.key)) for r in rows)
 
 
+def _find_own_expiry(row: Snapshot) -> datetime | None:
+    at = 0 if row.pinned else row.as_taken().expires_at
+    return datetime.fromtimestamp(at, UTC) if at else None
+
+
 def _row(
     row: Snapshot,
     existing: frozenset[str],
@@ -278,7 +286,7 @@ def _row(
         pinned=row.pinned,
         reason=str(manifest.reason),
         reason_label=translate(reason_label(manifest)),
-        expires_at=expires_at,
+        expires_at=expires_at or _find_own_expiry(row),
         before_key_drop=bool(manifest.keys_dropped_at),
         proof=translate(verification),
         proof_failed=bool(failed or manifest.proof) and not manifest.is_verified,

@@ -86,7 +86,9 @@ def _backups(cluster: Cluster) -> BackupFacts:
     copies = PlaceCopy.objects.filter(
         snapshot=OuterRef("pk"), place__on_panel_disk=False
     )
-    snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    snapshots = Snapshot.taken.plausible().filter(
+        cluster_uuid=str(cluster.pk), deleted_at=None
+    )
     found = snapshots.alias(is_copied=Exists(copies)).aggregate(
         count=Count("pk"),
         newest=Max("taken_at"),

@@ -7,10 +7,10 @@ from datetime import timedelta
 from django.utils import timezone
 
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
+from clusters.core.clock import format_time
 from clusters.core.health.reachability import HostWarning
 from clusters.core.text import Text, say
 from clusters.models import ChangeRecorder, ChangeSegment, Cluster, Place
-from clusters.queries.past_times import format_time
 
 MAX_LAG_SECONDS = 60
 _GAP_SHOWN = timedelta(hours=1)

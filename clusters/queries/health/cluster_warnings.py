@@ -176,7 +176,9 @@ def _missing_backups(clusters: Sequence[Cluster]) -> WarningIterator:
     scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
     if not scheduled:
         return
-    snapshots = Snapshot.taken.filter(cluster_uuid__in=scheduled, deleted_at=None)
+    snapshots = Snapshot.taken.plausible().filter(
+        cluster_uuid__in=scheduled, deleted_at=None
+    )
     newest = dict(snapshots.values_list("cluster_uuid").annotate(Max("taken_at")))
     failures = snapshot_failures(clusters, newest)
     for key, cluster in scheduled.items():
@@ -287,7 +289,7 @@ def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningI
         is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE
     )
     expected = dict(old.values_list("cluster_uuid").annotate(Max("taken_at")))
-    copies = Snapshot.taken.filter(copies__place=destination)
+    copies = Snapshot.taken.plausible().filter(copies__place=destination)
     copied = dict(copies.values_list("cluster_uuid").annotate(Max("taken_at")))
     for cluster in clusters:
         key = str(cluster.pk)

@@ -13,7 +13,9 @@ _SECONDS_PER_HOUR = 3_600
 
 def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
     names = {str(cluster.pk): cluster.name for cluster in clusters}
-    snapshots = Snapshot.taken.filter(deleted_at=None).values_list("cluster_uuid")
+    snapshots = (
+        Snapshot.taken.plausible().filter(deleted_at=None).values_list("cluster_uuid")
+    )
     newest = [
         (names[key], taken, verified)
         for key, taken, verified in snapshots.annotate(

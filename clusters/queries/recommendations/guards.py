@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from functools import cached_property
 
+from clusters.core.backups.choice_messages import SEVERAL_HISTORIES
 from clusters.core.errors import Problem
 from clusters.core.health import lost_keys
 from clusters.core.recommendations.action import (
@@ -59,7 +60,12 @@ class Guards:
         self, name: str, kind: ActionKind, action: RecommendedAction
     ) -> GuardResult:
         if kind == ActionKind.RECOVER:
-            return GuardResult(problems=preview_recovery(name).problems, confirm=name)
+            problems = tuple(
+                one
+                for one in preview_recovery(name).problems
+                if one.code != SEVERAL_HISTORIES  # its page offers the choice
+            )
+            return GuardResult(problems=problems, confirm=name)
         if kind == ActionKind.REPLACE:
             found = preview_replacement(name, action.member)
             host = "" if found.host == found.old_host else found.host

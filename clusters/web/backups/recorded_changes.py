@@ -5,19 +5,24 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.utils import timezone
+from django.utils.translation import gettext as _
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.actions.keyspace.client import find_authorized
 from clusters.actions.submission import AccessLevel
+from clusters.core.backups.change_log import GapReason
+from clusters.core.clock import format_time
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import (
     MASS_DELETES,
+    Bar,
     change_timeline,
     restore_window,
+    to_datetime,
 )
 from clusters.queries.past_times import parse_past_time
 from clusters.web.backups.restore import form_error_context
@@ -25,6 +30,7 @@ from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 # In the units of the chart's viewBox, for each of puts and deletes.
 _HEIGHT = 40
+_TICKS, _RECENT_SECONDS = 5, 3600
 _MIN_SECONDS, _MAX_SECONDS = 300, 31 * 86_400
 
 
@@ -34,12 +40,17 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
     if not window.ranges:
         return {"window": window}
     until = min(max(until or now, since + _MIN_SECONDS / 2, _MAX_SECONDS), now)
-    since = min(since or window.ranges[0].start.timestamp(), until - _MIN_SECONDS)
+    since = min(
+        since or min(one.start for one in window.ranges).timestamp(),
+        until - _MIN_SECONDS,
+    )
     since = max(since, until - _MAX_SECONDS)
     bars = change_timeline(queries.cluster_uuid(name), since, until)
     puts = max((1, *(bar.puts for bar in bars)))
     deletes = max((MASS_DELETES, *(bar.deletes for bar in bars)))
-    gaps = [(gap.start.timestamp(), gap.end.timestamp()) for gap in window.gaps]
+    restores = [gap for gap in window.gaps if gap.reason == GapReason.RESTORED]
+    lost = (gap for gap in window.gaps if gap not in restores)
+    gaps = [(gap.start.timestamp(), gap.end.timestamp()) for gap in lost]
     columns = [
         {
             "bar": bar,
@@ -51,9 +62,36 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
         }
         for bar in bars
     ]
+    start, width = bars[0].since, bars[0].until - bars[0].since
+    places = (((gap.end.timestamp() - start) / width, gap.end) for gap in restores)
+    label = _("Restored at {when} UTC")
+    return {
+        "window": window,
+        "columns": columns,
+        "ticks": [
+            to_datetime(start + width * len(bars) * n / (_TICKS - 1))
+            for n in range(_TICKS)
+        ],
+        "markers": [
+            (round(x, 2), label.replace("{when}", format_time(at.timestamp())))
+            for x, at in places
+            if 0 <= x <= len(bars)
+        ],
+        "mass_deletes": _find_mass_deletes(bars),
+    }
+
+
+def recent_mass_deletes(cluster_uuid: str) -> list[Bar]:
+    """Return the largest mass delete of the last hour, if there was one."""
+    now = timezone.now().timestamp()
+    return _find_mass_deletes(
+        change_timeline(cluster_uuid, now - _RECENT_SECONDS, now)
+    )[:1]
+
+
+def _find_mass_deletes(bars: list[Bar]) -> list[Bar]:
     largest = sorted(bars, key=lambda bar: -bar.deletes)[:3]
-    mass = [bar for bar in largest if bar.is_mass_delete]
-    return {"window": window, "columns": columns, "mass_deletes": mass}
+    return [bar for bar in largest if bar.is_mass_delete]
 
 
 @never_cache

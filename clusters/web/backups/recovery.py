@@ -7,8 +7,10 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
+from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.backups.external import refuse_external_recovery
+from clusters.queries.backups.rewind import list_histories
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import (
     choices_context,
@@ -29,7 +31,8 @@ def recover(request: HttpRequest, name: str) -> HttpResponse:
     refuse_external_recovery(name)
     if request.method == "POST":
         return _handle_submit(request, name)
-    found, report = queries.preview_recovery(name), queries.recovery_report(name)
+    found = preview_listed_recovery(name, (), request.GET.get("history", ""))
+    report = queries.recovery_report(name)
     if report is not None and found.has_quorum:
         context = {"report": report, "name": name}
         return render(request, "snapshots/recovered.html", context)
@@ -39,6 +42,7 @@ def recover(request: HttpRequest, name: str) -> HttpResponse:
 def _handle_submit(request: HttpRequest, name: str) -> HttpResponse:
     data = request.POST
     hosts, accept = data.getlist("hosts"), data.getlist("accept")
+    history = request.GET.get("history", "")
     try:
         operation = actions.recover_cluster(
             get_actor(request),
@@ -46,13 +50,16 @@ def _handle_submit(request: HttpRequest, name: str) -> HttpResponse:
             confirm=data.get("confirm", "").strip(),
             accept=accept,
             hosts=hosts,
+            snapshot=history,
             shown=data.get("shown", ""),
             raise_revision=raises_revision(request),
         )
     except (SpecError, ConflictError) as error:
         extra = form_error_context(error, "confirm", "name", "hosts", "accept")
         extra |= {"hosts": hosts, "status": error_status(error)}
-        return _render_form(request, queries.preview_recovery(name, hosts), **extra)
+        return _render_form(
+            request, preview_listed_recovery(name, hosts, history), **extra
+        )
     return redirect("operation", operation_id=operation.pk)
 
 
@@ -71,6 +78,9 @@ def _render_form(
     context = extra | {
         "name": found.cluster,
         "recovery": found,
+        "histories": list_histories(queries.cluster_uuid(found.cluster))
+        if errors
+        else (),
         "notes": host_notes | (notes or {}),
         **choices_context(request, (p for p in found.problems if p not in hosts)),
     }

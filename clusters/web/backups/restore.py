@@ -11,14 +11,16 @@ from django.views.decorators.http import require_http_methods, require_POST
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
 from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.models import Cluster
 from clusters.models.external_rules import require_managed
 from clusters.queries.backups.dry_runs import in_place_preview
-from clusters.queries.backups.recorded_points import find_continuation
+from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.restore_validation import (
     snapshot_cluster,
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import undo_problems
+from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
 from clusters.web.responses import (
@@ -28,6 +30,10 @@ from clusters.web.responses import (
     handle_panel_errors,
     requires,
 )
+
+# Each choice of `when`, and the parameter that it needs.
+_WHEN = {"newest": "", "revision": "revision", "time": "at", "snapshot": "snapshot"}
+_MAX_CHOICES = 100
 
 
 @require_POST
@@ -54,7 +60,10 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
                 accept=data.getlist("accept"),
             )
         else:
-            operation = restore_as_new.submit(request, snapshot_id)
+            name, options = restore_as_new.read_form(request)
+            operation = actions.restore_as_new(
+                get_actor(request), snapshot_id, name, **options
+            )
     except (SpecError, ConflictError) as error:
         return _render_form(request, snapshot_id, error)
     return redirect("operation", operation_id=operation.pk)
@@ -106,17 +115,76 @@ def _render_form(
         if is_in_place
         else restore_as_new.handled_fields(request)
     )
+    cluster = snapshot_cluster(row) if snapshot.is_there else None
+    newer = list(newer_data_warnings(row))
+    chooser = chooser_context(
+        request, row.cluster_name, row.cluster_uuid, cluster, snapshot
+    )
     context = {
+        "name": snapshot.cluster,
         "snapshot": snapshot,
-        "new": restore_as_new.form_context(request, snapshot, error),
-        "in_place": choices_context(request, in_place.problems if in_place else ()),
+        "chooser": chooser,
+        "new": restore_as_new.form_context(request, snapshot, error, newer),
+        "in_place": in_place and choices_context(request, in_place.problems),
         "lost": in_place.lost if in_place else "",
-        "continuation": find_continuation(row),
+        "cautions": [translate(warning.text) for warning in newer],
         "accepted": data.getlist("accept"),
         **(form_error_context(error, "confirm", *shown_fields) if error else {}),
     }
     status = error_status(error) if error else 200
     return render(request, "snapshots/restore.html", context, status=status)
+
+
+def chooser_context(
+    request: HttpRequest,
+    name: str,
+    cluster_uuid: str,
+    cluster: Cluster | None,
+    shown: queries.SnapshotRow | None = None,
+) -> dict[str, Any]:
+    """Return when, what and where to restore, as in the query or else the best choice.
+
+    A link to the page of the snapshot `shown` has chosen neither what nor where.
+    """
+    params = request.GET
+    values = {
+        key: params.get(key, "").strip() for key in ("at", "revision", "snapshot")
+    }
+    implied = (when for when, key in _WHEN.items() if values.get(key))
+    when = (
+        params.get("when", "")
+        if params.get("when") in _WHEN
+        else next(implied, "newest")
+    )
+    what = "keys" if cluster and params.get("what") == "keys" else "all"
+    # A cluster that serves has newer data than any that is stored.
+    is_needless = (
+        cluster and when == "newest" and observed_facts(cluster).get("serving")
+    )
+    where = "same" if cluster and cluster.is_managed and not is_needless else "new"
+    if cluster and params.get("where") in {"same", "new"}:
+        where = params.get("where", "")
+    snapshots, _more = queries.snapshot_list(
+        cluster_uuid=cluster_uuid, limit=_MAX_CHOICES
+    )
+    if shown:
+        when, values["snapshot"] = "snapshot", shown.id
+        snapshots = snapshots if shown in snapshots else (shown, *snapshots)
+    shows_all = bool(shown) and "what" not in params
+    # The name may be another cluster's by now.
+    is_reused = not cluster and shown and queries.is_taken(name)
+    return values | {
+        "when": when,
+        "what": what,
+        "where": where,
+        "shows_all": shows_all,
+        "offers_new": shows_all or (what, where) == ("all", "new"),
+        "offers_in_place": shows_all or (what, where) == ("all", "same"),
+        "prefix": params.get("prefix", ""),
+        "history": shown.id if shown and is_reused else params.get("history", ""),
+        "snapshots": snapshots,
+        "has_cluster": bool(cluster),
+    }
 
 
 def raises_revision(request: HttpRequest) -> bool:

@@ -1,13 +1,12 @@
 """The form that restores a snapshot as a new cluster."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
-from uuid import UUID
 
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
-from clusters import actions, queries
+from clusters import queries
 from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS
@@ -17,7 +16,6 @@ from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
 from clusters.forms import request_fields
-from clusters.models import Operation
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.backups.restore_tls import (
     PASSWORD_NEEDED,
@@ -29,7 +27,6 @@ from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
-from clusters.web.responses import get_actor
 
 _PORTS = ("client_ports", "peer_ports")
 _FIELDS = ("name", "version", "size", *_PORTS)
@@ -75,25 +72,21 @@ def handled_fields(request: HttpRequest) -> tuple[str, ...]:
     return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
 
 
-def submit(request: HttpRequest, snapshot_id: UUID) -> Operation:
+def read_form(request: HttpRequest) -> tuple[str, dict[str, Any]]:
+    """Return the new cluster's name, and the other arguments of the action."""
     form = RestoreForm(request.POST)
     if not form.is_valid():
         text = say("Correct the marked fields.")
         raise SpecError([Problem(field="", code="invalid", text=text)])
-    return actions.restore_as_new(
-        get_actor(request),
-        snapshot_id,
-        form.cleaned_data["name"],
-        hosts=request.POST.getlist("hosts"),
-        accept=request.POST.getlist("accept"),
-        settings=form.settings(),
-    )
+    lists = {name: request.POST.getlist(name) for name in ("hosts", "accept")}
+    return form.cleaned_data["name"], {**lists, "settings": form.settings()}
 
 
 def form_context(
     request: HttpRequest,
     snapshot: queries.SnapshotRow,
     error: SpecError | ConflictError | None,
+    known: Iterable[Problem] = (),
 ) -> dict[str, Any]:
     """Return the form with the snapshot's defaults, or as submitted with errors."""
     default = default_request(snapshot.id)
@@ -105,20 +98,22 @@ def form_context(
         "size": default.size,
         **{PREFIX + name: str(value).lower() for name, value in options.items()},
     }
-    context = {
+    context: dict[str, Any] = {
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(request, default),
         "tls": _tls_choices(request, snapshot),
     }
+    warnings = {problem.code: False for problem in known}
     if not _was_sent(request):
-        return {**context, "form": RestoreForm(values), "raised_quota": quota}
+        context |= {"raised_quota": quota, "warnings": list(warnings.items())}
+        return {**context, "form": RestoreForm(values)}
     form = RestoreForm(values | request.POST.dict())
     problems = error.problems if isinstance(error, SpecError) else ()
     for problem in problems:
         if problem.field in form.fields:
             form.add_error(problem.field, translate(problem.text))
-    warnings = {problem.code: False for problem in problems if problem.can_accept}
+    warnings |= {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
     return {**context, "form": form, "warnings": list(warnings.items())}
 
@@ -154,7 +149,10 @@ def _host_choices(
 
 
 def _was_sent(request: HttpRequest) -> bool:
-    return request.method == "POST" and request.POST.get("way") != "in_place"
+    return request.method == "POST" and request.POST.get("way") not in {
+        "in_place",
+        "keys",
+    }
 
 
 def _new_name(snapshot: queries.SnapshotRow) -> str:

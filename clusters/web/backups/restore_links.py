@@ -14,6 +14,11 @@ def keep_revision_url(operation: OperationProgress) -> str:
         page = reverse("cluster_recover", args=[operation.cluster])
     elif request.get("undo"):
         page = reverse("undo_restore", args=[operation.cluster])
+    elif point := request.get("point"):
+        page = reverse("cluster_restore", args=[operation.cluster])
+        source = Snapshot.id_of(point["snapshot"]) if point["snapshot"] else ""
+        query = f"revision={point['revision']}&history={source}"
+        return f"{page}?{query}&keep_revision=1#id_confirm"
     else:
         page = reverse("snapshot_restore", args=[Snapshot.id_of(request["snapshot"])])
     return f"{page}?keep_revision=1#id_confirm"

@@ -16,6 +16,7 @@ from django.views.decorators.http import (
 
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
+from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import NotFoundError
 from clusters.queries.backups.destinations import (
     clusters_without_key_copy,
@@ -24,6 +25,7 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.external import backup_warnings
 from clusters.queries.backups.snapshots import verification_failure
 from clusters.queries.texts import translate
+from clusters.web.backups.recorded_changes import recent_mass_deletes
 from clusters.web.parameters import text_param
 from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 
@@ -39,17 +41,30 @@ def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
         limit=1 if only_newest else _CARD_LIMIT,
         with_point_in_time=not only_newest,
     )
+    automatic = [
+        row
+        for row in rows[1:]
+        if not (row.pinned or row.before_key_drop or _is_requested(row))
+    ]
     return {
         "snapshots": rows,
+        "shown_snapshots": [row for row in rows if row not in automatic],
+        "automatic_snapshots": automatic,
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
         "undo": queries.pre_restore_view(name),
         "failed_test": verification_failure(cluster),
         "backup_warnings": partial(backup_warnings, cluster),  # only if external
+        "mass_deletes": partial(recent_mass_deletes, cluster),  # only if recorded
         "verified": queries.last_verification(cluster),
         "is_on_one_machine": queries.is_on_one_machine(name),
         "lacks_key_copy": bool(clusters_without_key_copy(name)),
     }
+
+
+def _is_requested(row: queries.SnapshotRow) -> bool:
+    is_kept = row.reason == SnapshotReason.POINT_IN_TIME and not row.expires_at
+    return is_kept or row.reason == SnapshotReason.MANUAL
 
 
 @require_safe

@@ -43,6 +43,11 @@ MODULE_ACTIONS = {
     "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
+    "backups.restore_past": (
+        "restore_past_in_place",
+        "restore_past_as_new",
+        "restore_past_keys",
+    ),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
     "automatic_maintenance": (
         "set_window",
@@ -92,6 +97,10 @@ HELPERS = {
     "LogBatch",
     "LogNotice",
     "MemberLine",
+    "Moment",
+    # These only read, after a preview or a policy has checked the role.
+    *("check_as_new", "check_in_place", "check_keys", "past_key_problems"),
+    "preview_listed_recovery",
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",

@@ -19,6 +19,7 @@ from clusters.backups.folder import SnapshotFolder
 from clusters.backups.rewind import rewind_database
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups import restore_window as windows
+from clusters.core.backups.choice import choose
 from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
@@ -41,8 +42,8 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
+from clusters.models.history import load_history
 from clusters.queries.backups import recorded_changes
-from clusters.queries.backups.recovery_validation import find_recovery_point
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
 from tests.backups import test_rewind as files
@@ -403,7 +404,7 @@ def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destinati
     replace_panel(log)
     base = Snapshot.objects.get()
     page = admin_client.get(f"/snapshots/{base.pk}/restore/").content.decode()
-    assert f"continues to revision {last}." in page
+    assert f"lacks {last - base.revision} revisions that" in page
     with pytest.raises(ConflictError, match="being copied"):
         preview_past_snapshot(ACTOR, "prod", revision=last - 1)
     started = take_past_snapshot(ACTOR, "prod", at="latest")
@@ -593,9 +594,9 @@ def test_recovery_never_returns_to_the_log_from_before_a_restore(log, keys):
         log.take_base()
         last = log.reach(put(keys, discarded="1"))
     base = Snapshot.objects.get()
-    assert find_recovery_point(log.cluster, base).revision == last
-    log.cluster.etcd_id = "1234"
-    assert find_recovery_point(log.cluster, base) is None
+    assert choose(load_history(log.uuid)).revision == last
+    Cluster.objects.update(etcd_id="1234", snapshot=base.key)
+    assert choose(load_history(log.uuid)).revision == base.revision
 
 
 def test_a_destination_that_was_away_gets_every_file_and_late_copies_are_reported(

@@ -6,11 +6,13 @@ from datetime import UTC, datetime
 import pytest
 from django.utils import timezone
 
+from clusters.core.backups.choice import Wanted, choose
+from clusters.core.backups.history import History, RunningState
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.errors import SpecError
 from clusters.engine.health import revision_times
 from clusters.models import RevisionTime
-from clusters.queries.backups.rewind_sources import RewindSources
 from tests import builders
 
 START = 1_800_000_000  # a multiple of 15 minutes
@@ -41,13 +43,19 @@ class Checks:
         self.snapshots.insert(0, manifest)
         return manifest
 
-    @property
-    def sources(self):
-        times = RevisionTime.read(self.cluster)
-        return RewindSources(times, self.snapshots, self.etcd_id, START + 10**6)
+    def choose(self, **wanted):
+        times, state = (
+            RevisionTime.read(self.cluster),
+            RunningState(etcd_id=self.etcd_id),
+        )
+        history = History(self.snapshots, RestoreWindow((), ()), times, state)
+        return choose(history, Wanted(**wanted), START + 10**6)
+
+    def find_revision(self, revision):
+        return self.choose(revision=revision)
 
     def at(self, seconds):
-        point = self.sources.find_time(START + seconds)
+        point = self.choose(at=START + seconds)
         return point.revision, point.uncertain_seconds, point.source
 
 
@@ -71,7 +79,7 @@ def test_a_time_gets_no_later_write_and_states_what_may_be_missing(checks):
     assert checks.at(15.5) == (5, 6, None)  # the check that saw 9 had not ended
     assert checks.at(17) == (9, 2, None)
     assert refusal(checks.at, 0)[0] == "time_before_window"
-    assert refusal(checks.sources.find_revision, 13)[0] == "future_revision"
+    assert refusal(checks.find_revision, 13)[0] == "future_revision"
     times = RevisionTime.read(checks.cluster)
     assert times.written_between(START + 1, 7) == (START + 10, START + 16)
 
@@ -92,10 +100,10 @@ def test_a_revision_is_never_taken_from_another_lineage(checks, etcd_id):
     for at, revision in ((20, 3), (30, 25)):
         checks.see(at, revision, etcd_id)
     assert checks.at(5)[::2] == (5, before)
-    assert checks.sources.find_revision(5).source is None
+    assert checks.find_revision(5).source is None
     checks.snapshots.clear()
     after = checks.save(40, 0, 25)
-    assert checks.sources.find_revision(5).source == after
+    assert checks.find_revision(5).source == after
     assert refusal(checks.at, 5)[0] == "revision_compacted"
 
 
@@ -105,8 +113,8 @@ def test_a_snapshot_that_the_sightings_contradict_is_no_source(checks):
     for at, revision in ((0, 400), (10, 500)):
         checks.see(at, revision)
     assert checks.at(5)[::2] == (400, None)
-    assert checks.sources.find_revision(450).source is None
-    assert checks.sources.find_revision(9000).is_replaced
+    assert checks.find_revision(450).source is None
+    assert checks.find_revision(9000).is_replaced
     checks.save(14, 0, 450)  # after a reset that the next check sees
     checks.see(15, 460)
     assert refusal(checks.at, 5)[0] == "revision_compacted"
@@ -116,15 +124,15 @@ def test_a_revision_from_before_a_raise_comes_from_a_snapshot(checks):
     checks.see(0, 20)
     before = checks.save(1, 0, 20)
     checks.see(10, 1_000_000_020, "c2")
-    assert checks.sources.find_revision(15).source == before
+    assert checks.find_revision(15).source == before
 
 
 def test_a_compacted_revision_is_refused_with_the_nearest_ones(checks):
     checks.see(0, 100)
     first, _ = checks.save(1, 10, 30), checks.save(2, 60, 90)
-    assert checks.sources.find_revision(10).source == first
-    assert checks.sources.find_revision(95).source is None
-    code, params = refusal(checks.sources.find_revision, 45)
+    assert checks.find_revision(10).source == first
+    assert checks.find_revision(95).source is None
+    code, params = refusal(checks.find_revision, 45)
     assert (code, params["choices"]) == ("revision_compacted", "30, 60")
 
 

@@ -246,7 +246,7 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     assert names(page) == ["ab"]
     restore, _history = page.root.id("undo-delete").all("a")
     before = etcd.get_response("/ab").header.revision - 1
-    assert restore["href"] == f"/clusters/shop/restore-keys/?prefix=/a/&before={before}"
+    assert restore["href"].endswith(f"/restore/?what=keys&prefix=/a/&revision={before}")
 
     deleted = follow(visitor, page.root, "Show the deleted keys")
     assert names(deleted) == ["1", "2", "3"]

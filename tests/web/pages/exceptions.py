@@ -17,7 +17,6 @@ OPTIONAL_VARIABLES = {
         "keys/_search_form.html: search.name",
         "keys/_search_form.html: search.value",
         "snapshots/_form_errors.html: others",
-        "snapshots/_restore_new.html: new.warnings",
     ),
     "the template also serves a page without it": (
         "base.html: messages",
@@ -46,7 +45,7 @@ EMPTY_LOOPS = {
         "external/connection_form.html: general_errors",
         "hosts/_refused.html: form.warnings",
         "snapshots/_form_errors.html: others",
-        "snapshots/_restore_options.html: blocks",
+        "snapshots/_problems.html: blocks",
     ),
     "hidden fields that keep the choices of a refused form": (
         "hosts/_drain_plan.html: accepted",

@@ -187,10 +187,14 @@ def backups(browser, values):
         browser,
         "/clusters/",
         "shop-eu/snapshots/point-in-time/?revision=21",
+        "shop-eu/restore/?revision=21",
+        "shop-eu/restore/?revision=21&what=keys&prefix=/app/",
+        "reset-1/restore/",
         "restored-1/undo-restore/",
         "no-quorum/recover/",
         "recovered-1/recover/",
     )
+    browser.get(f"/snapshots/{values['snapshot_id']}/restore/?what=all&where=new")
     gone = f"/snapshots/{values['deleted_cluster_snapshot_id']}/"
     get_all(browser, gone, "restore/", "restore-keys/", "delete/")
     browser.post(f"{gone}restore/", {"name": "gone-1", "size": 4}, status=None)

@@ -18,7 +18,13 @@ from clusters.core.alerts.conditions import (
     list_names,
 )
 from clusters.core.alerts.rules import RuleName
-from clusters.core.backups.storage_warnings import CAPPED, FULL, SHORTENED, SUSPENDED
+from clusters.core.backups.storage_warnings import (
+    CAPPED,
+    CLOCK_JUMPED,
+    FULL,
+    SHORTENED,
+    SUSPENDED,
+)
 from clusters.core.health import superseded
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -66,6 +72,7 @@ _STORAGE_RULES = {
     CAPPED: _ATTENTION,
     SHORTENED: _ATTENTION,
     SUSPENDED: _ATTENTION,
+    CLOCK_JUMPED: _ATTENTION,
 }
 _BACKUP_CODES = ("backup_failed", "backup_overdue")
 _DELIVERY_CODES = frozenset({"renewal_failed", "renewal_overdue", "tls_files_overdue"})

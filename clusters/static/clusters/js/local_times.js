@@ -1,7 +1,12 @@
 // Shows times in the browser's time zone. The server writes and reads them in UTC.
 
 const MINUTE = 60000;
-const UTC_TIME = /(\d{4}-\d\d-\d\d) (\d\d:\d\d(?::\d\d)?) UTC/;
+const TIME = String.raw`(\d{4}-\d\d-\d\d) (\d\d:\d\d(?::\d\d)?)`;
+const ZONE = String.raw` UTC(?![+-]\d)`;
+// In a range, only the end has the zone.
+const UTC_TIME = new RegExp(String.raw`${TIME}(?:${ZONE}|(?=\D{1,6}${TIME}${ZONE}))`, "g");
+// Messages have their times in plain text. Users' text is in child elements.
+const TIMED = "[data-local-time], .notice p, .notice strong, .wrong span, .points li";
 
 // The date and time on a local clock, such as 2030-01-31T18:00:00.
 const localClock = (moment) =>
@@ -23,8 +28,10 @@ function toLocal(_match, day, time) {
 
 // Converts HTML from the server. Call it once for each document, before any morph.
 export function showLocalTimes(root) {
-  for (const element of root.querySelectorAll("[data-local-time]")) {
-    element.textContent = element.textContent.replace(UTC_TIME, toLocal);
+  for (const element of root.querySelectorAll(TIMED)) {
+    for (const node of element.childNodes) {
+      if (node.nodeType === Node.TEXT_NODE) node.data = node.data.replace(UTC_TIME, toLocal);
+    }
   }
   for (const label of root.querySelectorAll("[data-local-zone]")) {
     label.textContent = label.textContent.replace("UTC", zoneAt(new Date()));

@@ -34,6 +34,14 @@ def store_backups():
     gone = store_snapshot(
         settings.PANEL_HOME, cluster="gone-1", create={"name": "gone-1", "size": 3}
     )
+    for hour, revision in ((1, 90), (2, 3)):  # a deleted cluster with two histories
+        store_snapshot(
+            settings.PANEL_HOME,
+            cluster="reset-1",
+            cluster_uuid="7c1f0e5a",
+            taken_at=f"2026-01-01T0{hour}:00:00Z",
+            revision=revision,
+        )
     for hours in (30, 60):
         _store_snapshot(
             cluster, time.time() - hours * 3600, reason=SnapshotReason.SCHEDULED
@@ -78,10 +86,11 @@ def _store_snapshot(cluster, at, **known):
 
 
 def _store_change_log(cluster, schedule):
-    """Record two logs with a gap between them; return the second's base snapshot."""
+    """Record three logs with gaps between them; return the last one's base snapshot."""
     now = int(time.time())
     for start, first, reason in (
-        (now - 7200, 2, "enabled"),
+        (now - 9000, 2, "enabled"),
+        (now - 7200, 8, "restored"),
         (now - 1800, 21, "compacted"),
     ):
         log = f"{start * 1000:013}.{cluster.etcd_id}.{reason}"

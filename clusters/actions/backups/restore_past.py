@@ -1,0 +1,224 @@
+"""Restore the newest data, a time or a revision of a cluster, in one operation."""
+
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, replace
+from typing import Any
+
+from django.db import transaction
+
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.audit.context import add_details
+from clusters.actions.authentication import refresh_users
+from clusters.actions.backups.restore import (
+    build_restore_params,
+    require_confirmation,
+    start_with_params,
+)
+from clusters.actions.backups.restore_new import create_from_snapshot
+from clusters.actions.backups.rewind import choose_after_check, choose_test_host
+from clusters.actions.lookup import require_current_definition
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor, hash_request, run_idempotent
+from clusters.core.backups.choice import Choice
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.backups.key_validation import revision_problems, selection_problems
+from clusters.core.backups.kubernetes_keys import names_kubernetes_keys, objects_warning
+from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
+from clusters.core.errors import Problem, SpecError, field_error
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Operation, Snapshot
+from clusters.models.external_rules import require_managed, require_permitted
+from clusters.models.operation import OperationKind
+from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.restore_preview import (
+    build_restore_request,
+    preview_restore,
+)
+from clusters.queries.backups.restore_validation import (
+    past_in_place_problems,
+    unverified_problems,
+)
+from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
+from clusters.queries.backups.snapshots import get_snapshot
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Moment:
+    """A time, `latest` or a revision. The ID of a `snapshot` selects its history."""
+
+    at: str = ""
+    revision: int | None = None
+    snapshot: str = ""
+
+    def parse(self, name: str) -> RewindTarget:
+        return parse_target(name, self.at, self.revision, self.snapshot)
+
+
+@action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
+def restore_past_in_place(
+    actor: Actor,
+    name: str,
+    moment: Moment,
+    *,
+    confirm: str,
+    raise_revision: bool = True,
+    accept: Sequence[str] = (),
+) -> Operation:
+    """Return a cluster to one of its own moments; `confirm` is its name."""
+    kind, target = OperationKind.RESTORE, moment.parse(name)
+    cluster = target.require_cluster()
+    require_confirmation(name, confirm)
+    request = {
+        "name": name,
+        "moment": asdict(moment),
+        "raise_revision": raise_revision,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+    }
+
+    def submit() -> Operation:
+        choice, warnings = choose_after_check(actor, target)
+        require_current_definition(cluster, kind)
+        refresh_users(actor, name, row := _find_source(choice))
+        problems = past_in_place_problems(cluster, row)
+        require_accepted(actor, (*warnings, *problems), accept)
+        report_advisory([discarded_writes_warning(cluster, choice.revision)])
+        params = build_restore_params(cluster) | _build_params(choice)
+        return start_with_params(actor, kind, request, params)
+
+    return run_idempotent(actor, kind, request, submit)
+
+
+@action(
+    "cluster.restore_as_new", Policy.CHANGE_PANEL, cluster="new_name", target="name"
+)
+def restore_past_as_new(
+    actor: Actor,
+    name: str,
+    moment: Moment,
+    new_name: str,
+    *,
+    hosts: Sequence[str] = (),
+    accept: Sequence[str] = (),
+    settings: RestoreSettings = UNCHANGED,
+) -> Operation:
+    """Create a cluster with the data of a moment. The old one need not exist."""
+    kind, target = OperationKind.CREATE, moment.parse(name)
+    # `latest` moves on, so a repeated request is recognized by what was asked.
+    asked = {"source": name, "moment": asdict(moment), "name": new_name}
+    asked |= {"hosts": list(hosts), "settings": asdict(settings)}
+
+    def submit() -> Operation:
+        choice, warnings = choose_after_check(actor, target)
+        row = _require_stored(name, choice.revision, _find_source(choice))
+        request = build_restore_request(row, new_name, hosts, accept, settings)
+        point = _build_params(choice).get("point", {})
+        require_accepted(actor, warnings, accept)
+        with transaction.atomic():
+            operation = create_from_snapshot(actor, replace(request, point=point), row)
+            operation.request_hash = hash_request(kind, asked)
+            operation.save(update_fields=["request_hash"])
+        return operation
+
+    return run_idempotent(actor, kind, asked, submit)
+
+
+@action("cluster.restore_keys", Policy.CHANGE_CLUSTER, cluster="name")
+def restore_past_keys(
+    actor: Actor,
+    name: str,
+    moment: Moment,
+    selection: KeySelection,
+    *,
+    revision: int = 0,
+    accept: Sequence[str] = (),
+) -> Operation:
+    """Write the selected keys as they were, except those written after `revision`.
+
+    Without a `revision`, the keys are compared once the snapshot has been written.
+    """
+    kind, target = OperationKind.RESTORE_KEYS, moment.parse(name)
+    cluster = target.require_cluster()
+    require_permitted(name, kind)
+    problems = (*past_key_problems(selection), *revision_problems(revision, minimum=0))
+    require_accepted(actor, problems, accept)
+    request = {
+        "name": name,
+        "moment": asdict(moment),
+        "selection": selection.as_json(),
+        "revision": revision,
+    }
+    add_details(selection=None, **selection.as_json())
+
+    def submit() -> Operation:
+        choice, warnings = choose_after_check(actor, target)
+        unverified = unverified_problems(row) if (row := _find_source(choice)) else ()
+        require_accepted(actor, (*warnings, *unverified), accept)
+        params = _build_params(choice) | {"cluster_id": cluster.etcd_id}
+        if "point" in params:
+            params |= choose_test_host(name, cluster, choice)
+        return start_with_params(actor, kind, request, params)
+
+    return run_idempotent(actor, kind, request, submit)
+
+
+def check_in_place(
+    name: str, moment: Moment, past: RewindPreview, accept: Sequence[str]
+) -> tuple[Problem, ...]:
+    """Return what would refuse a restore of the previewed data, for a dry run."""
+    cluster = moment.parse(name).require_cluster()
+    require_managed(name)
+    source = get_snapshot(past.source) if past.source else None
+    discarded = discarded_writes_warning(cluster, past.revision)
+    found = report_advisory((*past_in_place_problems(cluster, source), discarded))
+    return tuple(unaccepted_problems(found, accept))
+
+
+def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) -> None:
+    """Raise SpecError if a new cluster with the previewed data would be refused."""
+    source = get_snapshot(past.source) if past.source else None
+    row = _require_stored(name, past.revision, source)
+    preview_restore(row.pk, new_name, is_base=True, **options)
+
+
+def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:
+    """Raise the errors of a restore of keys, for a dry run."""
+    moment.parse(name).require_cluster()
+    require_permitted(name, OperationKind.RESTORE_KEYS)
+    if problems := report_advisory(past_key_problems(selection)):
+        raise SpecError(problems)
+
+
+def past_key_problems(selection: KeySelection) -> list[Problem]:
+    """Without a comparison, only the selection shows that keys are Kubernetes'."""
+    problems = list(selection_problems(selection))
+    if not problems and names_kubernetes_keys(selection):
+        problems.append(objects_warning())
+    return problems
+
+
+def _require_stored(name: str, revision: int, row: Snapshot | None) -> Snapshot:
+    """Return the source for a new cluster, whose operation cannot read the old one."""
+    if row:
+        return row
+    text = say(
+        "Only the running cluster has revision {revision}. Take a snapshot of {name}, "
+        "then try again.",
+        revision=revision,
+        name=name,
+    )
+    raise field_error("at", "snapshot_required", text)
+
+
+def _find_source(choice: Choice) -> Snapshot | None:
+    return Snapshot.objects.get(key=choice.source.key) if choice.source else None
+
+
+def _build_params(choice: Choice) -> dict[str, Any]:
+    """Leave out the `point` if the source has exactly that data."""
+    point = choice.as_request()
+    add_details(revision=choice.revision)
+    is_exact = choice.source and choice.source.revision == choice.revision
+    return {"snapshot": point["snapshot"], **({} if is_exact else {"point": point})}

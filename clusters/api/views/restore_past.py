@@ -1,0 +1,77 @@
+"""The API view that restores the newest data, a time or a revision of a cluster."""
+
+from dataclasses import asdict
+
+from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.backups.restore_past import (
+    check_as_new,
+    check_in_place,
+    check_keys,
+    restore_past_as_new,
+    restore_past_in_place,
+    restore_past_keys,
+)
+from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.api.base import parse_query
+from clusters.api.requests.members import DryRunQuery
+from clusters.api.requests.past_snapshots import PastRestoreBody
+from clusters.api.responses.base import serialize
+from clusters.api.responses.snapshots import RewindPreviewAnswer
+from clusters.api.views.changes import (
+    ACCEPTED,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
+    idempotency_key,
+)
+from clusters.core.errors import SpecError
+
+
+class PastRestore(ClusterApiView):
+    """Restore a moment of a cluster: in place, as a new cluster, or some keys."""
+
+    @extend_schema(
+        operation_id="restore_cluster",
+        summary="Restore the newest data, a time or a revision",
+        description="In place (`in_place` and `confirm`), as a new cluster (`name`), "
+        "or only some keys (`prefix` or `keys`). For a new cluster, the old one need "
+        "not exist anymore.",
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
+        request=PastRestoreBody,
+        responses={
+            202: ACCEPTED,
+            200: OpenApiResponse(RewindPreviewAnswer, "The data that would be used."),
+        },
+    )
+    def post(self, request: Request, name: str) -> Response:
+        is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
+        body = PastRestoreBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actor, params = self.get_actor(idempotency_key(request)), body.validated_data
+        moment, selection = body.to_moment(), body.find_selection()
+        new = {"hosts": params["hosts"], "settings": body.new_cluster_settings()}
+        accept = params["accept"]
+        if is_dry_run:
+            preview = preview_past_snapshot(actor, name, **asdict(moment))
+            if selection:
+                check_keys(name, moment, selection)
+            elif not params["in_place"]:
+                check_as_new(name, preview, params["name"], accept=accept, **new)
+            elif problems := check_in_place(name, moment, preview, accept):
+                raise SpecError(problems)
+            return Response(serialize(RewindPreviewAnswer, preview))
+        if selection:
+            operation = restore_past_keys(actor, name, moment, selection, accept=accept)
+        elif params["in_place"]:
+            chosen = {each: params[each] for each in ("confirm", "raise_revision")}
+            operation = restore_past_in_place(
+                actor, name, moment, accept=accept, **chosen
+            )
+        else:
+            operation = restore_past_as_new(
+                actor, name, moment, params["name"], accept=accept, **new
+            )
+        return accepted_response(operation)

@@ -1,0 +1,286 @@
+"""A cluster's history: its branches, and the snapshots and change logs on each.
+
+As with PostgreSQL's timelines, a restore, a recovery or a reset begins a branch, on
+which a revision number means other data. Each manifest records its branch, so the files
+at a destination are enough to rebuild the history. For the files of earlier releases,
+the branch is inferred from cluster IDs, revisions, logs and health checks.
+"""
+
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+from clusters.core.backups.change_log import GapReason, get_log, get_reason
+from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.restore_window import RestoreWindow, Run
+from clusters.core.health.revision_times import RevisionTimes
+
+# These are taken while the cluster stops, possibly from a member that was behind.
+_LAST_REASONS = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
+_ORDER_STEP = 0.001
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RunningState:
+    """What the panel's database says about a cluster that exists.
+
+    `restored` is the own snapshot that its last restore or recovery started from.
+    """
+
+    etcd_id: str
+    restored: Manifest | None = None
+    has_unaccepted_reset: bool = False
+
+
+@dataclass(eq=False, slots=True)
+class Branch:
+    """Consecutive revisions under one cluster ID, with snapshots in their order.
+
+    It has the data of `parent` up to the revision `fork`. `start` and `reset` are
+    values of `Manifest.order`; `reset` is 0 unless a reset began the branch. `lineages`
+    are those of its health checks.
+    """
+
+    etcd_id: str
+    start: float = 0
+    reset: float = 0
+    parent: "Branch | None" = None
+    fork: int = 0
+    lineages: list[float] = field(default_factory=list)
+    snapshots: list[Manifest] = field(default_factory=list)
+    runs: list[Run] = field(default_factory=list)
+
+    @property
+    def served(self) -> list[Manifest]:
+        """Return the snapshots that were taken while the cluster served."""
+        return [one for one in self.snapshots if _has_served(one)]
+
+    @property
+    def last_served(self) -> float:
+        return max((one.order for one in self.served), default=self.start)
+
+    @property
+    def logs(self) -> set[str]:
+        return {get_log(one.change_log) for one in self.snapshots} - {""}
+
+
+class History:
+    """The branches of one cluster UUID, oldest first.
+
+    `current` is the branch that the panel's database has the cluster on. `live` are
+    those that may have the data that clients last used; with more than one, only a user
+    can choose. Snapshots in `failed` did not pass a test restore, nor did the cluster
+    IDs and revisions in `failed_revisions`. `remote` ones are only at a destination.
+    """
+
+    def __init__(
+        self,
+        snapshots: Iterable[Manifest],
+        window: RestoreWindow,
+        times: RevisionTimes,
+        state: RunningState | None,
+    ) -> None:
+        self.window, self.times, self.state = window, times, state
+        self.failed: Collection[str] = ()
+        self.failed_revisions: Collection[tuple[str, int]] = ()
+        self.remote: Collection[str] = ()
+        self.branches: list[Branch] = []
+        self._by_key: dict[str, Branch] = {}
+        self._runs = {base.key: run for run in window.runs for base in run.bases}
+        for manifest in sorted(snapshots, key=lambda one: (one.order, one.revision)):
+            self._add(manifest)
+        self.current = self._add_current(state) if state else None
+        self.live = self._find_live()
+
+    def find_branch(self, manifest: Manifest) -> Branch | None:
+        """Return a snapshot's branch; a point-in-time snapshot has its source's."""
+        known = self._by_key.get(manifest.key)
+        return known or self._find_by_order(manifest.cluster_id, manifest.order)
+
+    def find_lineage(self, lineage: float) -> list[Branch]:
+        return [branch for branch in self.branches if lineage in branch.lineages]
+
+    def describe_next(self, manifest: Manifest) -> dict[str, Any]:
+        """Complete the `branch` of a new snapshot, which may have a `lineage`."""
+        latest = max((branch.snapshots[-1].order for branch in self._stored), default=0)
+        order = manifest.order if manifest.order > latest else latest + _ORDER_STEP
+        last, lineage = (
+            self._find_last(manifest.cluster_id),
+            self._find_lineage_of(manifest),
+        )
+        known = {start for start, _ in self.times.lineages}
+        has_fallen = bool(manifest.branch.get("fell"))
+        is_reset = has_fallen or bool(
+            last and self._is_reset(last, manifest, lineage, known)
+        )
+        is_unaccepted = bool(self.state and self.state.has_unaccepted_reset)
+        values = {
+            "lineage": max(lineage, 0),
+            **manifest.branch,
+            **self._describe_parent(manifest, last),
+            "order": order if order > manifest.order else 0,
+            "in_doubt": has_fallen or is_unaccepted,
+        }
+        reset = order if is_reset else last.reset if last else 0
+        return {name: v for name, v in values.items() if v} | {"reset": reset}
+
+    def _describe_parent(
+        self, manifest: Manifest, last: Branch | None
+    ) -> dict[str, Any]:
+        if last:
+            recorded = last.snapshots[-1].branch
+            return {n: recorded.get(n) for n in ("parent", "parent_order", "fork")}
+        state = self.state
+        source = state.restored if state else None
+        if not (state and source and state.etcd_id == manifest.cluster_id):
+            return {}
+        return {
+            "parent": source.cluster_id,
+            "parent_order": source.order,
+            "fork": source.revision,
+        }
+
+    @property
+    def _stored(self) -> list[Branch]:
+        return [branch for branch in self.branches if branch.snapshots]
+
+    def _add(self, manifest: Manifest) -> None:
+        lineage, run = self._find_lineage_of(manifest), self._runs.get(manifest.key)
+        branch = self._find_last(manifest.cluster_id)
+        if (reset := manifest.branch.get("reset")) is None:
+            is_reset = branch and self._is_reset(branch, manifest, lineage)
+            reset = manifest.order if is_reset else 0
+        if branch is None or reset > branch.start:
+            branch = Branch(manifest.cluster_id, reset or manifest.order, reset)
+            self.branches.append(branch)
+        if not branch.parent and (parent := manifest.branch.get("parent")):
+            order = manifest.branch.get("parent_order", 0)
+            found = self._find_by_order(parent, order)
+            branch.parent = found if found and found.start < branch.start else None
+            branch.fork = manifest.branch.get("fork", 0)
+        branch.snapshots.append(manifest)
+        self._by_key[manifest.key] = branch
+        if lineage and lineage not in branch.lineages[-1:]:
+            branch.lineages.append(lineage)
+        if run and not any(run in other.runs for other in self.branches):
+            branch.runs.append(run)
+
+    def _find_lineage_of(self, manifest: Manifest) -> float:
+        """Return the lineage of the health checks around a snapshot; 0 if unknown."""
+        if not (lineage := manifest.branch.get("lineage", 0)):
+            at, revision = manifest.timestamp + 1, manifest.revision
+            if manifest.reason in _LAST_REASONS:
+                return self.times.find_lineage(manifest.cluster_id, at)
+            return self.times.place_snapshot(manifest.cluster_id, at, revision)
+        is_ahead_of_checks = manifest.branch.get("fell")
+        return self.times.find_next(lineage) if is_ahead_of_checks else float(lineage)
+
+    def _is_reset(
+        self,
+        branch: Branch,
+        manifest: Manifest,
+        lineage: float,
+        known: Collection[float] | None = None,
+    ) -> bool:
+        """Infer whether a snapshot has other data than the branch with its ID.
+
+        Only `known` lineages count, since another panel's differ without a reset.
+        """
+        log = get_log(manifest.change_log)
+        if self._runs.get(manifest.key) in branch.runs:
+            return False  # the recorder has checked that
+        is_new_log = log not in branch.logs and get_reason(log) == GapReason.RESET
+        if is_new_log and (branch.logs or not branch.reset):
+            return True
+        previous = branch.lineages[-1] if branch.lineages else 0
+        is_comparable = lineage and previous and (known is None or previous in known)
+        if is_comparable and lineage != previous:
+            return True
+        served = branch.served[-1:] if _has_served(manifest) else ()
+        return any(one.revision > manifest.revision for one in served)
+
+    def _find_last(self, etcd_id: str) -> Branch | None:
+        return next((b for b in self._stored[::-1] if b.etcd_id == etcd_id), None)
+
+    def _find_by_order(self, etcd_id: str, order: float) -> Branch | None:
+        own = [branch for branch in self._stored if branch.etcd_id == etcd_id]
+        earlier = (branch for branch in own[::-1] if branch.start <= order)
+        return next(earlier, own[0] if own else None)
+
+    def _add_current(self, state: RunningState) -> Branch:
+        """Add the branches that have health checks, but no snapshot yet."""
+        seen: set[str] = set()
+        for lineage, etcd_id in self.times.lineages:
+            if not self.find_lineage(lineage):
+                self._add_lineage(lineage, etcd_id, follows_reset=etcd_id in seen)
+            seen.add(etcd_id)
+        own = [start for start, one in self.times.lineages if one == state.etcd_id]
+        found = self.find_lineage(own[-1])[-1] if own else None
+        if not (current := found or self._find_last(state.etcd_id)):
+            self.branches.append(current := Branch(state.etcd_id))
+        if state.restored and not (current.parent or current.reset):
+            parent = self.find_branch(state.restored)
+            if parent and (not current.snapshots or parent.start < current.start):
+                current.parent, current.fork = parent, state.restored.revision
+        return current
+
+    def _add_lineage(
+        self, lineage: float, etcd_id: str, *, follows_reset: bool
+    ) -> None:
+        last = self._find_last(etcd_id)
+        # After a takeover, the snapshots have the lineage of the previous panel.
+        if last and not follows_reset and "reset" in last.snapshots[-1].branch:
+            is_first = not any(map(self.times.first_revision, last.lineages))
+            at, reached = last.snapshots[-1].timestamp + 1, last.snapshots[-1].revision
+            if is_first and self.times.place_snapshot(etcd_id, at, reached) == lineage:
+                last.lineages.append(lineage)
+                return
+        reset = lineage if follows_reset else 0
+        self.branches.append(Branch(etcd_id, reset=reset, lineages=[lineage]))
+
+    def _find_live(self) -> list[Branch]:
+        stored, current = [b for b in self._stored if b.etcd_id], self.current
+        is_last_served = current and all(
+            branch.last_served <= current.last_served for branch in stored
+        )
+        if current and (is_last_served or not current.snapshots):
+            return [current, *self._find_before_resets(current)]
+        if not stored:
+            return []
+        # The database may be older than the files, or may not know the cluster.
+        head = stored[-1]
+        rivals = [one for one in stored[:-1] if one.last_served > head.start]
+        if current and not self._is_restored(head):
+            rivals.append(current)
+        return list(dict.fromkeys((head, *self._find_before_resets(head), *rivals)))
+
+    def _find_before_resets(self, branch: Branch) -> Iterator[Branch]:
+        """Yield the branches that ended with a reset that no user has accepted."""
+        earlier = [
+            one
+            for one in self._stored
+            if one.etcd_id == branch.etcd_id
+            and (one.start < branch.start or not branch.snapshots)
+        ]
+        while earlier and branch.reset and self._is_in_doubt(branch):
+            yield (branch := earlier.pop())
+
+    def _is_in_doubt(self, branch: Branch) -> bool:
+        if self.state and branch is self.current:
+            return self.state.has_unaccepted_reset
+        recorded = branch.snapshots[-1].branch
+        return bool(recorded.get("in_doubt") or not recorded)
+
+    def _is_restored(self, branch: Branch) -> bool:
+        """Return whether a restore or recovery is known to have begun this ID."""
+        own = [one for one in self._stored if one.etcd_id == branch.etcd_id]
+        earlier = self._stored[: self._stored.index(own[0])]
+        return (
+            any(one.branch.get("parent") for one in own[0].snapshots)
+            or own[0].snapshots[0].reason == SnapshotReason.AFTER_RESTORE
+            or any(one.snapshots[-1].reason in _LAST_REASONS for one in earlier[-1:])
+        )
+
+
+def _has_served(manifest: Manifest) -> bool:
+    return manifest.has_quorum and manifest.reason not in _LAST_REASONS

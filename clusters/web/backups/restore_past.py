@@ -1,0 +1,148 @@
+"""The Restore page of a cluster: when, what and where, a preview and a confirmation."""
+
+from contextlib import suppress
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import reverse
+from django.views.decorators.cache import never_cache
+from django.views.decorators.http import require_http_methods
+
+from clusters import queries
+from clusters.actions.backups.restore_past import (
+    Moment,
+    past_key_problems,
+    restore_past_as_new,
+    restore_past_in_place,
+    restore_past_keys,
+)
+from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.errors import ConflictError, SpecError
+from clusters.core.keyspace.parameters import parse_prefix
+from clusters.core.quantities import parse_integer
+from clusters.models import Cluster, Operation
+from clusters.queries.advisory import collect_advisory
+from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.recorded_changes import count_later_deletes
+from clusters.queries.backups.restore_validation import past_in_place_problems
+from clusters.queries.backups.rewind import RewindPreview, find_subject, list_histories
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.texts import translate
+from clusters.web.backups import restore_as_new
+from clusters.web.backups.restore import (
+    choices_context,
+    chooser_context,
+    form_error_context,
+)
+from clusters.web.responses import error_status, get_actor, requires
+
+_FIELDS = ("at", "revision", "confirm", "accept")
+
+
+@never_cache
+@require_http_methods(["GET", "HEAD", "POST"])
+@requires(restore_past_keys)
+def restore(request: HttpRequest, name: str) -> HttpResponse:
+    """Preview the choice in the query; a POST restores the revision that was shown."""
+    params = request.GET
+    target = find_subject(name, params.get("history", ""))
+    chooser = chooser_context(request, name, target.cluster_uuid, target.cluster)
+    if chooser["when"] == "snapshot":
+        page = reverse("snapshot_restore", args=[get_snapshot(chooser["snapshot"]).pk])
+        return redirect(f"{page}?{params.urlencode()}")
+    failure: SpecError | ConflictError | None = None
+    context: dict[str, Any] = {"name": name, "chooser": chooser, "cautions": ()}
+    try:
+        if request.method == "POST":
+            return redirect("operation", operation_id=_submit(request, name).pk)
+    except (SpecError, ConflictError) as error:
+        failure = error
+    try:
+        context |= _preview_context(request, name, chooser, target.cluster, failure)
+    except (SpecError, ConflictError) as error:
+        failure = error
+        context["histories"] = list_histories(target.cluster_uuid)
+    if failure:
+        fields = (*_FIELDS, *restore_as_new.handled_fields(request))
+        context |= form_error_context(failure, *fields)
+    is_first_visit = request.method != "POST" and not params
+    status = error_status(failure) if failure and not is_first_visit else 200
+    return render(request, "snapshots/restore.html", context, status=status)
+
+
+def _submit(request: HttpRequest, name: str) -> Operation:
+    actor, data, moment = get_actor(request), request.POST, _read_shown(request)
+    accept = data.getlist("accept")
+    if data.get("way") == "keys":
+        selection = KeySelection(
+            prefix=request.GET.get("prefix", ""),
+            changed="changed" in data,
+            without_lease="without_lease" in data,
+        )
+        return restore_past_keys(actor, name, moment, selection, accept=accept)
+    if data.get("way") == "in_place":
+        return restore_past_in_place(
+            actor,
+            name,
+            moment,
+            confirm=data.get("confirm", "").strip(),
+            raise_revision=data.get("raise_revision") == "on",
+            accept=accept,
+        )
+    new_name, options = restore_as_new.read_form(request)
+    return restore_past_as_new(actor, name, moment, new_name, **options)
+
+
+def _read_shown(request: HttpRequest) -> Moment:
+    revision = parse_integer(request.POST.get("shown", "")) or 0
+    return Moment(revision=revision, snapshot=request.POST.get("source", ""))
+
+
+def _preview_context(
+    request: HttpRequest,
+    name: str,
+    chooser: dict[str, Any],
+    cluster: Cluster | None,
+    failure: SpecError | ConflictError | None,
+) -> dict[str, Any]:
+    wanted: dict[str, Any] = {
+        "newest": {"at": "latest"},
+        "time": {"at": chooser["at"]},
+        "revision": {"revision": parse_integer(chooser["revision"]) or 0},
+    }[chooser["when"]]
+    zone, history = request.GET.get("zone", "UTC"), request.GET.get("history", "")
+    with collect_advisory() as warnings:
+        past = preview_past_snapshot(
+            get_actor(request), name, zone=zone, snapshot=history, **wanted
+        )
+    row = get_snapshot(past.source) if past.source else None
+    snapshot = queries.snapshot_row(row.pk) if row else None
+    context: dict[str, Any] = {
+        "past": past,
+        "snapshot": snapshot,
+        "cautions": [translate(warning.text) for warning in warnings],
+        "accepted": request.POST.getlist("accept"),
+    }
+    if cluster and chooser["what"] == "keys":
+        return context | _keys_context(request, cluster, chooser["prefix"], past)
+    if cluster and cluster.is_managed and chooser["where"] == "same":
+        return context | {
+            "in_place": choices_context(request, past_in_place_problems(cluster, row)),
+            "lost": translate(discarded_writes_warning(cluster, past.revision).text),
+        }
+    if snapshot and chooser["where"] == "new":
+        context["new"] = restore_as_new.form_context(request, snapshot, failure)
+    return context
+
+
+def _keys_context(
+    request: HttpRequest, cluster: Cluster, prefix: str, past: RewindPreview
+) -> dict[str, Any]:
+    context = choices_context(request, past_key_problems(KeySelection(prefix=prefix)))
+    with suppress(ConflictError):  # the operation waits for files or reports damage
+        context["deletes"] = count_later_deletes(
+            cluster, parse_prefix(prefix), past.revision
+        )
+    return {"keys": context}

@@ -1,0 +1,109 @@
+"""Restores and recoveries that take the newest data, on the fake engine."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.actions.backups.restore_past import Moment, restore_past_as_new
+from clusters.core.clock import SUSPENSION_SECONDS
+from clusters.core.rollouts.differences import describe_spec, find_differences
+from clusters.engine.health import automation, full_check
+from clusters.models import Cluster, Installation, Operation
+from clusters.models.clock_guard import may_delete_by_age
+from clusters.queries.advisory import collect_advisory
+from tests.engine.backups import test_restore as restores
+from tests.engine.backups.test_restore import get_revision, lose_members, write_keys
+from tests.engine.conftest import ACTOR
+from tests.management import conftest as commands
+
+snapshot_dir, taken, manage = restores.snapshot_dir, restores.taken, commands.manage
+
+pytestmark = pytest.mark.guarantee
+
+URL = "/api/v1/clusters/a/restore/"
+
+
+@pytest.fixture
+def newer(taken, world, finish):
+    """Take a second snapshot, and return its revision."""
+    write_keys(world, "a", 2)
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    return get_revision("a")
+
+
+def test_a_named_snapshot_is_restored_with_a_warning_about_newer_data(
+    taken, newer, finish
+):
+    with collect_advisory() as warnings:
+        operation = actions.restore_as_new(ACTOR, taken.pk, "b")
+    (warning,) = warnings
+    assert f"lacks {newer - taken.revision} revisions" in str(warning.text)
+    assert (finish(operation).state, get_revision("b")) == ("succeeded", taken.revision)
+
+
+def test_latest_is_restored_once_for_an_idempotency_key(newer, world, finish):
+    actor, latest = replace(ACTOR, key="k"), Moment(at="latest")
+    first = restore_past_as_new(actor, "a", latest, "b")
+    assert (finish(first).state, get_revision("b")) == ("succeeded", newer)
+    write_keys(world, "a", 1)
+    finish(actions.take_snapshot(ACTOR, "a"))
+    assert restore_past_as_new(actor, "a", latest, "b") == first
+
+
+def test_bad_requests_and_dry_runs_change_nothing(newer, admin_client, manage):
+    count, latest = Operation.objects.count(), {"at": "latest"}
+    for body in (
+        latest,
+        {"name": "b"},
+        latest | {"name": "b", "in_place": True},
+        latest | {"name": "A B"},
+        latest | {"name": "b", "revision": 2},
+        latest | {"prefix": "a", "keys": ["a"]},
+        {"revision": 10**6, "name": "b"},
+    ):
+        for url in (URL, f"{URL}?dry_run=true"):
+            answer = admin_client.post(url, body, "application/json")
+            assert answer.status_code == 400, (body, answer.json())
+    body = latest | {"in_place": True}
+    assert admin_client.post(URL, body, "application/json").status_code == 400
+    answer = admin_client.post(f"{URL}?dry_run=true", body, "application/json")
+    assert answer.json()["revision"] == newer
+    for command in (("restore_cluster", "--in-place"), ("restore_keys", "--prefix=a")):
+        done = manage(command[0], "a", command[1], "--at=latest", "--dry-run", "--json")
+        assert (done.code, done.json()["revision"]) == (0, newer)
+    assert Operation.objects.count() == count
+
+
+def test_a_recovery_runs_the_version_that_wrote_its_source(taken, world, finish):
+    Cluster.objects.update(version="3.5.36")
+    lose_members(world, "etcd1", "etcd2", "etcd3")
+    (warning,) = queries.preview_recovery("a").problems
+    written = taken.manifest["etcd_version"]
+    assert f"will run etcd {written}" in str(warning.text)
+    operation = actions.recover_cluster(ACTOR, "a", confirm="a", accept=[warning.code])
+    assert finish(operation).state == "succeeded"
+    assert Cluster.objects.get().version == written
+
+
+def test_a_restore_invalidates_no_exported_file_and_a_clock_jump_keeps_its_volumes(
+    taken, finish, monkeypatch
+):
+    exported = {"cluster_token": Cluster.objects.get().token}
+    finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+    cluster = Cluster.objects.get()
+    full_check.observe_cluster(cluster)
+    spec = cluster.to_spec()
+    current = describe_spec(spec) | {"auto_defragment": False, "snapshots": {}}
+    assert find_differences(spec, current, exported) == {}
+
+    later = timezone.now() + timedelta(days=8)
+    monkeypatch.setattr(timezone, "now", lambda: later)
+    assert may_delete_by_age()
+    reading = Installation.objects.get().clock
+    Installation.objects.update(clock=reading | {"suspended": SUSPENSION_SECONDS})
+    assert not automation.remove_old_data(cluster, spec)
+    Installation.objects.update(clock=reading)
+    assert automation.remove_old_data(cluster, spec)

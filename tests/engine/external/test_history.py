@@ -1,0 +1,248 @@
+"""Choices from a real etcd's history, and what retention keeps of it."""
+
+import re
+import shutil
+import time
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from django.db.models import F
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.actions.backups import listing
+from clusters.actions.backups.restore_past import Moment, restore_past_keys
+from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.backups.rewind import read_users
+from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups.choice import choose
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.backups.manifest import Manifest
+from clusters.engine.backups import survivors
+from clusters.engine.health import full_check
+from clusters.models import ChangeSegment, Operation, Place, Snapshot, SnapshotSchedule
+from clusters.models.history import load_history
+from clusters.queries.advisory import collect_advisory
+from clusters.queries.backups.newer_data import newer_data_warnings
+from tests.backups import test_rewind as files
+from tests.engine.conftest import ACTOR
+from tests.engine.external import test_change_log as logs
+from tests.engine.external.change_logs import Log
+from tests.engine.external.rows import store_external
+from tests.engine.external.test_change_log import put, refusal, replace_panel, sync
+from tests.external_etcd import running_etcd
+
+broker, etcd, process_host = logs.broker, logs.etcd, logs.process_host
+connect, keys, log = logs.connect, logs.keys, logs.log
+short_cycles, manage = logs.short_cycles, logs.manage
+
+pytestmark = [
+    pytest.mark.guarantee,
+    pytest.mark.usefixtures("process_host", "short_cycles"),
+]
+
+
+def newest_manifest():
+    return Manifest.from_json(Snapshot.objects.first().manifest)
+
+
+def empty(etcd):
+    (member,) = etcd.members
+    member.kill()
+    shutil.rmtree(member.folder / "data")
+    member.start()
+    etcd.wait_healthy()
+
+
+def write(etcd, value, count):
+    for number in range(count):
+        etcd.etcdctl("put", f"key{number}", value)
+
+
+def test_after_an_external_cluster_restarts_empty_the_user_chooses_the_history(
+    tmp_path, finish, admin_client, monkeypatch
+):
+    logs.add_destination(tmp_path / "nas")
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+            write(etcd, "old", 3)
+            log.reach(4)
+        old = Snapshot.objects.get()
+        full_check.observe_cluster(log.cluster)
+        empty(etcd)
+        full_check.observe_cluster(log.cluster)
+        with log.recording():
+            log.take_base()
+            write(etcd, "new", 5)
+            log.reach(6)
+    for wanted in ({"at": "latest"}, {"revision": 4}):
+        problem = refusal(**wanted)
+        assert (problem.code, str(old.pk)[:8] in str(problem.text)) == (
+            "several_histories",
+            True,
+        )
+    page = admin_client.get("/clusters/prod/restore/").content.decode()
+    assert len(re.findall("Use this history", page)) == 2
+    (warning,) = newer_data_warnings(old)
+    assert f"restore-cluster {str(old.pk)[:8]} --at" in str(warning.text)
+    assert log.write(at="latest", snapshot=str(old.pk)).manifest["keys"] == 3
+
+    later = timezone.now() + timedelta(days=40)
+    with monkeypatch.context() as patch:
+        patch.setattr(timezone, "now", lambda: later)
+        log.catalog.maintain()
+    sync()
+    replace_panel(log)
+    assert refusal(at="latest").code == "several_histories"
+    chosen = preview_past_snapshot(ACTOR, "prod", at="latest", snapshot=str(old.pk))
+    assert chosen.revision == 4
+
+
+def test_deletes_are_undone_exactly_from_the_backups_tab(log, keys, admin_client):
+    with log.recording():
+        log.take_base()
+        keys.put({f"app/{number}": b"old" for number in range(30)})
+        put(keys, **{"app/0": "edited", "other": "kept"})
+        before = keys.values()
+        keys.client.delete_prefix(keys.key("app/"))
+        log.reach(logs.compact(keys))
+    assert "30 deletes" in admin_client.get("/clusters/prod/").content.decode()
+    url = "/clusters/prod/backups/"
+    for link in (
+        r'mass-delete">.*?<a href="([^"]+)"',
+        r'href="([^"]+)">Undo these deletes',
+    ):
+        page = admin_client.get(url).content.decode()
+        url = re.search(link, page)[1].replace("&amp;", "&")
+    page = admin_client.get(url).content.decode()
+    assert "since then: at least 30." in page
+    shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
+    assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
+    assert log.finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
+    assert keys.values() == before | {"compacted": b"1"}
+
+
+def test_keys_return_from_etcds_own_history_and_their_snapshot_expires(
+    keys, finish, monkeypatch
+):
+    log = Log(finish, keys.cluster)
+    revision = put(keys, a="1")
+    keys.delete("a")
+    full_check.observe_cluster(keys.cluster)
+    selection = KeySelection(prefix=keys.prefix)
+    started = restore_past_keys(ACTOR, "prod", Moment(revision=revision), selection)
+    assert (finish(started).state, keys.values()) == ("succeeded", {"a": b"1"})
+    temporary = Snapshot.objects.get(is_point_in_time=True)
+    kept = log.write(revision=revision)
+    moment = Moment(revision=revision, snapshot=str(kept.pk))
+    mistyped = restore_past_keys(ACTOR, "prod", moment, KeySelection(prefix="nope"))
+    assert finish(mistyped).code == "no_such_key"
+    for days, expected in ((7, {temporary, kept}), (9, {kept})):
+        later = timezone.now() + timedelta(days=days)
+        with monkeypatch.context() as patch:
+            patch.setattr(timezone, "now", lambda later=later: later)
+            log.catalog.maintain()
+        assert set(Snapshot.objects.filter(is_point_in_time=True)) == expected
+
+
+def test_a_survivor_with_a_higher_revision_must_have_the_last_recorded_change(
+    tmp_path, finish
+):
+    """Other data under the same ID stands in for a deposed leader's WAL."""
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+            write(etcd, "acknowledged", 2)
+            log.reach(3)
+        history = load_history(log.uuid)
+        rival = choose(history)
+        write(etcd, "later", 1)
+        log.take_snapshot()
+        complete = newest_manifest()
+        empty(etcd)
+        write(etcd, "unacknowledged", 5)
+        etcd.etcdctl("user", "add", "app:secret")
+        log.take_snapshot()
+    deposed, folder = newest_manifest(), log.catalog.folder
+    segments = survivors.find_last_segments(history, rival)
+    found = [
+        survivors.has_all_writes(folder, one, rival, segments, lambda: None)
+        for one in (complete, deposed)
+    ]
+    assert found == [True, False]
+    assert survivors.has_newer_users(folder, deposed, rival.source)
+    with open_intact(folder, deposed) as data:
+        assert [name for name, _ in read_users(data)[b"authUsers"]] == [b"app"]
+
+
+def test_a_jump_of_the_clock_deletes_no_log_and_postpones_no_snapshot(
+    log, keys, monkeypatch
+):
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+        log.take_snapshot()
+    actions.change_schedule(ACTOR, "prod", {"continuous": False, "hourly": 0})
+    log.catalog.maintain()
+    counts, now = (Snapshot.objects.count(), ChangeSegment.objects.count()), time.time()
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "time", lambda: now + 365 * 86_400)
+        patch.setattr(timezone, "now", lambda: datetime.fromtimestamp(time.time(), UTC))
+        log.catalog.maintain()
+    live = (
+        model.objects.filter(deleted_at=None) for model in (Snapshot, ChangeSegment)
+    )
+    assert tuple(rows.count() for rows in live) == counts
+    assert "clock_jumped" in logs.warnings()
+    Snapshot.objects.update(taken_at=F("taken_at") + timedelta(days=365))
+    due = SnapshotSchedule.objects.get().find_due_time()
+    assert due is None or due < timezone.now() + timedelta(hours=1)
+
+
+def test_a_deleted_cluster_keeps_its_own_window_and_a_shorter_one_is_reported(
+    log, keys, monkeypatch
+):
+    actions.change_schedule(ACTOR, "prod", {"window_hours": 720})
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+    later = timezone.now() + timedelta(hours=30)
+    monkeypatch.setattr(timezone, "now", lambda: later)
+    (warning,) = queries.preview_schedule("prod", {"window_hours": 24}).problems
+    assert (warning.code, warning.is_advisory) == ("window_shortened", True)
+    ChangeSegment.keep_window(SnapshotSchedule.objects.get())
+    log.cluster.delete()
+    monkeypatch.setattr(logs.retention, "get_capped_clusters", lambda: {log.uuid})
+    log.catalog.maintain()
+    assert log.window.ranges
+
+
+def test_latest_waits_for_a_listing_and_warns_about_a_silent_destination(
+    log, keys, tmp_path, monkeypatch
+):
+    logs.add_destination(tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        sync()
+        last = log.reach(put(keys, a="1"))
+    sync()
+    replace_panel(log)
+    ChangeSegment.objects.filter(
+        until=max(s.until for s in log.window.runs[0].select(last - 1, last))
+    ).delete()
+    Place.objects.update(listed_at=timezone.now() - timedelta(minutes=1))
+    monkeypatch.setattr(listing, "TIMEOUT_SECONDS", 0)
+    with collect_advisory() as warnings:
+        assert preview_past_snapshot(ACTOR, "prod", at="latest").revision < last
+    assert [warning.code for warning in warnings] == ["destination_not_listed"]
+
+    monkeypatch.setattr(listing, "TIMEOUT_SECONDS", 600)
+    monkeypatch.setattr(
+        listing, "enqueue_destination_sync", lambda _: logs.sync_destinations()
+    )
+    with collect_advisory() as warnings:
+        assert preview_past_snapshot(ACTOR, "prod", at="latest").revision == last
+    assert warnings == []
