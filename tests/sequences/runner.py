@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from etcdpanel.home import ROOT
+from tests import dependencies
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, unique
 from tests.sequences.checks import check, check_at_end
@@ -22,6 +23,7 @@ from tests.sequences.monitoring import (
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.steps.authentication import auth
+from tests.sequences.steps.change_log import CLOCK_FILE
 from tests.sequences.table import TABLE, choose, parse
 from tests.sequences.world import World
 from tests.up.panels import Panel
@@ -108,6 +110,10 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
     # Manual snapshots stay, so a long run with much data needs more than the default.
     settings["ETCDPANEL_SNAPSHOTS_GB"] = "1000"
     settings["ETCDPANEL_METRICS_INTERVAL"] = str(METRICS_INTERVAL_SECONDS)
+    if "step-clock" in run.sequence:
+        (offset := folder / CLOCK_FILE).write_bytes(bytes(8))
+        settings["LD_PRELOAD"] = str(dependencies.clock_library())
+        settings["CLOCK_AHEAD"] = str(offset)
     panel = Panel(home_of(folder), free_port(), **settings)
     panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
     with ExitStack() as stack:

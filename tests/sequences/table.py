@@ -10,6 +10,7 @@ from tests.sequences.snapshots import Snapshot
 from tests.sequences.steps import (
     authentication,
     backups,
+    change_log,
     external,
     faults,
     keys,
@@ -97,6 +98,7 @@ def changes_with_snapshot(world: World) -> list[str]:
 
 
 HEALTHY = (all_up, has_space)
+RECORDED = (*HEALTHY, change_log.is_recording)
 OWN = snapshots(lambda w, one: one.row["cluster"] == w.name)
 DELETABLE = snapshots(lambda w, one: not one.is_pinned and one is not w.undo)
 CLONEABLE = snapshots(lambda w, one: not one.was_full and not one.row["uploaded"])
@@ -298,6 +300,21 @@ STEP_DEFINITIONS = (
         keys.roll_forward, "rewind", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(keys.rewind, "rewind", HEALTHY, weight=1, interruptions=WORKER),
+    StepDefinition(change_log.record, needs=HEALTHY, weight=0),
+    StepDefinition(
+        change_log.step_clock, "", RECORDED, lambda w: [-300, 7200], 0, is_fault=True
+    ),
+    StepDefinition(
+        change_log.restore_revision, "restore", RECORDED, weight=0, interruptions=WORKER
+    ),
+    StepDefinition(
+        change_log.recover_stale,
+        "recover",
+        (*RECORDED, redundant),
+        weight=0,
+        interruptions=WORKER,
+        is_fault=True,
+    ),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}

@@ -24,6 +24,11 @@ RUNS = {
         sequence="recover-lagging fill connect clear-alarms recover:killed quota:raise "
         "lose:3",
     ),
+    "continuous backup": Run(
+        host="processes",
+        tls=True,
+        sequence="record step-clock:-300 restore-revision recover-stale+kill-worker@50",
+    ),
     "docker": Run(
         host="docker",
         sequence="snapshot lose:2 restore:1 undo recover:killed",

@@ -1,0 +1,227 @@
+"""Guarantees 8 and 9 for random histories, and examples of the choice of data."""
+
+import random
+from contextlib import suppress
+from dataclasses import replace
+
+import pytest
+
+from clusters.core.backups.choice import Wanted, choose, list_newest
+from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.retention import (
+    RetentionEntry,
+    RetentionRule,
+    select_expired,
+)
+from clusters.core.errors import SpecError
+from tests.core.backups.cluster_model import YEAR, Model
+
+pytestmark = [pytest.mark.guarantee, pytest.mark.quick]
+
+
+def ask(model, **wanted):
+    return choose(model.history(), Wanted(**wanted), model.now, model.read_times)
+
+
+def refusal(model, **wanted):
+    with pytest.raises(SpecError) as refused:
+        ask(model, **wanted)
+    return refused.value.problems[0]
+
+
+def play(seed, *, is_old_format):
+    """Yield the model after each event, with the newest data that the panel stored."""
+    chance, model = random.Random(seed), Model(is_old_format=is_old_format)
+    events = [
+        *[model.write] * 8,
+        *[model.check, model.take_snapshot, model.toggle_recording] * 2,
+        *[model.compact, model.change_version, model.undo, model.reset],
+        model.accept_reset,
+        lambda: model.restore(
+            chance.choice(model.snapshots), raises=chance.random() < 0.6
+        ),
+    ]
+    if not is_old_format:  # the files of earlier releases are ordered by their stamps
+        steps = (0, 0, 0, -301, 3 * 3600 + 1, -86_401, YEAR + 1)
+        events += [lambda: model.step_clock(chance.choice(steps))] * 2
+    stored = ()
+    for _ in range(40):
+        taken = len(model.snapshots)
+        chance.choice(events)()
+        if model.log or len(model.snapshots) > taken:
+            stored = model.data
+        yield model, stored
+
+
+def check_newest(model, stored):
+    """Guarantee 9: the newest stored data, or a refusal while a reset is unaccepted."""
+    found = [model.read(choice) for choice in list_newest(model.history())]
+    if not model.before_resets:
+        # Without the database, the files of earlier releases do not show an acceptance.
+        is_unknown = model.is_old_format and not model.exists
+        assert found[0] == stored if is_unknown else found == [stored]
+        return
+    assert model.before_resets[-1] in found
+    if len(found) > 1:
+        assert refusal(model).code == "several_histories"
+
+
+def check_time(model, moment):
+    """Guarantee 8: exactly that moment's data if it was recorded, and never later."""
+    same = [one for one in model.moments if abs(one.label - moment.label) < 1000]
+    try:
+        choice = ask(model, at=moment.label)
+    except SpecError as error:
+        code = error.problems[0].code
+        is_single = model.offset == 0 and model.moments == sorted(
+            model.moments, key=lambda one: one.label
+        )
+        assert not (moment.is_recorded and is_single and code == "time_ambiguous")
+        return False
+    data = model.read(choice)
+    near = [one.data for one in same if abs(one.label - moment.label) <= 10]
+    earlier = [one.data for one in same if one.label <= moment.label]
+    assert data in (near if choice.uncertain_seconds <= 1 else [*earlier, *near])
+    return data == moment.data
+
+
+@pytest.mark.parametrize("is_old_format", [False, True], ids=["new files", "old files"])
+def test_random_histories_keep_the_guarantees(is_old_format):
+    exact = 0
+    for seed in range(40):
+        for model, stored in play(seed, is_old_format=is_old_format):
+            check_newest(model, stored)
+        for model.exists in (True, False):  # the cluster or the panel may be lost
+            check_newest(model, stored)
+            past = [one for one in model.moments if one.label < model.now]
+            exact += sum(check_time(model, moment) for moment in past[::3])
+            for revision, data in model.live.items() if not model.before_resets else ():
+                with suppress(SpecError):
+                    choice = ask(model, revision=revision)
+                    assert choice.is_replaced or model.read(choice) == data
+    assert exact > 500
+
+
+def recorded(writes=3):
+    model = Model()
+    model.record()
+    for _ in range(writes):
+        model.write()
+    model.wait()
+    return model
+
+
+def test_a_time_that_occurred_twice_is_refused_with_both_revisions():
+    model = recorded(12)
+    first, repeated = model.moments[-12], model.moments[-3]
+    model.step_clock(-60)
+    for _ in range(4):
+        model.write()
+    model.step_clock(0)
+    model.write()
+    problem = refusal(model, at=repeated.label)
+    assert problem.code == "time_ambiguous"
+    assert f"revision {len(repeated.data) + 1}," in str(problem.text)
+    assert str(problem.text).count("has revision") == 2
+    assert model.read(ask(model, at=first.label)) == first.data
+
+
+@pytest.mark.parametrize("step", [YEAR, -86_400], ids=["ahead", "behind"])
+def test_times_around_a_wrong_clock_and_its_revisions_stay_restorable(step):
+    model = recorded()
+    before = model.moments[-1]
+    model.step_clock(step)
+    model.write()
+    wrong = (model.revision, model.data)
+    model.take_snapshot()
+    model.step_clock(0)
+    model.write()
+    model.wait()
+    for moment in (before, model.moments[-1]):
+        assert model.read(ask(model, at=moment.label)) == moment.data
+    assert model.read(ask(model, revision=wrong[0])) == wrong[1]
+    assert model.read(ask(model)) == model.data
+    assert {gap.reason for gap in model.history().window.gaps} == {"clock"}
+
+
+def test_an_unaccepted_reset_needs_a_choice_for_the_newest_data_and_a_revision():
+    model = recorded()
+    model.reset()
+    old, lost = model.snapshots[-2], model.before_resets[0]
+    for _ in range(5):
+        model.write()
+    for model.exists in (True, False):
+        for wanted in ({}, {"revision": 3}):
+            assert refusal(model, **wanted).code == "several_histories"
+        assert model.read(ask(model, snapshot=old)) == lost
+        assert model.read(ask(model, snapshot=old, revision=3)) == lost[:2]
+    model.exists = True
+    model.accept_reset()
+    for model.exists in (True, False):
+        assert model.read(ask(model)) == model.data
+
+
+def test_a_database_from_before_a_restore_does_not_bring_back_the_discarded_data():
+    model = recorded()
+    model.restore(model.snapshots[0])
+    model.write()
+    model.etcd_id, model.restored, model.sightings = "c0", None, model.sightings[:1]
+    assert model.read(ask(model)) == model.data
+
+
+def test_a_superseded_majority_that_was_still_backed_up_needs_a_choice():
+    model = recorded()
+    old = (model.etcd_id, model.revision, model.data)
+    model.toggle_recording()
+    model.restore(model.snapshots[0])
+    model.etcd_id, model.revision, model.data = old
+    model.write()
+    model.take_snapshot()
+    model.exists = False
+    assert refusal(model).code == "several_histories"
+
+
+def test_a_branch_names_its_parent_and_fork_in_its_files():
+    model = recorded()
+    source = model.take_snapshot()
+    model.write()
+    model.restore(source, raises=False)
+    model.write()
+    model.exists = False
+    first, second = model.history().branches
+    assert (second.parent, second.fork) == (first, source.revision)
+    assert model.read(ask(model, revision=2)) == model.data[:1]
+
+
+def test_retention_goes_by_order_and_ages_no_snapshot_by_a_wrong_stamp():
+    now, safety = 10 * YEAR, SnapshotReason.BEFORE_RESTORE
+    stamps = {"first": now - 60, "behind": now - YEAR, "ahead": now + YEAR, "last": now}
+    entries = [
+        RetentionEntry(
+            key=key,
+            at=at,
+            order=now + number,
+            reason=safety if key == "behind" else SnapshotReason.SCHEDULED,
+        )
+        for number, (key, at) in enumerate(stamps.items())
+    ]
+    rule = RetentionRule(hourly=0, daily=0, weekly=0)
+    expired = select_expired(entries, rule, now + 86_400)
+    assert [one.key for one in expired] == ["first", "ahead"]
+
+
+def test_the_previewed_base_stays_the_source_since_it_has_other_users():
+    model = recorded()
+    model.take_snapshot()
+    shown = ask(model)
+    assert (
+        ask(model, revision=shown.revision, snapshot=shown.source).source
+        == shown.source
+    )
+
+
+def test_a_snapshot_without_a_quorum_does_not_replace_a_complete_log():
+    model = recorded()
+    saved = model.take_snapshot(SnapshotReason.BEFORE_RESTORE)
+    model.snapshots[-1] = replace(saved, revision=saved.revision + 5, has_quorum=False)
+    assert model.read(ask(model)) == model.data

@@ -1,0 +1,89 @@
+"""Steps with continuous backup on: a wrong clock, and data that only the log has."""
+
+import sys
+from typing import Any
+
+from tests.sequences.checks import check_keys
+from tests.sequences.etcd import Connection, call
+from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.steps.restores import confirm, switch_model
+from tests.sequences.world import World
+from tests.up.panels import until
+
+CLOCK_FILE = "clock-offset"
+
+
+def _window(world: World) -> Any:
+    return world.rest.get(world.path("restore-window/"))
+
+
+def is_recording(world: World) -> bool:
+    return bool(world.rest.get(world.path("snapshots/schedule/"))["continuous"])
+
+
+def record(world: World, _: str) -> None:
+    """Turn on continuous backup for the rest of the sequence."""
+    body = {"continuous": True, "hours": 1}
+    status, answer = world.rest.ask("PATCH", world.path("snapshots/schedule/"), body)
+    if status >= 400:
+        raise SequenceError(f"continuous backup is refused: {answer}")
+    _await_recorded(world)
+
+
+def _await_recorded(world: World) -> int:
+    """Return the current revision, once it can be restored from the log."""
+    revision = world.read().revision
+
+    def is_recorded() -> bool:
+        return any(one["last_revision"] >= revision for one in _window(world)["ranges"])
+
+    until(is_recorded, 300, explain=lambda: _window(world))
+    world.await_idle()
+    return revision
+
+
+def step_clock(world: World, seconds: str) -> None:
+    """Move the panel's clock until it has recorded a write, and then correct it."""
+    for offset in (int(seconds), 0):
+        steps = sum(gap["reason"] == "clock" for gap in _window(world)["gaps"])
+        with (world.folder / CLOCK_FILE).open("r+b") as file:
+            file.write(offset.to_bytes(8, sys.byteorder, signed=True))
+        until(
+            lambda steps=steps: (
+                sum(gap["reason"] == "clock" for gap in _window(world)["gaps"]) > steps
+            )
+        )
+        _await_recorded(world)
+
+
+def restore_revision(world: World, _: str) -> None:
+    """Restore a recorded revision in place, in one request."""
+    with world.writer.paused:
+        then = call(world.endpoints()[0], Connection.read)
+        world.write(3)
+        _await_recorded(world)
+    before = world.acknowledged()
+    body = {"revision": then.revision, "in_place": True}
+    world.expect(confirm(world, world.path("restore/"), body))
+    switch_model(world, then, may_go_down="raise_revision" in body)
+    rows = world.snapshots.new_rows()
+    (saved,) = (row for row in rows if row["reason"] == "before_restore")
+    if not before.items() <= world.snapshots.read(saved).keys.items():
+        raise GuaranteeError(1, "the snapshot before the restore lacks writes")
+    world.undo = None
+
+
+def recover_stale(world: World, _: str) -> None:
+    """Recover from a survivor that stopped long before the others lost their data."""
+    *lost, stale = world.members
+    world.rest.run("POST", world.path(f"members/{stale}/stop/"), {}).require_success()
+    world.down[stale] = "stopped"
+    with world.writer.paused:
+        world.write(20)
+        check_keys(world)
+        _await_recorded(world)
+        for member in lost:
+            world.host.destroy(world.instance(member))
+    world.down = {}
+    world.expect(confirm(world, world.path("recover/"), {}))
+    world.undo = None
