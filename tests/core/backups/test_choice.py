@@ -8,11 +8,13 @@ import pytest
 
 from clusters.core.backups.choice import Wanted, choose, list_newest
 from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.restore_window import select_before
 from clusters.core.backups.retention import (
     RetentionEntry,
     RetentionRule,
     select_expired,
 )
+from clusters.core.clock import find_latest_times
 from clusters.core.errors import SpecError
 from tests.core.backups.cluster_model import YEAR, Model
 
@@ -100,6 +102,44 @@ def test_random_histories_keep_the_guarantees(is_old_format):
                     choice = ask(model, revision=revision)
                     assert choice.is_replaced or model.read(choice) == data
     assert exact > 500
+
+
+def apply_retention(model, seconds):
+    """Keep a window of `seconds` and no periodic snapshot, by the panel's rules."""
+    history = model.history()
+    bases = sorted(base for run in history.window.runs for base in run.bases)
+    times = find_latest_times([base.at for base in bases], model.now)
+    if count := sum(at <= model.now - seconds for at in times):
+        expired = select_before(sorted(model.segments), bases[count - 1])
+        model.segments = [one for one in model.segments if one not in expired]
+    history = model.history()
+    kept = history.window.base_keys | {c.source.key for c in list_newest(history)}
+    entries = [
+        RetentionEntry(key=s.key, at=s.timestamp, order=s.order, reason=s.reason)
+        for s in model.snapshots
+    ]
+    rule = RetentionRule(hourly=0, daily=0, weekly=0)
+    gone = {one.key for one in select_expired(entries, rule, model.now)} - kept
+    model.snapshots = [one for one in model.snapshots if one.key not in gone]
+
+
+def test_retention_leaves_the_window_and_the_newest_data_of_random_histories():
+    checked = deleted = 0
+    for seed in range(40):
+        *_, (model, stored) = play(seed, is_old_format=False)
+        if model.before_resets:  # the panel also spares the other branch's log
+            continue
+        # Each moment takes 10 s, whatever the clock showed.
+        recent = [one for one in model.moments[-19:] if one.is_recorded]
+        promised = [one for one in recent if 0 < model.now - one.label < 200]
+        restorable = [one for one in promised if check_time(model, one)]
+        files = len(model.segments) + len(model.snapshots)
+        apply_retention(model, 200)
+        check_newest(model, stored)
+        assert all(check_time(model, one) for one in restorable), seed
+        checked += len(restorable)
+        deleted += files - len(model.segments) - len(model.snapshots)
+    assert min(checked, deleted) > 100
 
 
 def recorded(writes=3):

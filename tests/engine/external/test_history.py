@@ -19,6 +19,7 @@ from clusters.core.backups.choice import choose
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.manifest import Manifest
 from clusters.engine.backups import survivors
+from clusters.engine.change_log import recording
 from clusters.engine.health import full_check
 from clusters.models import ChangeSegment, Operation, Place, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
@@ -31,6 +32,7 @@ from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_change_log import put, refusal, replace_panel, sync
 from tests.external_etcd import running_etcd
+from tests.up.panels import until
 
 broker, etcd, process_host = logs.broker, logs.etcd, logs.process_host
 connect, keys, log = logs.connect, logs.keys, logs.log
@@ -200,6 +202,37 @@ def test_a_jump_of_the_clock_deletes_no_log_and_postpones_no_snapshot(
     Snapshot.objects.update(taken_at=F("taken_at") + timedelta(days=365))
     due = SnapshotSchedule.objects.get().find_due_time()
     assert due is None or due < timezone.now() + timedelta(hours=1)
+
+
+def test_a_clock_that_was_behind_puts_no_later_delete_into_an_earlier_time(
+    log, keys, monkeypatch
+):
+    def await_time():
+        moment = timezone.now()
+        until(lambda: log.row.confirmed_at > moment.timestamp())
+        return moment.isoformat()
+
+    def is_behind():
+        return log.row.confirmed_at < time.time() - 200
+
+    with log.recording():
+        log.take_base()
+        before = log.reach(put(keys, a="1"))
+        until(lambda: time.time() > log.window.ranges[0].since)
+        moment, read = await_time(), recording.database_now
+        with monkeypatch.context() as patch:
+            step = timedelta(minutes=5)
+            patch.setattr(recording, "database_now", lambda row: read(row) - step)
+            until(is_behind)
+            keys.delete_all()
+            log.reach(before + 1)
+        until(lambda: not is_behind())
+        last = log.reach(put(keys, b="1"))
+        times = {moment: before, await_time(): last}
+    for at, revision in times.items():
+        assert preview_past_snapshot(ACTOR, "prod", at=at).revision == revision
+    assert set(log.gaps) == {"clock"}
+    assert log.write(revision=before + 1).revision == before + 1
 
 
 def test_a_deleted_cluster_keeps_its_own_window_and_a_shorter_one_is_reported(
