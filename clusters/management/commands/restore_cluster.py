@@ -46,9 +46,7 @@ from clusters.queries.texts import translate
 class Command(OperationStartCommand):
     """Requires either --as or --in-place, so that neither happens by mistake."""
 
-    help = gettext_noop(
-        "Restore a snapshot or a past time, as a new cluster or in place."
-    )
+    help = gettext_noop("Restore a snapshot or a time, as a new cluster or in place.")
     examples = (
         "shop --at latest --as shop2 --wait",
         "shop --at '10m ago' --in-place --dry-run",
