@@ -1,11 +1,9 @@
 """Set maintenance windows and automatic defragmentation, and start what is due."""
 
 import logging
-import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import time
-from zoneinfo import available_timezones
 
 from django.db import transaction
 from django.utils import timezone
@@ -16,33 +14,17 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.members.changes import change_members
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, get_active_operation
-from clusters.core.errors import PanelError, field_error
-from clusters.core.quantities import parse_size
-from clusters.core.text import say
+from clusters.core.errors import PanelError
+from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow, Operation
 from clusters.models.external_rules import require_permitted
-from clusters.models.maintenance import DAYS
+from clusters.models.maintenance import get_zone_names
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.models.panel_state import may_make_changes
 from clusters.queries import maintenance
 from clusters.queries.members.change_requests import ChangeRequest
 
 log = logging.getLogger(__name__)
-
-MAX_PERCENT = 95
-_MAX_BYTES = 2**50
-_TIME = re.compile(
-    r"\s*([01]?[0-9]|2[0-3]|24(?!:?[0-9]?[1-9]))(?::([0-5][0-9]))?(?::00)?\s*"
-)
-_DAY_NAMES = (
-    "monday",
-    "tuesday",
-    "wednesday",
-    "thursday",
-    "friday",
-    "saturday",
-    "sunday",
-)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -76,49 +58,17 @@ def _save_window(
     if wanted is None:
         rows.delete()
     else:
+        window = parse_window(**asdict(wanted), zones=get_zone_names())
         values = {
-            "days": _parse_days(wanted.days),
-            "start": _parse_time(wanted.start, "start"),
-            "end": _parse_time(wanted.end, "end"),
-            "time_zone": _parse_zone(wanted.time_zone),
+            "days": list(window.days),
+            "start": time.fromisoformat(window.start),
+            "end": time.fromisoformat(window.end),
+            "time_zone": window.time_zone,
         }
         is_default = None if cluster else True
         row, _ = rows.update_or_create(values, cluster=cluster, is_default=is_default)
         new = str(row)
     record(actor, cluster=cluster, old={"window": old}, new={"window": new})
-
-
-def _parse_days(texts: Sequence[str]) -> list[str]:
-    """Accept `sat`, `Saturday` and ranges such as `fri-mon`."""
-    chosen: set[int] = set()
-    for word in filter(None, re.split(r"[,\s]+", ",".join(texts).lower())):
-        first, _, last = word.partition("-")
-        start, end = _parse_day(first), _parse_day(last or first)
-        chosen |= {
-            (start + n) % len(DAYS) for n in range((end - start) % len(DAYS) + 1)
-        }
-    return [DAYS[number] for number in sorted(chosen)] or list(DAYS)
-
-
-def _parse_day(word: str) -> int:
-    for number, name in enumerate(_DAY_NAMES):
-        if name.startswith(word) and word.startswith(name[:2]):
-            return number
-    raise field_error("days", "invalid", say("Use days such as sat, sun or mon-fri."))
-
-
-def _parse_time(text: str, field: str) -> time:
-    if not (found := _TIME.fullmatch(text)):
-        raise field_error(field, "invalid", say("Use a time such as 02:00 or 22:30."))
-    return time(int(found[1]) % 24, int(found[2] or 0))
-
-
-def _parse_zone(text: str) -> str:
-    zones = {name.lower(): name for name in available_timezones() - {"localtime"}}
-    if not (zone := zones.get(text.strip().lower().replace(" ", "_") or "utc")):
-        message = say("Use a time zone such as UTC, Europe/Berlin or Asia/Shanghai.")
-        raise field_error("time_zone", "invalid", message)
-    return zone
 
 
 @action("cluster.auto_defragment", Policy.CHANGE_CLUSTER, cluster="name")
@@ -127,7 +77,7 @@ def set_auto_defragmentation(
     name: str,
     *,
     enabled: bool,
-    percent: int | None = None,
+    percent: int | str | None = None,
     min_size: str = "",
     accept: Sequence[str] = (),
 ) -> None:
@@ -141,14 +91,8 @@ def set_auto_defragmentation(
         return
     require_permitted(name, OperationKind.DEFRAGMENT)
     rule = rows.first() or AutoDefragmentation(cluster=cluster)
-    rule.percent = rule.percent if percent is None else percent
-    size = parse_size(min_size) if min_size else rule.min_bytes
-    if not 1 <= rule.percent <= MAX_PERCENT:
-        text = say("Use a number from {low} to {high}.", low=1, high=MAX_PERCENT)
-        raise field_error("percent", "out_of_range", text)
-    if size is None or size > _MAX_BYTES:
-        raise field_error("min_size", "invalid", say("Use a size such as 100MB."))
-    rule.min_bytes = size
+    rule.percent = rule.percent if percent is None else parse_percent(percent)
+    rule.min_bytes = parse_min_size(min_size) if min_size else rule.min_bytes
     if not rule.accepts_unknown_disk and (
         warnings := maintenance.disk_warnings(cluster)
     ):

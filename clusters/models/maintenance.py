@@ -1,17 +1,26 @@
 """When automatic maintenance may start, and when a cluster is defragmented."""
 
 import uuid
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, tzinfo
+from datetime import timezone as fixed_zone
+from functools import cache
 from typing import ClassVar, Self
-from zoneinfo import ZoneInfo
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from django.db import models
 from django.db.models import Q
 from django.utils import timezone
 
+from clusters.core.maintenance import DAYS, parse_offset
 from clusters.models.cluster import Cluster
 
-DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+# When a window opens whose time zone is unknown. It can be shown in every zone.
+NEVER = datetime(9999, 1, 1, tzinfo=UTC)
+
+
+@cache
+def get_zone_names() -> frozenset[str]:
+    return frozenset(available_timezones() - {"localtime"})
 
 
 class MaintenanceWindow(models.Model):
@@ -50,9 +59,19 @@ class MaintenanceWindow(models.Model):
         opens_at = window.find_next(now)[0] if window else now
         return opens_at if opens_at > now else None
 
+    def find_zone(self) -> tzinfo | None:
+        """Return None if this machine lacks the zone, as after an upgrade."""
+        if (minutes := parse_offset(self.time_zone)) is not None:
+            return fixed_zone(timedelta(minutes=minutes))
+        try:
+            return ZoneInfo(self.time_zone)
+        except (ZoneInfoNotFoundError, ValueError, OSError):
+            return None
+
     def find_next(self, now: datetime) -> tuple[datetime, datetime]:
         """Return the start and end of the opening that includes `now`, or is next."""
-        zone = ZoneInfo(self.time_zone)
+        if (zone := self.find_zone()) is None:
+            return NEVER, NEVER
         day = now.astimezone(zone).date() - timedelta(days=1)
         while True:
             start = datetime.combine(day, self.start, zone)

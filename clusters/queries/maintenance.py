@@ -11,9 +11,9 @@ from django.utils.dates import WEEKDAYS_ABBR
 from clusters.core.errors import Problem
 from clusters.core.etcd.defragmentation import DISK_FACTOR, describe_risk
 from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.maintenance import DAYS
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow
-from clusters.models.maintenance import DAYS
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates

@@ -10,8 +10,8 @@ from django.views.decorators.http import require_http_methods
 
 from clusters.actions import automatic_maintenance as maintenance
 from clusters.core.errors import SpecError
-from clusters.core.quantities import format_size, parse_integer
-from clusters.models.maintenance import DAYS
+from clusters.core.maintenance import DAYS
+from clusters.core.quantities import format_size
 from clusters.queries import maintenance as queries
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -51,13 +51,12 @@ def auto_defragment(request: HttpRequest, name: str) -> HttpResponse:
     context = {"form": form, "enabled": found.enabled}
     if request.method != "POST":
         return _render(request, "defragment", name, context)
-    percent = text_param(data, "percent").rstrip("% ")
     try:
         maintenance.set_auto_defragmentation(
             get_actor(request),
             name,
             enabled="off" not in data,
-            percent=(parse_integer(percent) or 0) if percent else None,
+            percent=text_param(data, "percent") or None,
             min_size=text_param(data, "min_size"),
             accept=data.getlist("accept"),
         )

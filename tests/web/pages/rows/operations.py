@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from clusters import actions
 from clusters.actions.rollouts import requests
+from clusters.core.maintenance import DAYS
 from clusters.core.plan import StepKind
 from clusters.core.request import ClusterRequest
 from clusters.engine.health import full_check
@@ -19,7 +20,6 @@ from clusters.models import (
     Operation,
     Rollout,
 )
-from clusters.models.maintenance import DAYS
 from clusters.queries import ChangeRequest
 from tests import builders
 from tests.web.pages.rows.clusters import NO_ENGINE, observe, store_cluster
