@@ -2,8 +2,10 @@
 
 import math
 import statistics
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import groupby
 
 from clusters.core.backups.change_log import (
     BUCKET_SECONDS,
@@ -70,13 +72,18 @@ class Bar:
         return to_datetime(self.since)
 
     @property
-    def previous(self) -> datetime:
-        """Return the start of the previous bar, in which a mass delete may begin."""
-        return to_datetime(2 * self.since - self.until)
-
-    @property
     def end(self) -> datetime:
         return to_datetime(self.until)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MassDelete:
+    """Adjacent bars with unusually many deletes, which may begin at `previous`."""
+
+    previous: datetime
+    start: datetime
+    end: datetime
+    deletes: int
 
 
 def to_datetime(timestamp: float) -> datetime:
@@ -135,7 +142,28 @@ def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
         ):
             bar = bars[(at - start) // width]
             bar.puts, bar.deletes = bar.puts + puts, bar.deletes + deletes
-    usual = statistics.median_low([0, *(bar.deletes for bar in bars)])
+    usual = _usual_deletes(bars)
     for bar in bars:
         bar.is_mass_delete = bar.deletes >= max(MASS_DELETES, _MASS_FACTOR * usual)
     return bars
+
+
+def find_mass_deletes(bars: Sequence[Bar]) -> list[MassDelete]:
+    """Return them, the largest first. One that spans several bars counts once."""
+    usual = _usual_deletes(bars)
+    runs = (list(run) for _, run in groupby(bars, lambda bar: bar.deletes > usual))
+    found = (
+        MassDelete(
+            previous=to_datetime(2 * run[0].since - run[0].until),
+            start=run[0].start,
+            end=run[-1].end,
+            deletes=sum(bar.deletes for bar in run),
+        )
+        for run in runs
+        if any(bar.is_mass_delete for bar in run)
+    )
+    return sorted(found, key=lambda one: -one.deletes)
+
+
+def _usual_deletes(bars: Sequence[Bar]) -> int:
+    return statistics.median_low([0, *(bar.deletes for bar in bars)])

@@ -19,8 +19,9 @@ from clusters.core.keyspace.parameters import parse_prefix
 from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import (
     MASS_DELETES,
-    Bar,
+    MassDelete,
     change_timeline,
+    find_mass_deletes,
     restore_window,
     to_datetime,
 )
@@ -77,21 +78,16 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
             for x, at in places
             if 0 <= x <= len(bars)
         ],
-        "mass_deletes": _find_mass_deletes(bars),
+        "mass_deletes": find_mass_deletes(bars)[:3],
     }
 
 
-def recent_mass_deletes(cluster_uuid: str) -> list[Bar]:
+def recent_mass_deletes(cluster_uuid: str) -> list[MassDelete]:
     """Return the largest mass delete of the last hour, if there was one."""
     now = timezone.now().timestamp()
-    return _find_mass_deletes(
-        change_timeline(cluster_uuid, now - _RECENT_SECONDS, now)
-    )[:1]
-
-
-def _find_mass_deletes(bars: list[Bar]) -> list[Bar]:
-    largest = sorted(bars, key=lambda bar: -bar.deletes)[:3]
-    return [bar for bar in largest if bar.is_mass_delete]
+    return find_mass_deletes(change_timeline(cluster_uuid, now - _RECENT_SECONDS, now))[
+        :1
+    ]
 
 
 @never_cache
