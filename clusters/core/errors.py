@@ -59,6 +59,10 @@ def field_problem(field: str, code: str, text: Text) -> Problem:
     return Problem(field=field, code=code, text=text)
 
 
+def advisory_problem(field: str, code: str, text: Text) -> Problem:
+    return Problem(field=field, code=code, text=text, can_accept=True, is_advisory=True)
+
+
 def field_error(field: str, code: str, text: Text) -> SpecError:
     """Return the error for a request with one problem."""
     return SpecError([field_problem(field, code, text)])

@@ -50,6 +50,8 @@ class SnapshotSchedule(models.Model):
         default=DEFAULT_UPLOAD_SECONDS,
         db_default=DEFAULT_UPLOAD_SECONDS,
     )
+    # After a change that keeps less of the change log, none expires before this time.
+    keeps_log_until = models.FloatField(default=0, db_default=0, editable=False)
     # When a user last saved it, in seconds since 1970. The snapshot folder records it
     # too, which reveals a database that was restored from an older backup.
     version = models.FloatField(default=0, editable=False)

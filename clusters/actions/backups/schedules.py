@@ -11,8 +11,13 @@ from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import Actor
+from clusters.core.backups.change_log import GRACE_SECONDS
 from clusters.models import ChangeRecorder, SnapshotSchedule
-from clusters.queries.backups.schedules import preview_schedule
+from clusters.queries.backups.schedules import (
+    keeps_less_log,
+    preview_schedule,
+    snapshot_schedule,
+)
 
 
 @atomic_action("snapshot.change_schedule", Policy.CHANGE_CLUSTER, subjects.schedule)
@@ -31,12 +36,14 @@ def change_schedule(
     cluster = find_cluster(name)
     found = preview_schedule(name, changes)
     require_accepted(actor, found.problems, accept)
-    rows = SnapshotSchedule.objects
+    rows, now = SnapshotSchedule.objects, timezone.now().timestamp()
     if found.hours is None:
         rows.filter(cluster=cluster).delete()
         return
     rule = {"hourly": found.hourly, "daily": found.daily, "weekly": found.weekly}
-    saved = {"version": timezone.now().timestamp(), "is_stale": False}
+    saved = {"version": now, "is_stale": False}
+    if keeps_less_log(snapshot_schedule(name), found):
+        saved["keeps_log_until"] = now + GRACE_SECONDS
     log = {
         "continuous": found.continuous,
         "window_hours": found.window_hours,

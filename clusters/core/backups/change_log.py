@@ -14,6 +14,8 @@ from clusters.core.text import Text, say
 # Within a cluster's snapshot folder, also at a destination.
 SEGMENT_FOLDER = "changes"
 DEFAULT_WINDOW_HOURS = 24
+# How long the log stays whole after a change of the schedule that keeps less of it
+GRACE_SECONDS = 24 * 3600
 # etcd rereads a watch's backlog under a lock, which delays the cluster's clients.
 MAX_BACKLOG = 5000
 # The segments of one such period are merged into one file.

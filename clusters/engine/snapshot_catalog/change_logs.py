@@ -9,7 +9,7 @@ from django.db.models import Q, QuerySet, Sum
 from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
-from clusters.core.backups.change_log import SEGMENT_FOLDER
+from clusters.core.backups.change_log import GRACE_SECONDS, SEGMENT_FOLDER
 from clusters.core.backups.choice import list_newest
 from clusters.core.backups.restore_window import select_before
 from clusters.core.clock import MAX_SKEW, find_latest_times
@@ -105,6 +105,9 @@ class LogRetention:
             row = by_cluster.get(cluster)
             hours = row.window_hours if row else ChangeSegment.get_kept_window(cluster)
             now = timezone.now().timestamp()
+            # A time further ahead is from a wrong clock.
+            if row and 0 < row.keeps_log_until - now <= GRACE_SECONDS + MAX_SKEW:
+                continue
             cutoff, rows = now - hours * _HOUR, self._own.filter(cluster_uuid=cluster)
             times = find_latest_times([base.at for base in bases], now)
             has_ended = not (row and row.continuous) and cluster in self._deletable

@@ -14,8 +14,8 @@ from clusters.core.backups.change_log import (
 )
 from clusters.core.backups.retention import RetentionRule, select_expired
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem
-from clusters.core.text import say, say_count
+from clusters.core.errors import Problem, advisory_problem
+from clusters.core.text import Text, say, say_count
 from clusters.models import Place, Snapshot, SnapshotSchedule
 from clusters.models.change_log import load_window
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
@@ -26,6 +26,17 @@ MAX_INTERVAL_HOURS = 720
 MAX_RETAINED = 1000
 # The number of snapshots named in a message; the page lists them all.
 _MAX_NAMED = 3
+LESS_PROTECTION = "less_protection"
+_REDUCTIONS = {
+    "hours": say("A snapshot is taken every {new} h instead of every {old} h."),
+    "hourly": say("Fewer hourly snapshots are kept: {new} instead of {old}."),
+    "daily": say("Fewer daily snapshots are kept: {new} instead of {old}."),
+    "weekly": say("Fewer weekly snapshots are kept: {new} instead of {old}."),
+    "window_hours": say("Changes are kept for {new} h instead of {old} h."),
+    "upload_seconds": say(
+        "Changes are uploaded every {new} s instead of every {old} s."
+    ),
+}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -74,35 +85,66 @@ def snapshot_schedule(name: str) -> ScheduleView:
 
 def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
     """Return the schedule with `changes` applied, without saving it."""
-    found = _with_changes(snapshot_schedule(name), changes)
-    if found.problems or found.hours is None:
-        return found
-    rule = RetentionRule(hourly=found.hourly, daily=found.daily, weekly=found.weekly)
-    going = _snapshots_to_delete(name, rule)
-    problems = (*_deletion_warnings(going), *_window_warnings(name, found.window_hours))
-    return replace(found, going=going, problems=problems)
+    before = snapshot_schedule(name)
+    after = _with_changes(before, changes)
+    if after.problems:
+        return after
+    rule = RetentionRule(hourly=after.hourly, daily=after.daily, weekly=after.weekly)
+    going = _snapshots_to_delete(name, rule) if after.hours else ()
+    problems = (
+        *_deletion_warnings(going),
+        *(
+            advisory_problem(field_name, LESS_PROTECTION, text)
+            for field_name, text in _find_reductions(before, after)
+        ),
+        *(_window_warnings(name, after) if keeps_less_log(before, after) else ()),
+    )
+    return replace(after, going=going, problems=problems)
 
 
-def _window_warnings(name: str, hours: int) -> Iterator[Problem]:
-    """Warn if a shorter window leaves out times that can be restored now."""
-    if hours >= snapshot_schedule(name).window_hours:
+def keeps_less_log(before: ScheduleView, after: ScheduleView) -> bool:
+    """Return whether the log may expire sooner. Without a schedule, none of it does."""
+    return after.hours is not None and (
+        before.hours is None
+        or after.window_hours < before.window_hours
+        or after.continuous < before.continuous
+    )
+
+
+def _find_reductions(
+    before: ScheduleView, after: ScheduleView
+) -> Iterator[tuple[str, Text]]:
+    """Yield each field by which the change ends or shortens protection."""
+    if before.hours is None:
         return
-    start = timezone.now().timestamp() - hours * 3600
+    if before.continuous and not after.continuous:
+        yield (
+            "continuous",
+            say("Continuous backup ends. Later writes are not recorded."),
+        )
+    if after.hours is None:
+        yield "hours", say("Scheduled snapshots end. Existing ones are kept.")
+        return
+    is_recorded = before.continuous and after.continuous
+    for name, text in _REDUCTIONS.items():
+        old, new = getattr(before, name), getattr(after, name)
+        is_less = new > old if name in ("hours", "upload_seconds") else new < old
+        if is_less and (is_recorded or name not in ("window_hours", "upload_seconds")):
+            yield name, replace(text, params={"old": old, "new": new})
+
+
+def _window_warnings(name: str, after: ScheduleView) -> Iterator[Problem]:
+    """Warn if the window leaves out times that can be restored now."""
+    start = timezone.now().timestamp() - after.window_hours * 3600
     ranges = load_window(str(find_cluster(name).pk)).ranges
     if (first := min((one.since for one in ranges), default=start)) < start:
         text = say(
-            "The shorter window deletes recorded changes from {start} to {end} UTC.",
+            "Recorded changes from {start} to {end} UTC are outside the window, and "
+            "are deleted in 24 hours.",
             start=format_time(first),
             end=format_time(start),
         )
-        code = "window_shortened"
-        yield Problem(
-            field="window_hours",
-            code=code,
-            text=text,
-            can_accept=True,
-            is_advisory=True,
-        )
+        yield advisory_problem("window_hours", "window_shortened", text)
 
 
 def describe_uploads(schedule: ScheduleView) -> str:

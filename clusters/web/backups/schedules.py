@@ -37,7 +37,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
     found = queries.preview_schedule(name, changes)
     # If the form was edited again, the user has not seen what would now be deleted.
     is_confirmed = request.POST.get("seen") == _deletion_digest(found)
-    accept = ("snapshots_go", "window_shortened") if is_confirmed else ()
+    accept = [one.code for one in found.problems if is_confirmed]
     try:
         actions.change_schedule(get_actor(request), name, changes, accept=accept)
     except SpecError as error:
@@ -70,15 +70,15 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
 
 
 def _deletion_digest(found: queries.ScheduleView) -> str:
-    """Return a hash of the snapshots and changes that would be deleted."""
-    ids = ",".join(row.id for row in found.going)
-    ids += f"/{found.window_hours}" if _describe_shortening(found) else ""
-    return hashlib.sha256(ids.encode()).hexdigest()[:16] if ids else ""
-
-
-def _describe_shortening(found: queries.ScheduleView) -> str:
-    warnings = (one for one in found.problems if one.is_advisory)
-    return " ".join(translate(one.text) for one in warnings)
+    """Return a hash of the snapshots that would be deleted, and of what is reduced."""
+    ids = [row.id for row in found.going]
+    # The text of window_shortened changes with the time.
+    ids += [
+        f"{one.code} {one.field} {getattr(found, one.field)}"
+        for one in found.problems
+        if one.is_advisory
+    ]
+    return hashlib.sha256(",".join(ids).encode()).hexdigest()[:16] if ids else ""
 
 
 def _render_form(
@@ -99,7 +99,7 @@ def _render_form(
             for n in _RETENTION_FIELDS
         ],
         "seen": _deletion_digest(found),
-        "shortened": _describe_shortening(found),
+        "warnings": [translate(one.text) for one in found.problems if one.is_advisory],
         "errors": errors,
         "window": request.POST.get("window_hours", found.window_hours),
         "upload": request.POST.get("upload_seconds", found.upload_seconds),

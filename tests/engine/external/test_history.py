@@ -244,13 +244,32 @@ def test_a_deleted_cluster_keeps_its_own_window_and_a_shorter_one_is_reported(
         log.reach(put(keys, a="1"))
     later = timezone.now() + timedelta(hours=30)
     monkeypatch.setattr(timezone, "now", lambda: later)
-    (warning,) = queries.preview_schedule("prod", {"window_hours": 24}).problems
-    assert (warning.code, warning.is_advisory) == ("window_shortened", True)
+    warnings = queries.preview_schedule("prod", {"window_hours": 24}).problems
+    codes = [each.code for each in warnings if each.is_advisory]
+    assert codes == ["less_protection", "window_shortened"]
     ChangeSegment.keep_window(SnapshotSchedule.objects.get())
     log.cluster.delete()
     monkeypatch.setattr(logs.retention, "get_capped_clusters", lambda: {log.uuid})
     log.catalog.maintain()
     assert log.window.ranges
+
+
+def test_changes_that_a_new_schedule_drops_are_kept_for_one_more_day(
+    log, keys, monkeypatch
+):
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+    now = timezone.now()
+
+    def is_kept_after(hours):
+        monkeypatch.setattr(timezone, "now", lambda: now + timedelta(hours=hours))
+        log.catalog.maintain()
+        return bool(log.window.ranges)
+
+    assert is_kept_after(3)
+    actions.change_schedule(ACTOR, "prod", {"window_hours": 1, "continuous": False})
+    assert [is_kept_after(hours) for hours in (4, 26, 28)] == [True, True, False]
 
 
 def test_latest_waits_for_a_listing_and_warns_about_a_silent_destination(
