@@ -102,6 +102,16 @@ def assert_snapshot_and_check(panel, name):
     assert panel.get(f"/clusters/{name}/keys/")["results"] == []
 
 
+def assert_apply_and_import(panel, name):
+    """A worker advances the rollout, and reads the file that a web server staged."""
+    file = {"clusters": [{"name": name, "snapshots": {"daily": 9}}]}
+    rollout = panel.ask("POST", "/apply/", file)[1]["rollout"]
+    until(lambda: panel.get(f"/rollouts/{rollout}/")["state"] == "succeeded")
+    assert panel.ask("POST", "/apply/", file)[1]["unchanged"] == 1
+    panel.succeeded(panel.submit(f"/clusters/{name}/keys/import/", {"color": "#f00"}))
+    assert len(panel.get(f"/clusters/{name}/keys/")["results"]) == 1
+
+
 def test_the_stack_serves_tls_and_runs_a_cluster(
     compose, shell, cluster_name, tmp_path
 ):
@@ -144,6 +154,7 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     shell(f"docker compose stop; docker rm {first}; docker compose up --detach --wait")
     shell(f"docker stop {second}")
     assert_snapshot_and_check(panel, cluster_name)
+    assert_apply_and_import(panel, cluster_name)
 
     # A stopped worker cannot start if it is still connected to a removed network.
     panel.succeeded(panel.delete(cluster_name))

@@ -18,6 +18,7 @@ from tests.sequences.steps import (
     members,
     recoveries,
     restores,
+    rollouts,
     space,
     tls,
 )
@@ -314,6 +315,16 @@ STEP_DEFINITIONS = (
         weight=0,
         interruptions=WORKER,
         is_fault=True,
+    ),
+    StepDefinition(
+        keys.import_keys, "import_keys", HEALTHY, weight=0, interruptions=WORKER
+    ),
+    StepDefinition(rollouts.apply, "configure", HEALTHY, weight=0),
+    StepDefinition(
+        rollouts.rollout,
+        "upgrade",
+        (*HEALTHY, lambda w: members.adjacent_release(w, +1)),
+        weight=0,
     ),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )

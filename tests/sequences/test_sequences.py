@@ -15,9 +15,9 @@ RUNS = {
     "TLS and authentication": Run(
         host="processes",
         tls=True,
-        sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
+        sequence="snapshot revoke replace:2 rollout resize:5 prove:1 restore:1 "
         "restore-keys rewind+kill-worker@0 recover:running roll-forward connect "
-        "rename-keys freeze:1",
+        "rename-keys import-keys freeze:1",
     ),
     "recovery and a full quota": Run(
         host="processes",
@@ -39,7 +39,7 @@ RUNS = {
         host="packaged",
         sequence="snapshot delete-keys snapshot restore:1 undo recover:running "
         "edit-key delete-prefix restore-keys+kill-worker@0 "
-        "rename-keys+kill-worker@0 delete",
+        "rename-keys+kill-worker@0 apply delete",
     ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),

@@ -1,4 +1,4 @@
-"""Steps that edit, delete, rename and restore keys through the panel."""
+"""Steps that edit, delete, import, rename and restore keys through the panel."""
 
 from typing import Any
 from urllib.parse import urlencode
@@ -47,6 +47,17 @@ def rename_keys(world: World, _: str) -> None:
     world.change("keys/copy/", {**body, "revision": seen})
     kept = {"old/b": "value-b", "new/b": "theirs"}
     _require_values(world, prefix, {"new/a": "value-a", "new/c": "value-c", **kept})
+
+
+def import_keys(world: World, _: str) -> None:
+    """Import a map of keys; one that was written since the preview must be kept."""
+    prefix, path = _prefix(world), world.path("keys/import/")
+    values = {"a": "#ff0000", "b": "null", "c": "上海"}
+    file = {prefix + name: value for name, value in values.items()}
+    seen = _send(world, "POST", f"{path}?dry_run=true", file)["revision"]
+    _put(world, f"{prefix}b", "theirs", 0)
+    world.change(f"keys/import/?revision={seen}", file)
+    _require_values(world, prefix, values | {"b": "theirs"})
 
 
 def restore_keys(world: World, _: str) -> None:
