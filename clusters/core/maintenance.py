@@ -18,6 +18,7 @@ _DAY_NAMES = (
     "sunday",
 )
 DAYS = tuple(name[:3] for name in _DAY_NAMES)
+DEFAULT_PERCENT, DEFAULT_MIN_BYTES = 45, 100 * 1024**2
 MAX_PERCENT = 95
 _MAX_BYTES = 2**50
 _MAX_OFFSET_MINUTES = 14 * 60

@@ -18,6 +18,8 @@ DAY = 24 * HOUR
 
 _NUMBER = r"[0-9]{1,15}(?:\.[0-9]{1,9})?"
 _INTEGER = re.compile(r"([+-]?\d(?:_?\d){0,63})(?:\.0*)?")
+# As Go templates, and so Helm, print numbers from a million up
+_SCIENTIFIC = re.compile(r"[1-9](?:\.[0-9]{1,16})?e\+[01][0-9]")
 _SIZE = re.compile(rf"({_NUMBER}) ?([kmgt]?)i?(?:b|bytes?)?")
 _SIZE_UNITS = {"": 1, "k": 1024, "m": 1024**2, "g": 1024**3, "t": 1024**4}
 _DURATION_PART = re.compile(rf"({_NUMBER}) ?([a-zA-Z]+) ?")
@@ -41,12 +43,16 @@ def normalize(text: str) -> str:
 
 def parse_integer(text: str) -> int | None:
     """Parse a decimal integer. A leading zero does not make it octal."""
+    if _SCIENTIFIC.fullmatch(text) and (number := Fraction(text)).denominator == 1:
+        return int(number)
     found = _INTEGER.fullmatch(text.strip())
     return int(found[1]) if found else None
 
 
 def parse_size(text: str) -> int | None:
     """Parse a size into bytes. As in Docker, 8g, 8GB, 8Gi and 8GiB are equal."""
+    if _SCIENTIFIC.fullmatch(text):
+        return parse_integer(text)
     found = _SIZE.fullmatch(normalize(text).lower())
     return int(Fraction(found[1]) * _SIZE_UNITS[found[2]]) if found else None
 

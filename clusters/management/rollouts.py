@@ -17,8 +17,14 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.dry_runs import dry_run_exit_code, problems_json
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.models.rollout import RolloutState
+from clusters.queries.advisory import report_advisory
 from clusters.queries.codes import translate_code
-from clusters.queries.rollouts.views import RolloutView, rollout_view
+from clusters.queries.rollouts.views import (
+    RolloutView,
+    merge_advisory,
+    merge_problems,
+    rollout_view,
+)
 from clusters.queries.texts import translate
 
 _POLL_SECONDS = 0.5
@@ -89,28 +95,34 @@ class RolloutCommand(PanelCommand):
             self.terminal.wait(_POLL_SECONDS)
         if args.json:
             self.print_json(asdict(found))
+        elif found.state == RolloutState.FAILED:
+            line = self.command_line("control_rollout", str(found.id), "continue")
+            self.print_line(_("Fix the cause, then continue with: %s") % line)
         if not args.wait or found.state == RolloutState.SUCCEEDED:
             return ExitCode.DONE
         return ExitCode.FAILED if found.is_over else ExitCode.TIMED_OUT
 
     def _print_plan(self, args: Namespace, plan: RolloutPlan) -> None:
+        problems = report_advisory(merge_advisory(plan.problems))
         if args.json:
-            problems = [
-                p | {"field": x.field}
-                for x in plan.problems
-                for p in problems_json([x])
+            rows = [
+                p | {"field": x.field} for x in problems for p in problems_json([x])
             ]
-            self.print_json(asdict(plan) | {"problems": problems})
+            self.print_json(asdict(plan) | {"problems": rows})
             return
         for cluster in plan.clusters:
             steps = (f"{n}. {c.title}" for n, c in enumerate(cluster.changes, 1))
-            self.print_line(cluster.name)
-            for line in (*cluster.differences, *steps, *cluster.notes):
+            starts = _("starts %s") % cluster.starts
+            self.print_line(
+                f"{cluster.name}: {starts}" if cluster.starts else cluster.name
+            )
+            for line in (*cluster.lines, *steps, *cluster.notes):
                 self.print_line(f"  {line}")
-        for each in plan.problems:
+        for each in (problem for problem in problems if not problem.can_accept):
             self.print_line(f"{each.field}: {translate(each.text)}")
-            if each.can_accept:
-                self.print_line("  " + _("To accept it: --accept %s") % each.code)
+        for each in merge_problems(p for p in problems if p.can_accept):
+            self.print_line(translate(each.text))
+            self.print_line("  " + _("To accept it: --accept %s") % each.code)
         counts = {"count": len(plan.clusters), "unchanged": plan.unchanged}
         self.print_line(
             _("Clusters that differ: %(count)s. Unchanged: %(unchanged)s.") % counts
@@ -122,6 +134,8 @@ class RolloutCommand(PanelCommand):
 
 def _progress_lines(found: RolloutView, *, with_queued: bool) -> Iterator[str]:
     for turn in found.clusters:
+        if with_queued and turn.starts:
+            yield f"{turn.name}: " + _("starts %s") % turn.starts
         for change in turn.changes:
             if with_queued or change.state != RolloutState.QUEUED:
                 yield f"{turn.name}: {change.title}: {translate_code(change.state)}"

@@ -226,6 +226,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "writes_discarded": _("the later writes are discarded"),
     "other_history": _("the other history is not used"),
     "destination_not_listed": _("these destinations may have newer data"),
+    "less_protection": _("backups protect less"),
+    "no_auto_compaction": _("old revisions fill the database"),
     "window_shortened": _("these recorded changes are deleted"),
     "upgrade_with_auth": _("etcd does not support this upgrade"),
     "certificates_refused": _("these certificates are refused"),

@@ -1,4 +1,4 @@
-"""Upgrading the clusters that are selected in the list."""
+"""The pages that upgrade several clusters and that apply a file."""
 
 from playwright.sync_api import expect
 
@@ -13,9 +13,25 @@ def test_enter_previews_the_chosen_order_and_starts_nothing(tab):
     for name in ("billing", "staging"):
         page.get_by_label(f"Select {name} for an upgrade").check()
     page.get_by_role("button", name="Upgrade…").click()
+    names = page.locator("#rollout-plan tbody th")
     page.get_by_label("First cluster").select_option("staging")
-    page.get_by_label("Version", exact=True).fill("3.6")
-    page.get_by_label("Version", exact=True).press("Enter")
-    page.wait_for_url("**version=3.6**")
-    expect(page.locator("#upgrade-plan dt")).to_have_text(["staging", "billing"])
+    expect(names).to_have_text(["staging", "billing"])
+    page.get_by_label("Version", exact=True).select_option("3.6")
+    page.get_by_label("How long each cluster").press("Enter")
+    expect(page.locator("#rollout-plan")).not_to_contain_text("Upgrade to 3.7")
+    page.get_by_role("button", name="Select all or none").click()
+    expect(names).to_have_count(0)
     assert not Rollout.objects.exists()
+
+
+def test_a_chosen_file_is_shown_planned_and_started(tab):
+    builders.cluster_row("shop")
+    page = tab.open("/rollouts/apply/")
+    text = "clusters:\n- {name: shop, snapshots: {hours: 5}}\n"
+    file = {"name": "a.yaml", "mimeType": "text/yaml", "buffer": text.encode("utf-16")}
+    page.get_by_label("A YAML or JSON file").set_input_files(file)
+    expect(page.get_by_label("Definitions")).to_have_value(text)
+    page.get_by_label("Definitions").fill(text.replace("5", "6"))
+    expect(page.locator("#rollout-plan")).to_contain_text("snapshots.hours: null → 6")
+    page.get_by_role("button", name="Start this plan").click()
+    expect(page.locator("#rollout")).to_contain_text("Change the snapshot schedule")

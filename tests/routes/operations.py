@@ -36,6 +36,10 @@ row("rollouts/", get(VIEWER))
 row("rollouts/upgrade/",
     form(OPERATOR, "rollout.upgrade", query="?cluster=a", prepare=given.formed,
         fills_form=False))
+row("rollouts/apply/",
+    form(OPERATOR, "rollout.apply",
+        {"definitions": "clusters: [{name: a, snapshots: {daily: 9}}]"},
+        prepare=given.formed, fills_form=False))
 row("rollouts/<uuid:rollout_id>/", get(VIEWER),
     post(OPERATOR, "rollout.pause", prepare=given.rollout))
 row("operations/", get(VIEWER))

@@ -2,7 +2,7 @@
 
 import uuid
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 
 from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
@@ -11,6 +11,7 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.lookup import require_current_definition
 from clusters.actions.policy import Policy, action
+from clusters.actions.rollouts.continuation import continue_rollout
 from clusters.actions.submission import (
     AccessLevel,
     Actor,
@@ -28,33 +29,32 @@ from clusters.core.etcd.releases import NEWEST
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.rollouts.fields import MAX_CLUSTERS
 from clusters.core.rollouts.file import Definition, read_definitions
-from clusters.core.text import say
-from clusters.models import Cluster, MaintenanceWindow, Rollout, RolloutTurn
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Rollout, RolloutTurn
+from clusters.models.maintenance import get_zone_names
 from clusters.models.operation import OperationKind
 from clusters.models.panel_state import require_active_panel
 from clusters.models.rollout import OPEN_STATES, RolloutState
-from clusters.queries.rollouts.plan import (
-    CHECK_HEALTH,
-    ClusterPlan,
-    describe_wait,
-    plan_definitions,
-)
+from clusters.queries.rollouts.changes import CheckHealth
+from clusters.queries.rollouts.plan import ClusterPlan, plan_definitions
 from clusters.queries.rollouts.views import (
     ClusterPlanView,
     collect_problems,
     describe_plans,
     find_rollout,
+    merge_advisory,
 )
 from clusters.queries.texts import translate
 
 OBSERVE_SECONDS = 300
 MAX_OBSERVE_SECONDS = 7 * 86_400
 # Each command's state, and the states from which it leads there
-COMMANDS = {
+_TRANSITIONS = {
     "pause": (RolloutState.PAUSED, (RolloutState.RUNNING,)),
     "resume": (RolloutState.RUNNING, (RolloutState.PAUSED,)),
     "cancel": (RolloutState.CANCELLED, (*OPEN_STATES, RolloutState.FAILED)),
 }
+COMMANDS = (*_TRANSITIONS, "continue", "skip")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -81,25 +81,29 @@ class RolloutPlan:
 
 
 def preview_apply(
-    actor: Actor, content: bytes, accept: Sequence[str] = ()
+    actor: Actor, content: bytes, accept: Sequence[str] = (), *, in_window: bool = False
 ) -> RolloutPlan:
     """Compare a file with the clusters. Viewers may, so that CI can check for drift."""
     authorize(actor, AccessLevel.VIEW)
-    return _describe(_plan(actor, read_definitions(content)), accept)
+    plans = _plan(actor, read_definitions(content, get_zone_names()))
+    return _preview(plans, accept, in_window=in_window)
 
 
 @action("rollout.apply", Policy.CHANGE_FILTERED)
-def apply_file(actor: Actor, content: bytes, accept: Sequence[str] = ()) -> RolloutPlan:
+def apply_file(
+    actor: Actor, content: bytes, accept: Sequence[str] = (), *, in_window: bool = False
+) -> RolloutPlan:
     """Start the changes that a file calls for, if any; all are validated first."""
-    plans = _plan(actor, read_definitions(content))
-    return _start(actor, Rollout(kind=Rollout.APPLY), plans, accept)
+    plans = _plan(actor, read_definitions(content, get_zone_names()))
+    rollout = Rollout(kind=Rollout.APPLY, in_window=in_window)
+    return _start(actor, rollout, plans, accept)
 
 
 def preview_upgrades(
     actor: Actor, request: UpgradeRequest, accept: Sequence[str] = ()
 ) -> RolloutPlan:
     authorize(actor, AccessLevel.VIEW)
-    return _describe(_plan_upgrades(actor, request), accept)
+    return _preview(_plan_upgrades(actor, request), accept, in_window=request.in_window)
 
 
 @action("rollout.upgrade", Policy.CHANGE_FILTERED)
@@ -120,24 +124,31 @@ def upgrade_clusters(
     Policy.CHANGE_FILTERED,
     target="rollout_id",
 )
-def control_rollout(actor: Actor, rollout_id: uuid.UUID, command: str) -> None:
-    """Pause, resume or cancel. A running operation continues in each case.
+def control_rollout(
+    actor: Actor, rollout_id: uuid.UUID, command: str, cluster: str = ""
+) -> None:
+    """Carry out one of COMMANDS. A running operation continues in each case.
 
-    Canceling a failed rollout ends its alert.
+    Canceling a failed rollout ends its alert. With `cluster`, it continues only if it
+    has stopped there.
     """
-    row, (state, sources) = find_rollout(rollout_id, actor.scope), COMMANDS[command]
+    row = find_rollout(rollout_id, actor.scope)
     with transaction.atomic():
-        if not Rollout.objects.filter(pk=row.pk, state__in=(state, *sources)).update(
-            state=state
-        ):
-            text = say("The rollout has already ended: {state}.", state=row.state)
-            raise ConflictError(text, code="rollout_over")
-        if state == RolloutState.CANCELLED:
-            row.turns.filter(state__in=OPEN_STATES).update(state=state)
-            Rollout.objects.filter(pk=row.pk, finished_at=None).update(
-                finished_at=Now(), message={}
-            )
+        if command in _TRANSITIONS:
+            _change_state(row, *_TRANSITIONS[command])
+        else:
+            continue_rollout(row, skips=command == "skip", cluster=cluster)
         record(actor, target=str(row.pk))
+
+
+def _change_state(row: Rollout, state: str, sources: Sequence[str]) -> None:
+    rows = Rollout.objects.filter(pk=row.pk)
+    if not rows.filter(state__in=(state, *sources)).update(state=state):
+        text = say("The rollout has already ended: {state}.", state=row.state)
+        raise ConflictError(text, code="rollout_over")
+    if state == RolloutState.CANCELLED:
+        row.turns.filter(state__in=OPEN_STATES).update(state=state)
+        rows.filter(finished_at=None).update(finished_at=Now(), message={})
 
 
 def _plan_upgrades(actor: Actor, request: UpgradeRequest) -> list[ClusterPlan]:
@@ -156,12 +167,7 @@ def _plan_upgrades(actor: Actor, request: UpgradeRequest) -> list[ClusterPlan]:
     for plan in plans:
         # A second request must not skip the cluster that stopped the first.
         if not plan.changes and last_states.get(plan.name) == RolloutState.FAILED:
-            plan.changes.append({"kind": CHECK_HEALTH})
-        elif plan.changes and plan.stored and request.in_window:
-            opens_at = MaintenanceWindow.find_next_opening(plan.stored.cluster.pk)
-            plan.notes += (
-                [translate(describe_wait(plan.name, opens_at))] if opens_at else []
-            )
+            plan.changes.append(CheckHealth())
     return plans
 
 
@@ -177,38 +183,44 @@ def _plan(
     plans = plan_definitions(definitions, creates=creates)
     for plan, cluster in ((p, p.stored.cluster) for p in plans if p.stored):
         try:
-            for kind in {c["kind"] for c in plan.changes} & {*OperationKind.values}:
+            for kind in {c.kind for c in plan.changes} & {*OperationKind.values}:
                 require_current_definition(cluster, kind)
         except PanelError as error:
             plan.problems.append(field_problem("name", error.code, error.text))
     return plans
 
 
-def _describe(
-    plans: Sequence[ClusterPlan],
-    accept: Sequence[str],
-    rollout: uuid.UUID | None = None,
+def _preview(
+    plans: Sequence[ClusterPlan], accept: Sequence[str], *, in_window: bool
 ) -> RolloutPlan:
-    clusters = describe_plans(plans)
-    problems = (
-        ()
-        if rollout
-        else unaccepted_problems(collect_problems(plans), accept, strict=True)
-    )
+    """Another rollout is only a note here, so that `--check` works while it runs."""
+    turns = RolloutTurn.objects.filter(state__in=OPEN_STATES)
+    busy = set(turns.values_list("cluster_name", flat=True))
+    for plan in (each for each in plans if each.name in busy):
+        plan.notes.append(translate(_describe_busy(plan.name)))
+    problems = unaccepted_problems(collect_problems(plans), accept, strict=True)
+    return replace(_describe(plans, in_window=in_window), problems=problems)
+
+
+def _describe(plans: Sequence[ClusterPlan], *, in_window: bool) -> RolloutPlan:
     unchanged = sum(not (p.changes or p.differences or p.problems) for p in plans)
-    return RolloutPlan(
-        clusters=clusters, unchanged=unchanged, problems=problems, rollout=rollout
-    )
+    clusters = describe_plans(plans, in_window=in_window)
+    return RolloutPlan(clusters=clusters, unchanged=unchanged)
+
+
+def _describe_busy(name: str) -> Text:
+    return say("{name} is part of another rollout.", name=name)
 
 
 def _start(
     actor: Actor, rollout: Rollout, plans: Sequence[ClusterPlan], accept: Sequence[str]
 ) -> RolloutPlan:
     _require_no_rollout(plans)
-    require_accepted(actor, collect_problems(plans), accept)
+    require_accepted(actor, merge_advisory(collect_problems(plans)), accept)
+    described = _describe(plans, in_window=rollout.in_window)
     if not (changing := [plan for plan in plans if plan.changes]):
         record(actor, new={"clusters": 0})
-        return _describe(plans, accept)
+        return described
     rollout.accept, rollout.epoch = list(accept), require_active_panel().epoch
     rollout.actor, rollout.actor_name, rollout.via = actor.user, actor.name, actor.via
     rollout.token_key = actor.token.token_key if actor.token else ""
@@ -218,7 +230,7 @@ def _start(
             cluster_name=plan.name,
             cluster_uuid=plan.stored.cluster.pk if plan.stored else None,
             expected=plan.stored.definition if plan.stored else {},
-            changes=plan.changes,
+            changes=[asdict(change) for change in plan.changes],
         )
         for plan in changing
     ]
@@ -234,14 +246,14 @@ def _start(
     except IntegrityError:
         _require_no_rollout(plans)
         raise
-    return _describe(plans, accept, rollout.pk)
+    return replace(described, rollout=rollout.pk)
 
 
 def _require_no_rollout(plans: Sequence[ClusterPlan]) -> None:
     turns = RolloutTurn.objects.filter(state__in=OPEN_STATES)
     if other := turns.filter(cluster_name__in=[plan.name for plan in plans]).first():
         raise ConflictError(
-            say("{name} is part of another rollout.", name=other.cluster_name),
+            _describe_busy(other.cluster_name),
             code="rollout_running",
             advice=say(
                 "Wait for it, or cancel it: etcdpanel show-rollout {id}",

@@ -12,31 +12,44 @@ from django.db.models import Q
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.actions.automatic_maintenance import set_auto_defragmentation
+from clusters.actions.automatic_maintenance import (
+    WindowRequest,
+    set_auto_defragmentation,
+    set_window,
+)
 from clusters.actions.backups.schedules import change_schedule
 from clusters.actions.health.automation import change_cluster
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.members.changes import change_members
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor, get_active_operation
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError, SpecError
-from clusters.core.health.status import ClusterState
-from clusters.core.rollouts.differences import is_spread
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import (
     ApiToken,
     Cluster,
     MaintenanceWindow,
+    Member,
     Operation,
     Rollout,
     RolloutTurn,
+    StateTransition,
 )
-from clusters.models.operation import OperationKind, OperationState, Via
+from clusters.models.operation import OperationState, Via
 from clusters.models.panel_state import get_panel_state
 from clusters.models.rollout import OPEN_STATES, RolloutState
 from clusters.queries.health.summaries import with_state
-from clusters.queries.rollouts import plan
-from clusters.queries.rollouts.definitions import load_definitions
+from clusters.queries.rollouts import changes
+from clusters.queries.rollouts.definitions import (
+    Stored,
+    find_unfinished,
+    load_definitions,
+)
+from clusters.queries.rollouts.plan import NOBODY_MOVES, SHRINKING, SHRINKS
+from clusters.queries.rollouts.starts import describe_wait
 
 logger = logging.getLogger(__name__)
 
@@ -75,7 +88,7 @@ def _take_step(pk: uuid.UUID) -> bool:
         if turn := rollout.turns.filter(state__in=OPEN_STATES).first():
             _advance(rollout, turn, state.epoch)
         else:
-            running.update(state=RolloutState.SUCCEEDED, message={}, finished_at=Now())
+            _finish(rollout)
     except _WaitError as wait:
         running.update(message=wait.why.as_json())
         return False
@@ -85,10 +98,8 @@ def _take_step(pk: uuid.UUID) -> bool:
 
 
 def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
-    if rollout.epoch != epoch:
-        _fail(rollout, turn, say("The panel was restored after this was requested."))
-        return
     try:
+        _require_epoch(rollout, epoch)
         _Turn(rollout, turn).advance()
     except PanelError as error:
         if error.code in _BUSY_CODES:
@@ -101,6 +112,40 @@ def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
         _fail(rollout, turn, say("An unexpected error occurred; see the panel's log."))
 
 
+def _finish(rollout: Rollout) -> None:
+    skipped = rollout.turns.filter(state=RolloutState.FAILED)
+    names = ", ".join(skipped.values_list("cluster_name", flat=True))
+    Rollout.objects.filter(pk=rollout.pk, state=RolloutState.RUNNING).update(
+        state=RolloutState.SUCCEEDED,
+        message=say("Skipped: {names}.", names=names).as_json() if names else {},
+        finished_at=Now(),
+    )
+
+
+def find_operation(rollout: Rollout, turn: RolloutTurn) -> Operation | None:
+    """Return the operation of the turn's current change, if it has started."""
+    return Operation.objects.filter(
+        actor_name=rollout.actor_name, idempotency_key=turn.get_key(turn.done)
+    ).first()
+
+
+def get_requester(row: Rollout, epoch: int, key: str = "") -> Actor:
+    """Return the actor of the rollout's changes; PanelError if it has none anymore."""
+    _require_epoch(row, epoch)
+    token = ApiToken.objects.filter(token_key=row.token_key, user=row.actor).first()
+    if row.token_key and token is None:
+        raise _stop_error(say("The API token that requested this was revoked."))
+    actor = Actor(user=row.actor, via=Via(row.via), key=key, token=token)
+    if actor.user is None and actor.name != row.actor_name:
+        raise _stop_error(say("The user who requested this has been deleted."))
+    return actor
+
+
+def _require_epoch(rollout: Rollout, epoch: int) -> None:
+    if rollout.epoch != epoch:
+        raise _stop_error(say("The panel was restored after this was requested."))
+
+
 def _stop_error(text: Text) -> PanelError:
     return PanelError(text, code="rollout_stopped")
 
@@ -109,12 +154,15 @@ def _stop_error(text: Text) -> PanelError:
 def _fail(rollout: Rollout, turn: RolloutTurn, why: Text) -> None:
     open_turns = rollout.turns.filter(state__in=OPEN_STATES)
     name = turn.cluster_name
-    text = say(
-        "Stopped at {name}. {why} Clusters after it that were left untouched: {count}.",
-        name=name,
-        why=why,
-        count=open_turns.exclude(cluster_name=name).count(),
-    )
+    text = say("Stopped at {name}. {why}", name=name, why=why)
+    if count := open_turns.exclude(cluster_name=name).count():
+        text = say(
+            "Stopped at {name}. {why} Clusters after it that were left untouched: "
+            "{count}.",
+            name=name,
+            why=why,
+            count=count,
+        )
     rows = Rollout.objects.filter(pk=rollout.pk, state__in=OPEN_STATES)
     if rows.update(
         state=RolloutState.FAILED, message=text.as_json(), finished_at=Now()
@@ -135,11 +183,9 @@ class _Turn:
             self._observe()
             self._save(state=RolloutState.SUCCEEDED)
             return
-        key = turn.get_key(turn.done)
-        started = Operation.objects.filter(
-            actor_name=self._rollout.actor_name, idempotency_key=key
+        operation = find_operation(self._rollout, turn) or self._start(
+            changes.load_change(turn.changes[turn.done])
         )
-        operation = started.first() or self._start(turn.changes[turn.done], key)
         if operation is not None:
             self._save(
                 cluster_uuid=operation.cluster_id or turn.cluster_uuid, since=None
@@ -149,55 +195,72 @@ class _Turn:
         expected = stored.definition if stored else {}
         self._save(done=turn.done + 1, since=None, expected=expected)
 
-    def _start(self, change: plan.Change, key: str) -> Operation | None:
-        actor, accept, name = self._get_actor(key), self._rollout.accept, self._name
-        self._prepare(change["kind"])
-        match change["kind"]:
-            case OperationKind.CREATE:
-                return create_cluster(
-                    actor, plan.to_create_request(change["request"], accept)
-                )
-            case plan.CHECK_HEALTH:
-                self._await_health()
-            case plan.SCHEDULE:
-                change_schedule(actor, name, change["values"], accept=accept)
-            case plan.AUTO_DEFRAGMENT:
-                set_auto_defragmentation(
-                    actor, name, enabled=change["enabled"], accept=accept
-                )
-            case plan.SERVER_NAMES:
-                change_cluster(actor, name, {"server_names": change["names"]})
-            case OperationKind.MOVE if is_spread(
-                load_definitions([name])[name].spec, change["hosts"]
-            ):
-                pass  # the resize before it was enough
-            case _:
+    def _start(self, change: changes.Change) -> Operation | None:
+        rollout, key = self._rollout, self._turn.get_key(self._turn.done)
+        actor = get_requester(rollout, rollout.epoch, key)
+        if not self._await_if_needed(change):
+            return None
+        match change:
+            case changes.Create():
+                return create_cluster(actor, change.to_request(rollout.accept))
+            case changes.MemberOperation():
                 return self._change_members(actor, change)
+            case changes.CheckHealth():
+                self._await_health()
+            case _:
+                self._change_setting(actor, change)
         return None
 
-    def _change_members(self, actor: Actor, change: plan.Change) -> Operation | None:
-        request, accept = plan.to_change_request(change), self._rollout.accept
+    def _change_setting(self, actor: Actor, change: changes.Setting) -> None:
+        name, accept = self._name, self._rollout.accept
+        match change:
+            case changes.Schedule():
+                change_schedule(actor, name, change.values, accept=accept)
+            case changes.AutoDefragment():
+                set_auto_defragmentation(
+                    actor,
+                    name,
+                    enabled=change.enabled,
+                    percent=change.percent,
+                    min_size="" if change.min_size is None else str(change.min_size),
+                    accept=accept,
+                )
+            case changes.Window():
+                window = WindowRequest(**change.values) if change.values else None
+                set_window(actor, name, window)
+            case changes.ServerNames():
+                change_cluster(actor, name, {"server_names": change.names})
+
+    def _change_members(
+        self, actor: Actor, change: changes.MemberOperation
+    ) -> Operation | None:
+        request, accept = change.to_request(), self._rollout.accept
         try:
             # Accepting breaks_quorum for the rollout is its confirmation.
             return change_members(
                 actor, self._name, request, accept=accept, confirm=self._name
             )
         except SpecError as error:
-            if all(each.code == plan.NOBODY_MOVES for each in error.problems):
+            if all(each.code == NOBODY_MOVES for each in error.problems):
                 return None
             raise
 
-    def _prepare(self, kind: str) -> None:
-        """Wait until the change may start, unless the cluster rules it out."""
-        turn = self._turn
-        if turn.cluster_uuid is not None:
-            self._require_unchanged(kind)
-            if self._rollout.in_window and (
-                opens_at := MaintenanceWindow.find_next_opening(turn.cluster_uuid)
-            ):
-                self._save(since=None)
-                raise _WaitError(plan.describe_wait(self._name, opens_at))
-            if kind in OperationKind.values:
+    def _await_if_needed(self, change: changes.Change) -> bool:
+        """Wait until the change may start; return False if nothing is left of it."""
+        if self._turn.cluster_uuid is not None:
+            stored = self._require_unchanged(change.kind)
+            # A user has completed the create that stopped the rollout.
+            if isinstance(change, changes.Create) and not find_unfinished([self._name]):
+                return False
+            if isinstance(change, changes.MemberOperation):
+                if change.is_in_effect(stored.spec):
+                    self._await_health()
+                    return False
+                # Someone may have enlarged the cluster before the rollout continued.
+                is_shrink = 0 < change.size < stored.spec.size
+                if is_shrink and SHRINKS not in self._rollout.accept:
+                    raise _stop_error(SHRINKING)
+                self._await_window(stored.cluster.pk)
                 self._await_health()
         # A user may have paused or canceled it while this waited for a health check.
         if not Rollout.objects.filter(
@@ -205,8 +268,16 @@ class _Turn:
         ).exists():
             raise _WaitError
         self._save(state=RolloutState.RUNNING)
+        return True
 
-    def _require_unchanged(self, kind: str) -> None:
+    def _await_window(self, cluster_uuid: uuid.UUID) -> None:
+        if self._rollout.in_window and (
+            opens_at := MaintenanceWindow.find_next_opening(cluster_uuid)
+        ):
+            self._save(since=None)
+            raise _WaitError(describe_wait(self._name, opens_at))
+
+    def _require_unchanged(self, kind: str) -> Stored:
         stored, turn = load_definitions([self._name]).get(self._name), self._turn
         if stored is None or stored.cluster.pk != turn.cluster_uuid:
             raise _stop_error(
@@ -221,17 +292,20 @@ class _Turn:
             **stored.definition,
             "snapshots": {n: schedule.get(n) for n in known},
         }
-        # Only a restore in place changes the token.
-        expected = {n: x for n, x in turn.expected.items() if n != "cluster_token"}
+        # Only a restore in place changes the token. A user may move the window that the
+        # rollout waits for; only a change that replaces a setting depends on it.
+        own = changes.SETTINGS_BY_KIND.get(kind, set())
+        ignored = {"cluster_token", WINDOW, THRESHOLDS} - own
+        expected = {n: x for n, x in turn.expected.items() if n not in ignored}
         changed = [n for n, x in expected.items() if current.get(n) != x]
         # A worker may have died between changing a setting and recording that.
-        own = ["snapshots" if kind == plan.SCHEDULE else kind]
-        if changed and (turn.state == RolloutState.QUEUED or changed != own):
+        if changed and (turn.state == RolloutState.QUEUED or not own >= set(changed)):
             text = say(
                 "Someone has changed it since the plan was made: {names}.",
                 names=", ".join(changed),
             )
             raise _stop_error(text)
+        return stored
 
     def _await(self, operation: Operation) -> None:
         title = operation.rules.title(self._name)
@@ -265,17 +339,22 @@ class _Turn:
         since = self._turn.since or timezone.now()
         self._save(since=since)
         if timezone.now() - since >= GRACE:
-            raise _stop_error(say("The cluster is not healthy."))
+            raise _stop_error(
+                join_sentences(
+                    say("The cluster is not healthy."), self._describe_members()
+                )
+            )
         raise _WaitError(say("Waiting for {name} to be healthy.", name=self._name))
 
     def _observe(self) -> None:
-        """Require the cluster to stay healthy before the next one begins."""
+        """Require the cluster to stay healthy; a single one need only become so."""
         rollout, turn = self._rollout, self._turn
-        if (
-            not rollout.observe_seconds
-            or not rollout.turns.filter(pk__gt=turn.pk).exists()
-        ):
+        if not rollout.observe_seconds:
             return
+        if rollout.turns.count() == 1:
+            self._await_health()
+            return
+        self._save(state=RolloutState.RUNNING)
         if turn.healthy_since is None:
             self._await_health()
             self._save(healthy_since=timezone.now())
@@ -284,13 +363,12 @@ class _Turn:
         if state == ClusterState.UNKNOWN:  # unobserved time does not count
             self._save(healthy_since=None, since=None)
         elif state != ClusterState.HEALTHY or since > began:
-            raise _stop_error(
-                say(
-                    "The cluster did not stay healthy after its upgrade; see its "
-                    "history at {when} UTC.",
-                    when=f"{since:%Y-%m-%d %H:%M:%S}",
-                )
+            text = say(
+                "The cluster did not stay healthy after its upgrade: its state changed "
+                "at {when} UTC.",
+                when=f"{since:%Y-%m-%d %H:%M:%S}",
             )
+            raise _stop_error(join_sentences(text, self._describe_members(began)))
         ends_at = began + timedelta(seconds=rollout.observe_seconds)
         if state == ClusterState.UNKNOWN or timezone.now() < ends_at:
             text = say(
@@ -300,6 +378,21 @@ class _Turn:
             )
             raise _WaitError(text)
 
+    def _describe_members(self, since: datetime | None = None) -> Text:
+        """Name the members that do not serve now, or that did not since that time."""
+        pk, fine = self._turn.cluster_uuid, (MemberStatus.STARTED, MemberStatus.PROXY)
+        now = Member.objects.filter(cluster=pk).exclude(observation__status__in=fine)
+        earlier = StateTransition.objects.filter(cluster=pk, at__gte=since or Now())
+        earlier = earlier.exclude(member_name="").exclude(status__in=fine)
+        names = {
+            *now.values_list("name", flat=True),
+            *earlier.values_list("member_name", flat=True),
+        }
+        text = say(
+            "Members that did not serve: {names}.", names=", ".join(sorted(names))
+        )
+        return text if names else NOTHING
+
     def _read_health(self) -> tuple[str, datetime]:
         rows = with_state(Cluster.objects.filter(pk__in=[self._turn.cluster_uuid]))
         found = rows.values_list("state", "observation__since").first()
@@ -308,16 +401,6 @@ class _Turn:
                 say("The cluster {name} no longer exists.", name=self._name)
             )
         return found[0], found[1]
-
-    def _get_actor(self, key: str) -> Actor:
-        row = self._rollout
-        token = ApiToken.objects.filter(token_key=row.token_key, user=row.actor).first()
-        if row.token_key and token is None:
-            raise _stop_error(say("The API token that requested this was revoked."))
-        actor = Actor(user=row.actor, via=Via(row.via), key=key, token=token)
-        if actor.user is None and actor.name != self._rollout.actor_name:
-            raise _stop_error(say("The user who requested this has been deleted."))
-        return actor
 
     def _save(self, **values: object) -> None:
         """Update the turn, unless it was canceled or advanced meanwhile."""

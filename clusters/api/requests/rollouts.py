@@ -19,6 +19,7 @@ class ApplyQuery(DryRunQuery):
     """How to apply the file in the body."""
 
     accept = optional_text("Codes of warnings to accept, joined by commas.")
+    in_window = optional_flag("Start operations only inside maintenance windows.")
 
 
 class UpgradesBody(StrictSerializer):
@@ -43,3 +44,4 @@ class RolloutCommandBody(StrictSerializer):
     """What to do with a rollout."""
 
     command = serializers.ChoiceField(list(COMMANDS))
+    cluster = optional_text("Continue or skip only if it has stopped at this cluster.")

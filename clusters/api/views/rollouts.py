@@ -25,7 +25,7 @@ from clusters.api.responses.rollouts import (
 from clusters.api.views.keyspace.base import respond
 from clusters.api.views.snapshot_upload import PassthroughParser
 from clusters.core.rollouts.fields import MAX_FILE_BYTES, build_schema
-from clusters.queries.rollouts.views import rollout_list, rollout_view
+from clusters.queries.rollouts.views import merge_advisory, rollout_list, rollout_view
 
 _PLANNED = {
     200: OpenApiResponse(RolloutPlanAnswer, "A dry run, or nothing differs."),
@@ -57,8 +57,9 @@ class Apply(_RolloutView):
         query = parse_query(request, ApplyQuery)
         run = requests.preview_apply if query["dry_run"] else requests.apply_file
         content = request.read(MAX_FILE_BYTES + 1)
+        accept = query["accept"].replace(",", " ").split()
         return _respond(
-            run(self.get_actor(), content, query["accept"].replace(",", " ").split())
+            run(self.get_actor(), content, accept, in_window=query["in_window"])
         )
 
 
@@ -124,8 +125,9 @@ class Rollout(_RolloutView):
 
     @extend_schema(
         operation_id="control_rollout",
-        summary="Pause, resume or cancel a rollout",
-        description="An operation that is running continues.",
+        summary="Pause, resume, continue or cancel a rollout",
+        description="An operation that is running continues. After a failure, "
+        "`continue` tries that cluster again, and `skip` goes on without it.",
         request=RolloutCommandBody,
         responses=RolloutAnswer,
     )
@@ -138,7 +140,8 @@ class Rollout(_RolloutView):
 
 
 def _respond(plan: requests.RolloutPlan) -> Response:
-    response = respond(RolloutPlanAnswer, plan, errors=group_by_field(plan.problems))
+    errors = group_by_field(merge_advisory(plan.problems))
+    response = respond(RolloutPlanAnswer, plan, errors=errors)
     if plan.rollout:
         response.status_code = status.HTTP_202_ACCEPTED
         response["Location"] = reverse("api:rollout", args=[plan.rollout])

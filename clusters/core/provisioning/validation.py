@@ -176,7 +176,7 @@ def version_problems(written: str) -> Iterator[Problem]:
         text = (
             invalid_version_message(written)
             if version is None
-            else _unsupported_version_message(version)
+            else _unsupported_version_message(str(version))
         )
         yield field_problem("version", "version_unknown", text)
         return
@@ -190,11 +190,11 @@ def version_problems(written: str) -> Iterator[Problem]:
             )
 
 
-def _unsupported_version_message(version: Version) -> Text:
+def _unsupported_version_message(version: str) -> Text:
     return say(
         "etcd {version} is not a supported version. Newest patch of each minor "
         "version: {newest}.",
-        version=str(version),
+        version=version,
         newest=", ".join(str(minor.newest) for minor in MINOR_RELEASES.values()),
     )
 
@@ -204,6 +204,8 @@ def invalid_version_message(written: str) -> Text:
     shown = written.strip()[:40]
     found = _MINOR_VERSION.match(shown)
     minor = MINOR_RELEASES.get((int(found[1]), int(found[2]))) if found else None
+    if found and not minor and found.end() == len(shown):
+        return _unsupported_version_message(shown)
     return say(
         "“{version}” is not a full version number. Use the form {example}, or leave "
         "it empty for the newest.",

@@ -2,12 +2,20 @@
 
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import asdict
 from typing import Any
 
+from clusters.core.backups.change_log import (
+    DEFAULT_UPLOAD_SECONDS,
+    DEFAULT_WINDOW_HOURS,
+)
+from clusters.core.backups.retention import RetentionRule
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
+from clusters.core.maintenance import DEFAULT_MIN_BYTES, DEFAULT_PERCENT
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS
 from clusters.core.reconfiguration.options import apply_option_changes
+from clusters.core.rollouts.fields import SCHEDULE_FIELDS, THRESHOLDS, WINDOW
 from clusters.core.spec import ClusterSpec
 from clusters.core.tls.extra_names import normalize_server_names
 from clusters.core.tls_state import TlsMode
@@ -24,6 +32,13 @@ FIXED = frozenset(
         *("member_names", "member_aliases", "client_ports", "peer_ports", "discovery"),
     }
 )
+DEFAULT_SCHEDULE = {
+    "hours": 1,
+    **asdict(RetentionRule()),
+    "window_hours": DEFAULT_WINDOW_HOURS,
+    "upload_seconds": DEFAULT_UPLOAD_SECONDS,
+    "continuous": False,
+}
 
 
 def describe_spec(spec: ClusterSpec) -> dict[str, Any]:
@@ -54,16 +69,47 @@ def describe_spec(spec: ClusterSpec) -> dict[str, Any]:
     }
 
 
-def has_generated_token(spec: ClusterSpec) -> bool:
-    pattern = rf"{re.escape(spec.name)}-[0-9a-f]{{6}}"
-    return bool(spec.snapshot and re.fullmatch(pattern, spec.token))
+def without_generated(
+    spec: ClusterSpec, definition: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the definition without the values that the panel has chosen."""
+    found = dict(definition)
+    if spec.token == spec.name or (spec.snapshot and _is_generated(spec, spec.token)):
+        del found["cluster_token"]
+    # The records of an external DNS server depend on the subnet.
+    if spec.ticket.dns != "external":
+        found["discovery"] = {
+            n: x for n, x in found["discovery"].items() if n != "subnet"
+        }
+    return found
+
+
+def _is_generated(spec: ClusterSpec, token: str) -> bool:
+    """Return whether it has the form of the token that a restore in place generates."""
+    return bool(re.fullmatch(rf"{re.escape(spec.name)}-[0-9a-f]{{6}}", token))
+
+
+def resolve_schedule(
+    current: Mapping[str, Any], wanted: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the whole schedule after a change. Any value turns one on that is off."""
+    before = {"continuous": False, **current}
+    given = {n: x for n, x in wanted.items() if x is not None and x != before.get(n)}
+    is_on = bool(current["hours"] or given)
+    if not wanted.get("hours", is_on) and "hours" not in given:
+        return {"hours": None}
+    return {**(current if current["hours"] else DEFAULT_SCHEDULE), **given}
 
 
 def find_differences(
     spec: ClusterSpec, current: Mapping[str, Any], wanted: Mapping[str, Any]
 ) -> Differences:
     """Return the given fields that differ. `current` is the cluster's definition."""
-    pairs = (*_pair_plain(spec, current, wanted), *_pair_nested(spec, current, wanted))
+    pairs = (
+        *_pair_plain(spec, current, wanted),
+        *_pair_nested(spec, wanted),
+        *pair_settings(current, wanted),
+    )
     return {name: (old, new) for name, old, new in pairs if old != new}
 
 
@@ -85,10 +131,11 @@ def _pair_plain(
         invalid = wanted.get(name, "") if name in ("memory", "cpus") else None
         new = getattr(target, name)
         yield name, getattr(spec, name), new or invalid or new
-    for name in ("size", "tls", "auto_defragment", "extra_members"):
+    for name in ("size", "tls", "extra_members"):
         yield name, current[name], wanted.get(name, current[name])
-    # Each restore in place generates another token.
-    token = () if has_generated_token(spec) else ("cluster_token",)
+    # Each restore in place generates another token, which earlier exports include.
+    tokens = (spec.token if spec.snapshot else "", wanted.get("cluster_token", ""))
+    token = () if any(_is_generated(spec, t) for t in tokens) else ("cluster_token",)
     for name in ("bootstrap", *token, "bind_address", "network"):
         yield name, current[name], wanted.get(name) or current[name]
     if "server_names" in wanted:
@@ -102,17 +149,33 @@ def _pair_plain(
         yield "version", spec.version, str(Version.parse(version) or version)
 
 
+def pair_settings(
+    current: Mapping[str, Any], wanted: Mapping[str, Any]
+) -> Iterator[tuple[str, Any, Any]]:
+    """Yield the values before and after, of what changes without an operation."""
+    off, schedule = {"continuous": False}, current["snapshots"]
+    before = off | schedule
+    after = off | resolve_schedule(schedule, wanted.get("snapshots", {}))
+    for name in SCHEDULE_FIELDS:
+        yield f"snapshots.{name}", before.get(name), after.get(name)
+    is_on = wanted.get("auto_defragment", current["auto_defragment"])
+    yield "auto_defragment", current["auto_defragment"], is_on
+    for name, default in (
+        ("percent", DEFAULT_PERCENT),
+        ("min_size", DEFAULT_MIN_BYTES),
+    ):
+        old = current[THRESHOLDS].get(name)
+        new = wanted.get(THRESHOLDS, {}).get(name, default if old is None else old)
+        yield f"{THRESHOLDS}.{name}", old, new if is_on else None
+    yield WINDOW, current[WINDOW], wanted.get(WINDOW, current[WINDOW])
+
+
 def _pair_nested(
-    spec: ClusterSpec, current: Mapping[str, Any], wanted: Mapping[str, Any]
+    spec: ClusterSpec, wanted: Mapping[str, Any]
 ) -> Iterator[tuple[str, Any, Any]]:
     options = apply_option_changes(spec.options, wanted.get("options", {}))
     for name in wanted.get("options", ()):
         yield f"options.{name}", spec.options.get(name), options.get(name)
-    schedule = {"continuous": False} | current["snapshots"]
-    is_off = wanted.get("snapshots", {}).get("hours", True) is None
-    for name, value in wanted.get("snapshots", {}).items():
-        if name == "hours" or not (is_off or value is None):
-            yield f"snapshots.{name}", schedule.get(name), value
     for name, value in wanted.get("discovery", {}).items():
         if name != "addresses" and value:
             old = getattr(spec.ticket, name)

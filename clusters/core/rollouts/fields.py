@@ -30,9 +30,10 @@ SCHEDULE_NUMBERS = (
     "upload_seconds",
 )
 SCHEDULE_FIELDS = (*SCHEDULE_NUMBERS, "continuous")
+THRESHOLDS, WINDOW = "defragment_thresholds", "maintenance_window"
 
-_TEXT = {"type": ["string", "number"]}
-_TEXTS = {"type": "array", "items": _TEXT}
+_TEXT: dict[str, Any] = {"type": ["string", "number"]}
+_TEXTS: dict[str, Any] = {"type": "array", "items": _TEXT}
 _TYPES: Mapping[FieldKind, Mapping[str, Any]] = {
     FieldKind.TEXT: _TEXT,
     FieldKind.NUMBER: {"type": "integer"},
@@ -51,10 +52,15 @@ def build_schema() -> dict[str, Any]:
     """Return the JSON Schema of a file for `apply`."""
     option = {"type": ["string", "integer", "boolean", "null"]}
     schedule = dict.fromkeys(SCHEDULE_NUMBERS, {"type": ["integer", "string", "null"]})  # noqa: RUF024 (only read)
+    window = {"days": _TEXTS | {"type": ["array", "string"]}}
+    window |= {"start": _TEXT, "end": _TEXT, "time_zone": _TEXT}
     cluster = _describe(FIELDS) | {
         "discovery": _object(_describe(DISCOVERY_FIELDS)),
         "options": _object(dict.fromkeys(OPTIONS, option)),
         "snapshots": _object(schedule | {"continuous": {"type": "boolean"}}),
+        THRESHOLDS: _object({"percent": _TEXT, "min_size": _TEXT}),
+        WINDOW: _object(window)
+        | {"type": ["object", "null"], "required": ["start", "end"]},
     }
     item = _object(cluster) | {"required": ["name"]}
     clusters = {"type": "array", "items": item, "maxItems": MAX_CLUSTERS}

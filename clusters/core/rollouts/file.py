@@ -4,29 +4,49 @@ A field's type decides how a scalar is read, so `version: 3.10` keeps its zero.
 """
 
 import difflib
-from collections.abc import Callable, Collection, Iterator, Mapping
+import json
+import re
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import asdict
 from functools import partial
-from itertools import accumulate
+from itertools import accumulate, islice
 from typing import Any
 
 from clusters.core.compose.decoding import UNREADABLE, decode, normalize_text
 from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.etcd.option_input import option_name, option_value
 from clusters.core.etcd.options import OPTIONS
+from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS, FieldKind, RequestField
 from clusters.core.quantities import HOUR, SECOND, parse_duration, parse_integer
-from clusters.core.rollouts.fields import FIELDS, MAX_CLUSTERS, MAX_FILE_BYTES
+from clusters.core.rollouts.fields import (
+    FIELDS,
+    MAX_CLUSTERS,
+    MAX_FILE_BYTES,
+    THRESHOLDS,
+    WINDOW,
+)
 from clusters.core.text import Text, quote, say
 
 # The fields that a file gives for one cluster, as JSON values.
 Definition = dict[str, Any]
 _Read = Callable[[Any], Any]
 
-_MAX_DEPTH, _MAX_ITEMS, _MAX_MERGES, _MAX_TEXT = 12, 200, 8, 2000
+_MAX_DEPTH, _MAX_ITEMS, _MAX_MERGES, _MAX_TEXT = 12, 200, 20, 2000
+_MAX_MERGED_ITEMS = 2 * _MAX_ITEMS
+_NOT_A_MAPPING = say("Use a mapping of at most 200 names and values.")
 _MAX_EXPANDED = 4 * MAX_FILE_BYTES
 _FAULT_SIZE = _MAX_EXPANDED // 200
 _FLAGS = dict.fromkeys(("true", "yes", "on"), True) | dict.fromkeys(
     ("false", "no", "off"), False
+)
+# libyaml refuses the two escapes with which JSON writes a character such as an emoji.
+_JSON_ESCAPE = re.compile(
+    r"\\\\|(\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2})", re.IGNORECASE
+)
+_SECTIONS = (
+    *("options", "labels", "member_aliases", "discovery", "snapshots"),
+    *(THRESHOLDS, WINDOW),
 )
 _NOT_IN_FILE = {
     "accept": say("Accept warnings with --accept, not in the file."),
@@ -44,24 +64,31 @@ class _FaultError(Exception):
         self.line, self.why, self.code = node.start_mark.line + 1, why, code
 
 
-def read_definitions(content: bytes) -> list[Definition]:
-    """Return the clusters of a file, or raise SpecError with its faults."""
-    reader = _Reader()
-    found = reader.read_file(_compose(content))
+def read_definitions(
+    content: bytes, zones: Collection[str] = ("UTC",)
+) -> list[Definition]:
+    """Return the clusters of all documents, or raise SpecError with their faults.
+
+    `zones` are the names of the time zones that a window may have.
+    """
+    reader = _Reader(zones)
+    found = [each for root in _compose(content) for each in reader.read_document(root)]
     if reader.problems:
         raise SpecError(reader.problems)
     return found
 
 
-def _compose(content: bytes) -> Any:
+def _compose(content: bytes) -> list[Any]:
     import yaml
 
     if len(content) > MAX_FILE_BYTES:
-        raise field_error(
-            "file", "file_too_large", say("The file is larger than 1 MiB.")
-        )
+        raise too_large_error()
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     text = normalize_text(decode(content))
+    if text.lstrip().startswith("{"):
+        text = _JSON_ESCAPE.sub(
+            lambda m: json.loads(f'"{m[1]}"') if m[1] else m[0], text
+        )
     try:
         changes = (
             isinstance(event, yaml.CollectionStartEvent)
@@ -70,15 +97,34 @@ def _compose(content: bytes) -> Any:
         )
         # libyaml builds nested nodes by recursion, without a limit.
         is_shallow = all(depth <= _MAX_DEPTH for depth in accumulate(changes))
-        root = yaml.compose(text, Loader=loader) if is_shallow else None
+        documents = yaml.compose_all(text, Loader=loader)
+        roots = list(islice(documents, MAX_CLUSTERS + 2)) if is_shallow else []
     except yaml.YAMLError as error:
-        mark, problem = (getattr(error, n, None) for n in ("problem_mark", "problem"))
-        why = say("This is not valid YAML: {why}.", why=quote(problem or str(error)))
-        message = say("Line {line}: {why}", line=mark.line + 1 if mark else 1, why=why)
+        mark = getattr(error, "problem_mark", None)
+        number = mark.line if mark else 0
+        why = _describe_invalid("".join(text.split("\n")[number : number + 1]), error)
+        message = say("Line {line}: {why}", line=number + 1, why=why)
         raise field_error("file", "file_invalid", message) from None
-    if not isinstance(root, yaml.MappingNode):
+    if len(roots) > MAX_CLUSTERS + 1:
+        why = say("The file has more than {most} documents.", most=MAX_CLUSTERS)
+        raise field_error("file", "file_too_large", why)
+    roots = [root for root in roots if not _is_blank(root)]
+    if not roots or not all(isinstance(root, yaml.MappingNode) for root in roots):
         raise _no_clusters_error()
-    return root
+    return roots
+
+
+def _describe_invalid(line: str, error: Exception) -> Text:
+    if line.lstrip().startswith(("```", "~~~")):
+        return say("This is a Markdown fence. Remove it, and the text around the YAML.")
+    if re.match(r" *\t", line):
+        return say("This line is indented with a tab. YAML needs spaces.")
+    problem = getattr(error, "problem", None) or str(error)
+    return say("This is not valid YAML: {why}.", why=quote(problem))
+
+
+def too_large_error() -> SpecError:
+    return field_error("file", "file_too_large", say("The file is larger than 1 MiB."))
 
 
 def _no_clusters_error() -> SpecError:
@@ -89,8 +135,9 @@ def _no_clusters_error() -> SpecError:
 class _Reader:
     """Collects the faults of all fields instead of stopping at the first."""
 
-    def __init__(self) -> None:
+    def __init__(self, zones: Collection[str]) -> None:
         self.problems: list[Problem] = []
+        self._zones = zones
         self._names: set[str] = set()
         self._size = 0
         hours = _optional(partial(_number, parse=partial(parse_duration, unit=HOUR)))
@@ -102,14 +149,22 @@ class _Reader:
             "upload_seconds": seconds,
             "continuous": _flag,
         }
+        thresholds = {
+            "percent": lambda node: parse_percent(_text(node)),
+            "min_size": lambda node: parse_min_size(_text(node)),
+        }
         self._cluster = _readers(FIELDS) | {
             "name": self._read_name,
             "discovery": partial(self._read_fields, _readers(DISCOVERY_FIELDS)),
             "snapshots": partial(self._read_fields, schedule),
             "options": self._read_options,
+            THRESHOLDS: partial(self._read_fields, thresholds),
+            WINDOW: _optional(self._read_window),
         }
 
-    def read_file(self, root: Any) -> list[Definition]:
+    def read_document(self, root: Any) -> list[Definition]:
+        if self._size > _MAX_EXPANDED:
+            return []
         # As in Compose, `x-` fields can hold anchors.
         root.value = [
             (k, v) for k, v in root.value if not str(k.value).startswith("x-")
@@ -127,9 +182,13 @@ class _Reader:
     def _read_cluster(self, node: Any) -> Definition:
         count, found = len(self.problems), self._read_fields(self._cluster, node)
         # Aliases repeat a value without making the file larger.
-        self._size += len(str(found)) + _FAULT_SIZE * (len(self.problems) - count)
+        self._size += len(str(found))
         if self._size > _MAX_EXPANDED:
             why = say("The file has too many faults or too much content; stopped here.")
+            raise _FaultError(node, why)
+        if len(self._names) > MAX_CLUSTERS:
+            why = say("Use a list of at most {most} items.", most=MAX_CLUSTERS)
+            self._size += _MAX_EXPANDED  # later documents are not read
             raise _FaultError(node, why)
         if not found.get("name") and len(self.problems) == count:
             raise _FaultError(node, say("This cluster has no name."), "required")
@@ -146,19 +205,31 @@ class _Reader:
         readers = {name: _optional(partial(_option, name)) for name in OPTIONS}
         return self._read_fields(readers, node, option_name)
 
+    def _read_window(self, node: Any) -> dict[str, Any]:
+        readers: dict[str, _Read] = dict.fromkeys(("start", "end", "time_zone"), _word)
+        count = len(self.problems)
+        given = self._read_fields(readers | {"days": _texts}, node)
+        if len(self.problems) > count:
+            return {}
+        window = parse_window(**{"start": "", "end": ""} | given, zones=self._zones)
+        return asdict(window) | {"days": list(window.days)}
+
     def _read_fields(
         self, readers: Mapping[str, _Read], node: Any, spell: Callable[[str], str] = str
     ) -> dict[str, Any]:
         found = {}
-        for key, value in _entries(node):
-            name = spell(key.value)
+        for name, (key, value) in _entries(node, spell).items():
             try:
-                found[name] = _find_reader(readers, name, key)(value)
+                read = _find_reader(readers, name, key)
+                found[name] = read(_require_value(value, name, key))
             except _FaultError as fault:
                 self._add(name, fault)
+            except SpecError as error:
+                self._add(name, _FaultError(value, error.problems[0].text))
         return found
 
     def _add(self, name: str, fault: _FaultError) -> None:
+        self._size += _FAULT_SIZE
         text = say("Line {line}: {why}", line=fault.line, why=fault.why)
         self.problems.append(Problem(field=name[:60], code=fault.code, text=text))
 
@@ -179,26 +250,63 @@ def _describe_unknown(name: str, known: Collection[str]) -> Text:
     return say("Unknown field {name}.", name=name)
 
 
-def _entries(node: Any, merges: int = 2) -> Iterator[tuple[Any, Any]]:
-    """Yield a mapping's keys and values; those merged with `<<` come first."""
-    if node.id != "mapping" or len(node.value) > _MAX_ITEMS or merges < 0:
-        raise _FaultError(node, say("Use a mapping of at most 200 names and values."))
+def _entries(
+    node: Any, spell: Callable[[str], str] = str
+) -> dict[str, tuple[Any, Any]]:
+    """Return a mapping's keys and values by name, with those that `<<` merges."""
+    found: dict[str, tuple[Any, Any]] = {}
+    pending, seen, size = [node], set[int](), 0
+    while pending:
+        if id(source := pending.pop()) in seen:
+            continue
+        if len(seen) > _MAX_MERGES:
+            why = say("Merge at most {most} mappings with <<.", most=_MAX_MERGES)
+            raise _FaultError(node, why)
+        seen.add(id(source))
+        own = _own_entries(source, spell)
+        if (size := size + len(own)) > _MAX_MERGED_ITEMS:
+            raise _FaultError(node, _NOT_A_MAPPING)
+        if "<<" in own:
+            merged = own.pop("<<")[1]
+            is_list = merged.id == "sequence"
+            pending += _list(lambda each: each, merged)[::-1] if is_list else [merged]
+        found = own | found
+    return found
+
+
+def _own_entries(node: Any, spell: Callable[[str], str]) -> dict[str, tuple[Any, Any]]:
+    """A blank section is left out, so that a merged one applies."""
+    if _is_null(node):
+        raise _FaultError(
+            node, say("Leave this out, or set its single fields to null.")
+        )
+    if node.id != "mapping" or len(node.value) > _MAX_ITEMS:
+        raise _FaultError(node, _NOT_A_MAPPING)
     own = {}
     for key, value in node.value:
-        if _text(key) in own:
-            raise _FaultError(key, say("{name} is given twice.", name=key.value[:60]))
-        own[key.value] = key, value
-    _, merged = own.pop("<<", (None, None))
-    inherited: dict[str, tuple[Any, Any]] = {}
-    if merged is not None:
-        is_list = merged.id == "sequence"
-        for source in (
-            _list(lambda each: each, merged, _MAX_MERGES) if is_list else [merged]
-        ):
-            inherited = {
-                e[0].value: e for e in _entries(source, merges - 1)
-            } | inherited
-    yield from (inherited | own).values()
+        if (name := spell(_text(key))) == "<<" and name in own:
+            raise _FaultError(key, say("Merge several mappings as <<: [*one, *other]."))
+        if name in own:
+            raise _FaultError(key, say("{name} is given twice.", name=name[:60]))
+        own[name] = key, value
+    return {n: e for n, e in own.items() if not (n in _SECTIONS and _is_blank(e[1]))}
+
+
+def _require_value(node: Any, name: str, place: Any) -> Any:
+    """Refuse what an unset template variable, a comment or a tag leaves of a value."""
+    if not node.tag.startswith("tag:yaml.org,2002:"):
+        why = say(
+            "YAML reads {tag} as a tag. Put the value in quotes.", tag=node.tag[:60]
+        )
+        raise _FaultError(place, why)
+    if _is_blank(node):
+        why = say("{name} is blank. Give it a value, or leave it out.", name=name[:60])
+        raise _FaultError(place, why, "value_blank")
+    return node
+
+
+def _is_blank(node: Any) -> bool:
+    return _is_null(node) and not node.value
 
 
 def _is_null(node: Any) -> bool:
@@ -240,11 +348,25 @@ def _option(name: str, node: Any) -> Any:
 def _list(read: _Read, node: Any, most: int = 50) -> list[Any]:
     if node.id != "sequence" or len(node.value) > most:
         raise _FaultError(node, say("Use a list of at most {most} items.", most=most))
-    return [read(item) for item in node.value]
+    return [read(_require_value(item, "-", item)) for item in node.value]
+
+
+def _texts(node: Any) -> list[str]:
+    return _list(_word, node) if node.id == "sequence" else [_word(node)]
+
+
+def _word(node: Any) -> str:
+    """Read a text that would mean a default if it were empty."""
+    if not (text := _text(node)).strip():
+        raise _FaultError(
+            node, say("Give this a value, or leave it out."), "value_blank"
+        )
+    return text
 
 
 def _mapping(read: _Read, node: Any) -> dict[str, Any]:
-    return {key.value: read(value) for key, value in _entries(node)}
+    entries = _entries(node).items()
+    return {n: read(_require_value(value, n, key)) for n, (key, value) in entries}
 
 
 def _readers(rows: Mapping[str, RequestField]) -> dict[str, _Read]:

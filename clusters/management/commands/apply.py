@@ -34,6 +34,11 @@ class Command(RolloutCommand):
             action="store_true",
             help=_("like --dry-run, but exit with 5 if anything differs"),
         )
+        parser.add_argument(
+            "--in-window",
+            action="store_true",
+            help=_("start operations only inside maintenance windows"),
+        )
         self.add_start_arguments(parser)
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
@@ -49,7 +54,9 @@ class Command(RolloutCommand):
             return ExitCode.DONE
         content = read_file_head(args.file, field="file", max_bytes=MAX_FILE_BYTES + 1)
         if not (args.dry_run or args.check):
-            return self.start(args, partial(apply_file, self.actor, content))
-        plan = preview_apply(self.actor, content, args.accept)
+            return self.start(
+                args, partial(apply_file, self.actor, content, in_window=args.in_window)
+            )
+        plan = preview_apply(self.actor, content, args.accept, in_window=args.in_window)
         code = self.preview(args, plan)
         return code or (ExitCode.UNHEALTHY if args.check and plan.clusters else code)

@@ -149,16 +149,19 @@ def member_change(
     name: str,
     change_request: ChangeRequest,
     candidates: Mapping[str, HostCandidate] | None = None,
+    spec: ClusterSpec | None = None,
 ) -> MemberChange:
     """Return the plan and its problems; NotFoundError for unknown names.
 
-    `candidates` stand in for the stored hosts when several plans share them.
+    `candidates` stand in for the stored hosts when several plans share them. `spec`
+    is the definition after earlier changes of the same members, which have yet to run.
     """
     cluster = find_cluster(name)
     if not cluster.is_managed:
         require_permitted(name, change_request.kind)
         return _external_change(cluster, change_request)
-    spec, observed_members = cluster.to_spec(), _observed_members(cluster)
+    spec = spec or cluster.to_spec()
+    observed_members = _observed_members(cluster, spec.version)
     if change_request.member:
         change_request = replace(
             change_request, member=resolve_member_name(spec, change_request.member)
@@ -307,7 +310,8 @@ def _hosts_missing_image(
     return hosts_without_release(target, new_hosts, context.candidates)
 
 
-def _observed_members(cluster: Cluster) -> ObservedMembers:
+def _observed_members(cluster: Cluster, version: str) -> ObservedMembers:
+    """With a `version` that the cluster has yet to reach, assume that all run it."""
     rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
     observations = {row.member.name: row for row in rows if row.member is not None}
     serving = {
@@ -343,7 +347,7 @@ def _observed_members(cluster: Cluster) -> ObservedMembers:
             (n for n in serving if observations[n].member_facts.get("is_leader")), ""
         ),
         releases=frozenset(
-            row.member_facts["version"]
+            row.member_facts["version"] if version == cluster.version else version
             for row in observations.values()
             if row.member_facts.get("version")
         ),

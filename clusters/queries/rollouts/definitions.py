@@ -5,11 +5,14 @@ from typing import Any, NamedTuple
 
 from django.db.models import Prefetch, Q
 
-from clusters.core.rollouts.differences import describe_spec
-from clusters.core.rollouts.fields import SCHEDULE_FIELDS
+from clusters.core.quantities import format_size
+from clusters.core.rollouts.differences import describe_spec, without_generated
+from clusters.core.rollouts.fields import SCHEDULE_FIELDS, THRESHOLDS, WINDOW
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
+
+_NOT_IN_FILE = ("replace_after", "free_space_days", "hands_off")
 
 
 class Stored(NamedTuple):
@@ -23,7 +26,9 @@ class Stored(NamedTuple):
 def load_definitions(names: Collection[str]) -> dict[str, Stored]:
     """Return those of the clusters that exist, with a fixed number of queries."""
     rows = Cluster.objects.filter(name__in=names)
-    rows = rows.select_related("snapshot_schedule", "auto_defragmentation", "external")
+    rows = rows.select_related(
+        "snapshot_schedule", "auto_defragmentation", "maintenance_window", "external"
+    )
     members = Prefetch("members", Member.objects.select_related("host"))
     return {row.name: _describe(row) for row in rows.prefetch_related(members)}
 
@@ -42,11 +47,22 @@ def export_definition(name: str) -> str:
     """Return a file that has the cluster's settings, without empty ones."""
     import yaml
 
-    definition = load_definitions([name])[name].definition
-    fields = {
-        n: value for n, value in definition.items() if value or isinstance(value, bool)
+    cluster, spec, definition = load_definitions([name])[name]
+    fields: dict[str, Any] = {
+        n: value
+        for n, value in without_generated(spec, definition).items()
+        if value or isinstance(value, bool)
     }
-    return yaml.safe_dump({"clusters": [fields]}, sort_keys=False, allow_unicode=True)
+    if thresholds := fields.get(THRESHOLDS):
+        thresholds["min_size"] = format_size(thresholds["min_size"])
+    text = yaml.safe_dump({"clusters": [fields]}, sort_keys=False, allow_unicode=True)
+    others = (f"{n}={value}" for n in _NOT_IN_FILE if (value := getattr(cluster, n)))
+    comment = ", ".join(others)
+    return (
+        f"# Set on the cluster, but not by a file: {comment}\n{text}"
+        if comment
+        else text
+    )
 
 
 def _describe(cluster: Cluster) -> Stored:
@@ -55,8 +71,20 @@ def _describe(cluster: Cluster) -> Stored:
     snapshots = {"hours": None}
     if schedule is not None:
         snapshots = {name: getattr(schedule, name) for name in SCHEDULE_FIELDS}
+    rule = getattr(cluster, "auto_defragmentation", None)
+    window = getattr(cluster, "maintenance_window", None)
     more = {
-        "auto_defragment": hasattr(cluster, "auto_defragmentation"),
+        "auto_defragment": rule is not None,
+        THRESHOLDS: {"percent": rule.percent, "min_size": rule.min_bytes}
+        if rule
+        else {},
+        WINDOW: window
+        and {
+            "days": window.days,
+            "start": f"{window.start:%H:%M}",
+            "end": f"{window.end:%H:%M}",
+            "time_zone": window.time_zone,
+        },
         "snapshots": snapshots,
     }
     return Stored(cluster, spec, describe_spec(spec) | more)

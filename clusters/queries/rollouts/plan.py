@@ -1,61 +1,79 @@
 """Choose and order the operations that bring clusters to their definitions.
 
-Each is validated by its own dry run, as far as the cluster's present state allows, and
-again when it starts.
+Each is validated by its own dry run, with the release and the options that the earlier
+ones leave, and again when it starts.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime
 from typing import Any
 
-from clusters.core.errors import PanelError, Problem, SpecError, field_problem
+from clusters.core.errors import (
+    PanelError,
+    Problem,
+    SpecError,
+    advisory_problem,
+    field_problem,
+)
+from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
-from clusters.core.health.issue import IssueCode
-from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.hosts.spread import spread_members
 from clusters.core.members.eligibility import new_host_problems
 from clusters.core.provisioning.validation import version_problems
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.reconfiguration import upgrades
 from clusters.core.reconfiguration.options import apply_option_changes
-from clusters.core.request import ClusterRequest
 from clusters.core.rollouts.differences import (
+    DEFAULT_SCHEDULE,
     FIXED,
     Differences,
+    describe_spec,
     find_differences,
     is_spread,
+    pair_settings,
+    without_generated,
 )
+from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.rollouts.file import Definition
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.extra_names import server_name_problems
 from clusters.models.operation import OperationKind
-from clusters.queries.backups.schedules import preview_schedule, schedule_problems
-from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.backups.schedules import (
+    LESS_PROTECTION,
+    preview_schedule,
+    schedule_problems,
+)
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.maintenance import disk_warnings
-from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import member_change
 from clusters.queries.provisioning.previews import preview_cluster, request_warnings
+from clusters.queries.rollouts.changes import (
+    AutoDefragment,
+    Change,
+    Create,
+    MemberOperation,
+    Schedule,
+    ServerNames,
+    Window,
+)
 from clusters.queries.rollouts.definitions import (
     Stored,
     find_unfinished,
     load_definitions,
 )
+from clusters.queries.texts import translate
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
-# The kinds of changes that are no operation
-SCHEDULE, SERVER_NAMES, AUTO_DEFRAGMENT = "schedule", "server_names", "auto_defragment"
-CHECK_HEALTH = "check_health"
-
-# The `kind`, and the arguments of its action
-Change = dict[str, Any]
+SHRINKING = say("Shrinking removes members, and the cluster survives fewer failures.")
+_NEW_SETTINGS = {"snapshots": DEFAULT_SCHEDULE, THRESHOLDS: {}, WINDOW: None}
 
 
 @dataclass(kw_only=True, slots=True)
 class ClusterPlan:
-    """What one cluster needs. `notes` say what its clients must do afterwards."""
+    """What one cluster needs. `notes` name other effects, as on its clients."""
 
     name: str
     stored: Stored | None = None
@@ -96,43 +114,24 @@ def plan_definitions(
     return plans
 
 
-def describe_wait(name: str, opens_at: datetime) -> Text:
-    return say(
-        "The maintenance window of {name} opens at {when} UTC.",
-        name=name,
-        when=f"{opens_at:%Y-%m-%d %H:%M}",
-    )
-
-
-def to_create_request(
-    fields: Mapping[str, Any], accept: Iterable[str]
-) -> ClusterRequest:
-    given = {name: value for name, value in fields.items() if value or name == "size"}
-    for name in ("options", "labels"):
-        given[name] = {k: v for k, v in given.get(name, {}).items() if v is not None}
-    return ClusterRequest.from_json(given | {"accept": accept})
-
-
-def to_change_request(change: Change) -> ChangeRequest:
-    given = {
-        "kind": OperationKind(change["kind"]),
-        "hosts": tuple(change.get("hosts", ())),
-    }
-    return ChangeRequest(**change | given)
-
-
 def _plan_create(
     plan: ClusterPlan, wanted: Definition, ports: dict[tuple[str, int], str]
 ) -> None:
     """`ports` has the new cluster that asks for each host and port."""
-    fields = {name: value for name, value in wanted.items() if name != "snapshots"}
-    plan.changes.append({"kind": OperationKind.CREATE, "request": fields})
-    if schedule := wanted.get("snapshots"):
-        plan.changes.append({"kind": SCHEDULE, "values": schedule})
-        plan.problems += schedule_problems(schedule)
-    warnings = request_warnings(to_create_request(fields, ()))
+    fields = {n: value for n, value in wanted.items() if n not in _NEW_SETTINGS}
+    plan.changes.append(create := Create(fields))
+    _plan_new_settings(plan, wanted)
+    warnings = request_warnings(create.to_request(()))
     plan.problems += warnings
-    found = preview_cluster(to_create_request(fields, [each.code for each in warnings]))
+    found = preview_cluster(create.to_request([each.code for each in warnings]))
+    plan.differences = _describe_new(found.spec, wanted)
+    if not auto_compacts(found.spec.options):
+        text = say(
+            "Auto-compaction is off: old revisions fill the database unless a client "
+            "such as Kubernetes compacts them. Set auto_compaction_retention, for "
+            "example to 1h."
+        )
+        plan.problems.append(advisory_problem("options", "no_auto_compaction", text))
     chosen = {*fields.get("client_ports", ()), *fields.get("peer_ports", ())}
     for member in found.spec.members:
         for port in chosen & {member.client_port, member.peer_port}:
@@ -141,6 +140,37 @@ def _plan_create(
                     "The file gives port {port} to {name} too.", port=port, name=other
                 )
                 plan.problems.append(field_problem("client_ports", "port_in_use", text))
+
+
+def _plan_new_settings(plan: ClusterPlan, wanted: Definition) -> None:
+    """Add the changes for what the create request cannot set."""
+    if schedule := wanted.get("snapshots"):
+        plan.changes.append(Schedule(schedule))
+        plan.problems += schedule_problems(schedule)
+        if schedule.get("hours", 1) is None:
+            text = say("The new cluster has no scheduled snapshots.")
+            plan.problems.append(advisory_problem("hours", LESS_PROTECTION, text))
+    if wanted.get(THRESHOLDS) and wanted.get("auto_defragment"):
+        plan.changes.append(AutoDefragment(enabled=True, **wanted[THRESHOLDS]))
+    if wanted.get(WINDOW):
+        plan.changes.append(Window(wanted[WINDOW]))
+    plan.problems += _threshold_problems(wanted, is_on=False)
+
+
+def _describe_new(spec: ClusterSpec, wanted: Definition) -> Differences:
+    """Return the settings that a new cluster gets, its defaults included."""
+    settings = pair_settings(_NEW_SETTINGS | {"auto_defragment": False}, wanted)
+    found = without_generated(spec, describe_spec(spec))
+    found = {name: value for name, value in found.items() if value and name != "name"}
+    found |= {n: new for n, old, new in settings if new or new != old}
+    return {name: (None, value) for name, value in found.items()}
+
+
+def _threshold_problems(wanted: Definition, *, is_on: bool) -> Iterator[Problem]:
+    """`auto_defragment: false` may override shared thresholds; omitting it may not."""
+    if wanted.get(THRESHOLDS) and not is_on and "auto_defragment" not in wanted:
+        text = say("Thresholds need auto_defragment: true.")
+        yield field_problem(THRESHOLDS, "invalid", text)
 
 
 class _Planner:
@@ -175,17 +205,19 @@ class _Planner:
         return self._plan_tls()
 
     def _plan_settings(self) -> None:
-        if self._select("snapshots"):
-            current = self._stored.definition["snapshots"]
-            values = {"hours": current["hours"] or 1} | self._wanted["snapshots"]
-            self._plan.changes.append({"kind": SCHEDULE, "values": values})
-            self._plan.problems += preview_schedule(self._plan.name, values).problems
-        if AUTO_DEFRAGMENT in self._plan.differences:
-            enabled = self._wanted[AUTO_DEFRAGMENT]
-            self._plan.changes.append({"kind": AUTO_DEFRAGMENT, "enabled": enabled})
-            self._plan.problems += (
-                disk_warnings(self._stored.cluster) if enabled else ()
-            )
+        plan, wanted, current = self._plan, self._wanted, self._stored.definition
+        differing = {name.partition(".")[0] for name in plan.differences}
+        if "snapshots" in differing:
+            plan.changes.append(Schedule(wanted["snapshots"]))
+            plan.problems += preview_schedule(plan.name, wanted["snapshots"]).problems
+        plan.problems += _threshold_problems(wanted, is_on=current["auto_defragment"])
+        if differing & {"auto_defragment", THRESHOLDS}:
+            is_on = wanted.get("auto_defragment", True)
+            plan.changes.append(AutoDefragment(is_on, **wanted.get(THRESHOLDS, {})))
+            if is_on and not current["auto_defragment"]:
+                plan.problems += disk_warnings(self._stored.cluster)
+        if WINDOW in differing:
+            plan.changes.append(Window(wanted[WINDOW]))
 
     def _plan_software(self) -> None:
         """Change options first, unless only the new release knows them."""
@@ -196,21 +228,29 @@ class _Planner:
             for n in names
             if not (hops and n == "image" and self._wanted[n])
         }
-        configure = {
-            "kind": OperationKind.CONFIGURE,
-            "options": options,
-            "container": container,
-        }
+        configure = MemberOperation(OperationKind.CONFIGURE, options, container)
         target = apply_option_changes(self._spec.options, options)
-        too_new = [*option_problems(target, Version.parse(self._spec.version))]
-        is_late = hops and too_new
+        is_late = hops and any(
+            option_problems(target, Version.parse(self._spec.version))
+        )
         if (options or container) and not is_late:
             self._add(configure)
-            self._spec = replace(self._spec, options=target)
-        self._plan_upgrades(hops)
+            self._spec = with_settings(replace(self._spec, options=target), container)
+        for version in hops:
+            image = self._wanted.get("image", "") if version == hops[-1] else ""
+            self._add(
+                MemberOperation(OperationKind.UPGRADE, version=version, image=image)
+            )
+            self._spec = upgrades.with_version(self._spec, version, image)
         if is_late:
-            self._add(configure, unless=[each.code for each in too_new])
-            self._plan.problems += option_problems(target, Version.parse(hops[-1]))
+            self._add(configure)
+        if hops:  # the releases may differ from what was written, and retag the image
+            self._plan.differences["version"] = self._stored.spec.version, hops[-1]
+            if self._spec.image != self._stored.spec.image:
+                self._plan.differences["image"] = (
+                    self._stored.spec.image,
+                    self._spec.image,
+                )
 
     def _find_hops(self) -> list[str]:
         if "version" not in self._plan.differences:
@@ -229,31 +269,6 @@ class _Planner:
             return []
         return [hop.version for hop in upgrades.find_upgrade_path(current, target)]
 
-    def _plan_upgrades(self, hops: Sequence[str]) -> None:
-        spec = self._spec
-        for version in hops:
-            image = self._wanted.get("image", "") if version == hops[-1] else ""
-            change = {"kind": OperationKind.UPGRADE, "version": version, "image": image}
-            if spec == self._stored.spec:
-                self._add(change)
-            else:  # the dry run knows only the present release and options
-                self._plan.changes.append(change)
-                self._plan.problems += upgrades.upgrade_problems(
-                    spec, version, image, ()
-                )
-                self._plan.problems += upgrades.host_release_problems(
-                    () if spec.capabilities.images else self._get_hosts(), version
-                )
-                notes = observed_facts(self._stored.cluster).get("notes", ())
-                if {n["code"] for n in notes} & {
-                    IssueCode.AUTH_ON,
-                    IssueCode.LOGGED_IN,
-                }:
-                    self._plan.problems += upgrades.authentication_problems(
-                        spec.version, version
-                    )
-            spec = upgrades.with_version(spec, version, image)
-
     def _plan_members(self) -> None:
         size, hosts = (
             self._wanted.get("size", self._spec.size),
@@ -263,16 +278,13 @@ class _Planner:
         if size != self._spec.size:
             targets = self._choose_hosts(size - self._spec.size, hosts)
             needs_move = needs_move or (hosts and not targets)
-            self._add({"kind": OperationKind.RESIZE, "size": size, "hosts": targets})
+            self._add(MemberOperation(OperationKind.RESIZE, size=size, hosts=targets))
         if size < self._spec.size:
-            text = say(
-                "Shrinking removes members, and the cluster survives fewer failures."
-            )
             self._plan.problems.append(
-                Problem(field="size", code=SHRINKS, text=text, can_accept=True)
+                Problem(field="size", code=SHRINKS, text=SHRINKING, can_accept=True)
             )
         if needs_move:
-            move = {"kind": OperationKind.MOVE, "hosts": hosts}
+            move = MemberOperation(OperationKind.MOVE, hosts=hosts)
             is_in_place = self._add(move, unless=[NOBODY_MOVES])
             if is_in_place and size == self._spec.size:  # zones leave a host unused
                 self._plan.changes.pop()
@@ -290,23 +302,26 @@ class _Planner:
     def _plan_tls(self) -> None:
         has_tls = self._wanted.get("tls", self._stored.definition["tls"])
         if "tls" in self._plan.differences and has_tls:
-            self._add({"kind": OperationKind.ENABLE_TLS})
+            self._add(MemberOperation(OperationKind.ENABLE_TLS))
         elif "tls" in self._plan.differences:
             self._refuse("tls", "cannot_change", say("A file cannot turn TLS off."))
-        if SERVER_NAMES in self._plan.differences:
-            names = self._plan.differences[SERVER_NAMES][1]
-            self._plan.changes.append({"kind": SERVER_NAMES, "names": names})
+        if "server_names" in self._plan.differences:
+            names = self._plan.differences["server_names"][1]
+            self._plan.changes.append(ServerNames(names))
             self._plan.problems += server_name_problems(names)
             if not has_tls:
                 text = say("{name} has no TLS. Enable it first.", name=self._plan.name)
-                self._refuse(SERVER_NAMES, "tls_not_enabled", text)
+                self._refuse("server_names", "tls_not_enabled", text)
 
-    def _add(self, change: Change, unless: Sequence[str] = ()) -> bool:
+    def _add(self, change: MemberOperation, unless: Sequence[str] = ()) -> bool:
         """Add a change and its problems; return whether `unless` left one out."""
-        found = member_change(self._plan.name, to_change_request(change))
+        found = member_change(self._plan.name, change.to_request(), spec=self._spec)
         self._plan.changes.append(change)
         self._plan.problems += [p for p in found.problems if p.code not in unless]
         self._plan.notes += found.client_notes
+        if found.leaving:
+            text = say("These members leave: {names}.", names=", ".join(found.leaving))
+            self._plan.notes.append(translate(text))
         return any(each.code in unless for each in found.problems)
 
     def _select(self, group: str) -> dict[str, Any]:

@@ -2,41 +2,28 @@
 
 import json
 import uuid
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
 from django.db.models import QuerySet
 
-from clusters.core.errors import NotFoundError, Problem
+from clusters.core.errors import NotFoundError, Problem, field_error
 from clusters.core.reconfiguration.upgrades import is_behind
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, say
 from clusters.models import Cluster, Operation, Rollout, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import OperationKind
-from clusters.models.rollout import OPEN_STATES
-from clusters.queries.rollouts.plan import (
-    AUTO_DEFRAGMENT,
-    CHECK_HEALTH,
-    SCHEDULE,
-    SERVER_NAMES,
-    Change,
-    ClusterPlan,
-)
+from clusters.models.rollout import OPEN_STATES, RolloutState
+from clusters.queries.rollouts.changes import Change, get_title, load_change
+from clusters.queries.rollouts.plan import ClusterPlan
+from clusters.queries.rollouts.starts import describe_start, load_windows
 from clusters.queries.texts import translate, translate_stored
 
 MAX_LISTED = 50
 _SECRET_FIELDS = ("discovery.token", "discovery.url")
-_TITLES = {
-    OperationKind.CREATE: say("Create the cluster"),
-    OperationKind.CONFIGURE: say("Change the options, one member at a time"),
-    OperationKind.ENABLE_TLS: say("Serve TLS beside plain connections"),
-    CHECK_HEALTH: say("Check its health again: the last rollout stopped here"),
-    SCHEDULE: say("Change the snapshot schedule"),
-    SERVER_NAMES: say("Change the extra server names"),
-    AUTO_DEFRAGMENT: say("Change automatic defragmentation"),
-}
+_MAX_NAMED = 20
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,20 +53,29 @@ class ChangeView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterPlanView:
-    """What one cluster needs; `notes` say what its clients must do."""
+    """What one cluster needs; `notes` name other effects, such as work for clients."""
 
     name: str
+    starts: str
     differences: tuple[DifferenceView, ...]
     changes: tuple[ChangeView, ...]
     notes: tuple[str, ...]
 
+    @property
+    def lines(self) -> list[str]:
+        """Return the differences as text. A new cluster has no earlier values."""
+        is_new = any(change.kind == OperationKind.CREATE for change in self.changes)
+        lines = map(str, self.differences)
+        return [line.replace(" null →", "", 1) if is_new else line for line in lines]
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TurnView:
-    """One cluster's part of a rollout."""
+    """One cluster's part of a rollout. `starts` is empty once it has begun or ended."""
 
     name: str
     state: str
+    starts: str
     changes: tuple[ChangeView, ...]
 
 
@@ -99,26 +95,50 @@ class RolloutView:
     finished_at: datetime | None
     clusters: tuple[TurnView, ...]
 
+    @property
+    def stopped(self) -> TurnView | None:
+        """Return the cluster that stopped it, also after it was dismissed."""
+        failed = [turn for turn in self.clusters if turn.state == RolloutState.FAILED]
+        has_stopped = self.state == RolloutState.FAILED or (
+            self.state == RolloutState.CANCELLED and self.message
+        )
+        return failed[-1] if failed and has_stopped else None
 
-def describe_plans(plans: Sequence[ClusterPlan]) -> tuple[ClusterPlanView, ...]:
+    @property
+    def untouched(self) -> tuple[TurnView, ...]:
+        """Return the clusters after the one that stopped it."""
+        stopped = self.stopped
+        return self.clusters[self.clusters.index(stopped) + 1 :] if stopped else ()
+
+
+def describe_plans(
+    plans: Sequence[ClusterPlan], *, in_window: bool = False
+) -> tuple[ClusterPlanView, ...]:
     """Return the clusters that differ."""
-    return tuple(
-        ClusterPlanView(
+    found, after, windows = [], "", load_windows()
+    for plan in (each for each in plans if each.changes or each.differences):
+        pk = plan.stored.cluster.pk if plan.stored else None
+        starts = describe_start(
+            pk, plan.changes, windows, after=after, in_window=in_window
+        )
+        differences = (
+            DifferenceView(
+                field=name,
+                current="…" if name in _SECRET_FIELDS else old,
+                wanted="…" if name in _SECRET_FIELDS else new,
+            )
+            for name, (old, new) in plan.differences.items()
+        )
+        view = ClusterPlanView(
             name=plan.name,
-            differences=tuple(
-                DifferenceView(
-                    field=name,
-                    current="…" if name in _SECRET_FIELDS else old,
-                    wanted="…" if name in _SECRET_FIELDS else new,
-                )
-                for name, (old, new) in plan.differences.items()
-            ),
+            starts=translate(starts) if plan.changes else "",
+            differences=tuple(differences),
             changes=tuple(map(_describe_change, plan.changes)),
             notes=tuple(plan.notes),
         )
-        for plan in plans
-        if plan.changes or plan.differences
-    )
+        found.append(view)
+        after = plan.name if plan.changes else after
+    return tuple(found)
 
 
 def collect_problems(plans: Sequence[ClusterPlan]) -> tuple[Problem, ...]:
@@ -131,9 +151,54 @@ def collect_problems(plans: Sequence[ClusterPlan]) -> tuple[Problem, ...]:
     return tuple({(p.field, p.code, str(p.text)): p for p in named}.values())
 
 
+def merge_problems(problems: Iterable[Problem]) -> list[Problem]:
+    """Merge those that differ only in their cluster, and name the clusters first."""
+    groups: dict[tuple[str, str], list[Problem]] = {}
+    for problem in problems:
+        groups.setdefault((problem.code, str(problem.text)), []).append(problem)
+    merged = []
+    for group in groups.values():
+        names = list(dict.fromkeys(each.field.partition(".")[0] for each in group))
+        shown = ", ".join(names[:_MAX_NAMED]) + (", …" if names[_MAX_NAMED:] else "")
+        text = say("{names}: {problem}", names=shown, problem=group[0].text)
+        merged.append(
+            replace(group[0], field=group[0].field.partition(".")[2], text=text)
+        )
+    return merged
+
+
+def merge_advisory(problems: Sequence[Problem]) -> list[Problem]:
+    """Merge only advisory warnings: programs find the others by cluster and field."""
+    advisory = merge_problems(each for each in problems if each.is_advisory)
+    return [*(each for each in problems if not each.is_advisory), *advisory]
+
+
+def find_waiting(names: Collection[str]) -> dict[str, uuid.UUID]:
+    """Return the rollouts that have a change left for these clusters, by cluster."""
+    turns = RolloutTurn.objects.filter(cluster_name__in=names, state__in=OPEN_STATES)
+    rows = turns.values_list("cluster_name", "rollout", "done", "changes")
+    return {name: pk for name, pk, done, changes in rows if done < len(changes)}
+
+
+def resolve_rollout_id(text: str, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
+    """Return the ID of the only rollout that begins with this text."""
+    ids = _visible(scope).values_list("pk", flat=True)
+    start = text.lower().replace("-", "")
+    found = [pk for pk in ids if start and pk.hex.startswith(start)]
+    if len(found) > 1:
+        raise field_error("rollout", "invalid", say("Several IDs begin like this."))
+    if not found:
+        raise _not_found_error()
+    return found[0]
+
+
+def _not_found_error() -> NotFoundError:
+    return NotFoundError(say("There is no such rollout."), code="no_such_rollout")
+
+
 def find_rollout(rollout_id: uuid.UUID, scope: ClusterScope = ALL_CLUSTERS) -> Rollout:
     if (row := _visible(scope).filter(pk=rollout_id).first()) is None:
-        raise NotFoundError(say("There is no such rollout."), code="no_such_rollout")
+        raise _not_found_error()
     return row
 
 
@@ -148,6 +213,12 @@ def rollout_view(
     return _describe(
         row, {key: {"operation": pk, "state": state} for key, pk, state in rows}
     )
+
+
+def find_existing(rollout: RolloutView) -> set[str]:
+    """Return the names of those of its clusters that exist."""
+    rows = Cluster.objects.filter(name__in=[turn.name for turn in rollout.clusters])
+    return set(rows.values_list("name", flat=True))
 
 
 def rollout_list(scope: ClusterScope = ALL_CLUSTERS) -> list[RolloutView]:
@@ -188,11 +259,28 @@ def _describe(row: Rollout, operations: dict[str, dict[str, Any]]) -> RolloutVie
         found = operations.get(turn.get_key(index), {"state": state})
         return replace(_describe_change(change), **found)
 
+    waiting = [turn for turn in row.turns.all() if turn.state in OPEN_STATES]
+    windows = load_windows() if waiting else {}
+    starts = {
+        turn.pk: describe_start(
+            turn.cluster_uuid,
+            [load_change(each) for each in turn.changes[turn.done :]],
+            windows,
+            after=waiting[number - 1].cluster_name if number else "",
+            in_window=row.in_window,
+        )
+        for number, turn in enumerate(waiting)
+        if turn.state == RolloutState.QUEUED and row.state == RolloutState.RUNNING
+    }
     turns = (
         TurnView(
             name=turn.cluster_name,
             state=turn.state,
-            changes=tuple(describe(turn, *each) for each in enumerate(turn.changes)),
+            starts=translate(starts.get(turn.pk, NOTHING)),
+            changes=tuple(
+                describe(turn, index, load_change(change))
+                for index, change in enumerate(turn.changes)
+            ),
         )
         for turn in row.turns.all()
     )
@@ -212,18 +300,4 @@ def _describe(row: Rollout, operations: dict[str, dict[str, Any]]) -> RolloutVie
 
 
 def _describe_change(change: Change) -> ChangeView:
-    return ChangeView(kind=str(change["kind"]), title=translate(_get_title(change)))
-
-
-def _get_title(change: Change) -> Text:
-    match change["kind"]:
-        case OperationKind.UPGRADE:
-            return say("Upgrade to {version}", version=change["version"])
-        case OperationKind.RESIZE:
-            return say("Change the number of members to {size}", size=change["size"])
-        case OperationKind.MOVE:
-            return say(
-                "Spread the members over {hosts}", hosts=", ".join(change["hosts"])
-            )
-        case kind:
-            return _TITLES[kind]
+    return ChangeView(kind=str(change.kind), title=translate(get_title(change)))

@@ -14,6 +14,7 @@ from clusters import queries
 from clusters.queries.alerts.listing import alert_counts
 from clusters.queries.alerts.marks import alert_marks
 from clusters.queries.clusters.overviews import SORTS, STATES
+from clusters.queries.rollouts.views import find_waiting
 from clusters.web.labels import LazyText
 from clusters.web.parameters import choice_param, parse_number, text_param
 from clusters.web.responses import handle_panel_errors, is_partial_request
@@ -61,6 +62,8 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
         "found": found,
         "alert_counts": counts,
         "rows": [(row, alerts.get(row.name)) for row in found.rows],
+        "waiting": find_waiting([row.name for row in found.rows]),
+        "can_upgrade": any(row.can_upgrade for row in found.rows),
         "search": search,
         "state": state,
         "sort": sort,

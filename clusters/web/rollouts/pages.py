@@ -1,17 +1,22 @@
-"""The pages that list and follow rollouts, and that upgrade several clusters."""
+"""The pages that list and follow rollouts, and that start them."""
 
+import hashlib
 import uuid
+from collections.abc import Callable, Sequence
 from typing import Any
-from urllib.parse import urlencode
 
-from django.http import HttpRequest, HttpResponse, QueryDict
+from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.urls import URLPattern, path
 from django.views.decorators.http import require_http_methods, require_safe
 
 from clusters.actions.rollouts import requests
+from clusters.core.compose.decoding import decode, normalize_text
 from clusters.core.errors import ConflictError, SpecError, field_error
+from clusters.core.etcd.releases import MINOR_RELEASES
 from clusters.core.quantities import SECOND, duration_error, parse_duration
+from clusters.core.rollouts.fields import MAX_FILE_BYTES
+from clusters.core.rollouts.file import too_large_error
 from clusters.queries.rollouts import views
 from clusters.queries.texts import translate
 from clusters.web.parameters import choice_param, clean_text, text_param
@@ -35,76 +40,137 @@ def rollouts(request: HttpRequest) -> HttpResponse:
 def rollout(request: HttpRequest, rollout_id: uuid.UUID) -> HttpResponse:
     if request.method == "POST":
         command = choice_param(request.POST, "command", requests.COMMANDS) or "pause"
-        requests.control_rollout(get_actor(request), rollout_id, command)
+        seen = text_param(request.POST, "cluster")
+        requests.control_rollout(get_actor(request), rollout_id, command, seen)
         return redirect(request.path)
     template = (
         "rollouts/_progress.html"
         if is_partial_request(request)
         else "rollouts/detail.html"
     )
-    return render(request, template, {"rollout": views.rollout_view(rollout_id)})
+    found = views.rollout_view(rollout_id)
+    return render(
+        request,
+        template,
+        {
+            "rollout": found,
+            "existing": views.find_existing(found),
+            "untouched": {turn.name for turn in found.untouched},
+        },
+    )
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @requires(requests.upgrade_clusters)
 def upgrade(request: HttpRequest) -> HttpResponse:
-    """Show the plan for the choices in the URL, and start it if they are unedited."""
-    actor, params = get_actor(request), request.GET
-    shown, sent = _read_choices(params), _read_choices(request.POST)
-    if "preview" in request.POST or ("observe" in request.POST and sent != shown):
-        sent |= {} if "preview" in request.POST else {"edited": "1"}
-        return redirect(f"{request.path}?{urlencode(sent, doseq=True)}")
-    names = shown["cluster"]
-    context: dict[str, Any] = {
+    """The URL preselects the clusters and the other choices."""
+    params = request.POST if "observe" in request.POST else request.GET
+    chosen = [clean_text(name, 60) for name in params.getlist("cluster")]
+    first = params.get("first") or next(iter(chosen), "")
+    names = sorted(set(chosen), key=lambda name: (name != first, name))
+    version, observe = (
+        text_param(params, "version"),
+        text_param(params, "observe") or "5m",
+    )
+    minors = (f"{major}.{minor}" for major, minor in reversed(list(MINOR_RELEASES)))
+    context = {
         "names": names,
         "choices": views.upgradable_clusters(names),
+        "versions": list(dict.fromkeys(filter(None, (*minors, version)))),
+        "version": version,
+        "observe": observe,
+        "in_window": "in_window" in params,
     }
-    status = 200
+
+    def build() -> requests.UpgradeRequest:
+        if (seconds := parse_duration(observe, SECOND)) is None:
+            raise field_error("observe", "invalid", duration_error(SECOND))
+        return requests.UpgradeRequest(
+            clusters=names,
+            version=version,
+            observe_seconds=seconds,
+            in_window="in_window" in params,
+        )
+
+    def run(accept: Sequence[str], *, is_dry_run: bool) -> requests.RolloutPlan:
+        act = requests.preview_upgrades if is_dry_run else requests.upgrade_clusters
+        return act(get_actor(request), build(), accept)
+
+    return _plan_or_start(request, "upgrade", context, run if names else None)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@requires(requests.apply_file)
+def apply(request: HttpRequest) -> HttpResponse:
+    """Take the definitions from the text area, which a chosen file replaces."""
+    text, in_window = request.POST.get("definitions", ""), "in_window" in request.POST
+    if file := request.FILES.get("file"):
+        text = decode(file.read(MAX_FILE_BYTES + 1))
+    text = normalize_text(text)
+
+    def run(accept: Sequence[str], *, is_dry_run: bool) -> requests.RolloutPlan:
+        if file and (file.size or 0) > MAX_FILE_BYTES:
+            raise too_large_error()
+        act = requests.preview_apply if is_dry_run else requests.apply_file
+        return act(get_actor(request), text.encode(), accept, in_window=in_window)
+
+    # A part of a file must not come back as the whole.
+    is_whole = not file or (file.size or 0) <= MAX_FILE_BYTES
+    context = {"text": text if is_whole else "", "in_window": in_window}
+    return _plan_or_start(request, "apply", context, run if text.strip() else None)
+
+
+def _plan_or_start(
+    request: HttpRequest,
+    page: str,
+    choices: dict[str, Any],
+    run: Callable[..., requests.RolloutPlan] | None,
+) -> HttpResponse:
+    """Show the plan, or start it if it is still the one that the page showed."""
+    context, status, sent = dict(choices), 200, request.POST
     try:
-        if names or request.method == "POST":
-            wanted = _parse(params, names)
-            context["plan"] = plan = requests.preview_upgrades(actor, wanted)
-            context["problems"] = [(p, translate(p.text)) for p in plan.problems]
-            context["is_refused"] = not all(p.can_accept for p in plan.problems)
-        if request.method == "POST":
-            started = requests.upgrade_clusters(
-                actor, wanted, request.POST.getlist("accept")
-            )
-            return (
-                redirect("rollout", started.rollout)
-                if started.rollout
-                else redirect("rollouts")
-            )
-    except (SpecError, ConflictError) as error:
+        if run is not None:
+            context |= _describe_plan(run((), is_dry_run=True), choices)
+            if request.method == "POST" and sent.get("intent") != "plan":
+                context["is_stale"] = sent.get("shown") not in (None, context["shown"])
+                if not context["is_stale"]:
+                    pk = run(sent.getlist("accept"), is_dry_run=False).rollout
+                    return redirect("rollout", pk) if pk else redirect("rollouts")
+    except SpecError as error:
+        # The plan already lists the problems of a refused start.
+        if "plan" not in context:
+            context["errors"] = [translate(each.text) for each in error.problems]
+        status = error_status(error)
+    except ConflictError as error:
         context["failure"], status = error_context(error), error_status(error)
-    return render(request, "rollouts/upgrade.html", context, status=status)
+    if is_partial_request(request):
+        return render(request, "rollouts/_plan.html", context)
+    return render(request, f"rollouts/{page}.html", context, status=status)
 
 
-def _read_choices(params: QueryDict) -> dict[str, Any]:
-    names = sorted({clean_text(name, 60) for name in params.getlist("cluster")})
-    first = params.get("first") or next(iter(params.getlist("cluster")), "")
+def _describe_plan(
+    plan: requests.RolloutPlan, choices: dict[str, Any]
+) -> dict[str, Any]:
+    problems = views.merge_problems(plan.problems)
+    warnings: dict[str, list[str]] = {}
+    for each in (problem for problem in problems if problem.can_accept):
+        warnings.setdefault(each.code, []).append(translate(each.text))
+    # Start times and the texts of warnings change with the clock, so they are left out.
+    effects = [(each.name, each.differences, each.changes) for each in plan.clusters]
+    warned = sorted((each.field, each.code) for each in plan.problems)
+    shown = (effects, warned, choices["in_window"], choices.get("observe"))
     return {
-        "cluster": sorted(names, key=lambda name: name != first),
-        "version": text_param(params, "version"),
-        "observe": text_param(params, "observe") or "5m",
-    } | ({"in_window": "on"} if "in_window" in params else {})
-
-
-def _parse(params: QueryDict, names: list[str]) -> requests.UpgradeRequest:
-    seconds = parse_duration(text_param(params, "observe") or "5m", SECOND)
-    if seconds is None:
-        raise field_error("observe", "invalid", duration_error(SECOND))
-    return requests.UpgradeRequest(
-        clusters=names,
-        version=text_param(params, "version"),
-        observe_seconds=seconds,
-        in_window="in_window" in params,
-    )
+        "plan": plan,
+        "warnings": warnings,
+        "errors": [translate(each.text) for each in problems if not each.can_accept],
+        "shown": hashlib.sha256(repr(shown).encode()).hexdigest()[:16],
+    }
 
 
 def routes() -> list[URLPattern]:
     return [
         path("rollouts/", rollouts, name="rollouts"),
         path("rollouts/upgrade/", upgrade, name="rollout_upgrade"),
+        path("rollouts/apply/", apply, name="rollout_apply"),
         path("rollouts/<uuid:rollout_id>/", rollout, name="rollout"),
     ]

@@ -1,6 +1,8 @@
 """`apply` and the upgrade of many clusters, against the fake driver."""
 
 import json
+import re
+import textwrap
 from datetime import timedelta
 from io import StringIO
 
@@ -11,41 +13,28 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from clusters import actions
-from clusters.actions.automatic_maintenance import WindowRequest, set_default_window
+from clusters.actions.automatic_maintenance import (
+    WindowRequest,
+    set_default_window,
+    set_window,
+)
 from clusters.actions.rollouts import requests, runner
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
 from clusters.core.rollouts.fields import build_schema
 from clusters.core.rollouts.file import read_definitions
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Host, Operation, Rollout, RolloutTurn
+from clusters.queries import ChangeRequest
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.exports import export_cluster
 from clusters.queries.rollouts.views import rollout_view
 from tests.alert_evaluation import Evaluations
 from tests.engine.conftest import ACTOR
 from tests.engine.move_helpers import add_targets, get_layout
+from tests.engine.rollouts.conftest import file_of
 from tests.limited_tokens import token_actor
 
 OLD = "3.5.36"
-
-
-def file_of(*clusters):
-    return json.dumps({"clusters": clusters}).encode()
-
-
-@pytest.fixture
-def run(host, finish):
-    """Return a function that advances a rollout until it ends or waits."""
-
-    def advance(plan):
-        while True:
-            for cluster in Cluster.objects.all():
-                full_check.observe_cluster(cluster)
-            runner.advance_rollouts()
-            if not (active := Operation.objects.filter(finished_at=None).first()):
-                return rollout_view(plan.rollout)
-            finish(active)
-
-    return advance
 
 
 @pytest.fixture
@@ -181,6 +170,32 @@ def test_a_file_is_read_as_people_write_it():
     )
 
 
+def test_templates_and_other_programs_write_files_that_are_read():
+    text = """
+        x-base: &base {size: 5, options: {quota-backend-bytes: 1GB}}
+        x-region: &region {<<: *base, size: 3, snapshots: {daily: 2}}
+        x-tier: &tier {<<: [*region, *base], tls: true}
+        clusters:
+        - <<: *tier
+          name: a
+          snapshots:
+          options: {<<: {quota-backend-bytes: 1}, quota_backend_bytes: 8.589934592e+09}
+          labels:
+          #  team: web
+        ---
+        clusters: [{name: b, maintenance_window: {days: sat, start: 1, end: 22:30}}]
+        ---
+    """
+    first, second = read_definitions(textwrap.dedent(text).encode())
+    options = {"quota_backend_bytes": 8 * 1024**3}
+    assert first.pop("snapshots") == {"daily": 2}
+    assert first == {"name": "a", "size": 3, "tls": True, "options": options}
+    window = {"days": ["sat"], "start": "01:00", "end": "22:30", "time_zone": "UTC"}
+    assert second["maintenance_window"] == window
+    escaped = {"name": "a", "labels": {"a": "\N{ROCKET} \\ud83d\\ude80"}}
+    assert read_definitions(file_of(escaped)) == [escaped]
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [
@@ -196,9 +211,38 @@ def test_a_file_is_read_as_people_write_it():
         ("clusters:\n- {name: a, accept: [x]}", "with --accept"),
         ("clusters:\n- {name: a, size: three}", "whole number"),
         ("clusters:\n- {size: 3}", "has no name"),
-        ("clusters:\n- name:", "has no name"),
+        ("clusters:\n- name: null", "has no name"),
         ("clusters: &a\n- *a", "Use a mapping"),
-        ("clusters:\n- &a {<<: *a}", "Use a mapping"),
+        ("clusters:\n- &a {<<: *a}", "has no name"),
+        (
+            "clusters:\n- name: a\n  snapshots:\n    hours:\n    daily: 1",
+            "Line 4: hours is blank",
+        ),
+        ("clusters:\n- name: a\n  image: #x", "Line 3: image is blank"),
+        ("clusters:\n- name: a\n  labels:\n    team:", "Line 4: team is blank"),
+        (
+            "clusters:\n- name: a\n  options:\n    log_level:",
+            "Line 4: log_level is blank",
+        ),
+        ("clusters:\n- name: a\n  hosts:\n  -\n  - b", "Line 4: - is blank"),
+        ("clusters:\n- {name: !secret a}", "reads !secret as a tag"),
+        (
+            "clusters:\n- {name: a, options: {max_wals: 1, max-wals: 2}}",
+            "max_wals is given twice",
+        ),
+        ("clusters:\n\t- name: a", "Line 2: This line is indented with a tab"),
+        ("```yaml\nclusters: []\n```", "Line 1: This is a Markdown fence"),
+        ("clusters: [{name: a}]\n---\nclusters: [{name: a}]", "Line 3: The cluster a"),
+        (
+            "clusters:\n- name: a\n  maintenance_window: {start: 25, end: 1}",
+            "Line 3: Use a time",
+        ),
+        (
+            "clusters:\n- {name: a, defragment_thresholds: {percent: 0}}",
+            "Line 2: Use a number",
+        ),
+        ("clusters:\n- {name: a, maintenance_window: {days: ''}}", "Give this a value"),
+        ("clusters:\n- {name: a, snapshots: null}", "single fields"),
         ("clusters: [", "not valid YAML"),
         pytest.param("[" * 100_000, "needs a list", id="deep"),
         ("{}", "needs a list"),
@@ -244,7 +288,7 @@ def test_a_cluster_must_stay_healthy_before_the_next(fleet, run, world):
     plan = upgrade("ab", version="3.6", observe_seconds=300)
     assert "a must stay healthy" in run(plan).message
     world.remove("a-etcd1")
-    assert "did not stay healthy" in run(plan).message
+    assert "Members that did not serve: etcd1." in run(plan).message
     assert run(upgrade("ab", version="3.6")).message == "Waiting for a to be healthy."
     assert versions() == ["3.6", "3.5"]
 
@@ -321,13 +365,148 @@ def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, request)
     assert "size: 3 → 5" in out.getvalue()
     client.force_login(request.getfixturevalue("ann"))
     assert 'form="upgrade-selected"' in client.get("/").text
-    url = "/rollouts/upgrade/?cluster=a&version=3.6"
-    assert f"{OLD} · Upgrade to 3.6" in client.get(url).text
-    sent = {"cluster": "a", "version": "3.6", "observe": "5m"}
-    edited = client.post(url, sent | {"in_window": "on"}, follow=True)
+    url = "/rollouts/upgrade/"
+    plan = client.get(f"{url}?cluster=a&version=3.6").text
+    assert "Upgrade to 3.6" in plan
+    shown = re.search(r'name="shown" value="(\w+)"', plan)[1]
+    sent = {"cluster": "a", "version": "3.6", "observe": "5m", "shown": shown}
+    edited = client.post(url, sent | {"in_window": "on"})
     assert ("Nothing has started" in edited.text, Rollout.objects.count()) == (True, 0)
     page = client.post(url, sent).url
+    for path in ("/", "/clusters/a/"):
+        assert f'href="{page}"' in client.get(path).text
     assert "Cancel the rollout" in client.get(page).text
     client.post(page, {"command": "cancel"})
     runner.advance_rollouts()
     assert (Rollout.objects.get().state, Operation.objects.count()) == ("cancelled", 1)
+
+
+def test_a_stopped_rollout_continues_with_its_cluster_or_without_it(fleet, run, world):
+    fleet("abc")
+    world.die_on_start("a-etcd3", ["it died"])
+    plan = upgrade("abc", version="3.6")
+    with pytest.raises(ConflictError, match="Only a rollout that has stopped"):
+        requests.control_rollout(ACTOR, plan.rollout, "continue")
+    stopped = run(plan)
+    assert (stopped.stopped.name, [t.name for t in stopped.untouched]) == (
+        "a",
+        ["b", "c"],
+    )
+    actions.change_schedule(ACTOR, "b", {"hours": 5})
+
+    requests.control_rollout(ACTOR, plan.rollout, "skip")
+    assert run(plan).stopped.name == "b"
+    with pytest.raises(ConflictError, match="now stopped at b"):
+        requests.control_rollout(ACTOR, plan.rollout, "skip", "a")
+    requests.control_rollout(ACTOR, plan.rollout, "continue")
+
+    done = run(plan)
+    assert (done.state, done.message) == ("succeeded", "Skipped: a.")
+    assert versions() == ["3.5", "3.6", "3.6"]
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_continuing_repeats_a_failed_operation_unless_it_is_done(
+    fleet, run, world, finish, by_hand
+):
+    fleet("a")
+    plan = upgrade("a")
+    runner.advance_rollouts()
+    actions.cancel_operation(ACTOR, Operation.objects.get(kind="upgrade").pk)
+    assert run(plan).state == "failed"
+    if by_hand:
+        finish(actions.change_members(ACTOR, "a", ChangeRequest(kind="upgrade")))
+
+    requests.control_rollout(ACTOR, plan.rollout, "continue")
+
+    states = [change.state for change in run(plan).clusters[0].changes]
+    assert (states, versions()) == (["cancelled", "succeeded", "succeeded"], ["3.7"])
+    assert Operation.objects.filter(kind="upgrade", state="succeeded").count() == 2
+
+
+def test_a_rollout_does_not_continue_after_a_later_one(fleet, run):
+    fleet("a")
+    plan = upgrade("a")
+    actions.change_schedule(ACTOR, "a", {"hours": 5})
+    assert run(plan).state == "failed"
+    upgrade("a")
+    with pytest.raises(ConflictError, match="A later rollout includes a"):
+        requests.control_rollout(ACTOR, plan.rollout, "continue")
+    assert rollout_view(plan.rollout).state == "failed"
+
+
+def test_a_plan_lists_each_effect_and_warns_once_without_refusing(fleet, run):
+    fleet("ab")
+    for name in "ab":
+        actions.change_schedule(ACTOR, name, {"continuous": True})
+    off = {"snapshots": {"hours": None, "daily": 14}}
+    content = file_of({"name": "a"} | off, {"name": "b"} | off, {"name": "c"})
+    with collect_advisory() as warnings:
+        plan = requests.apply_file(ACTOR, content)
+    first, _, new = (set(c.lines) for c in plan.clusters)
+    assert {"snapshots.continuous: true → false", "snapshots.daily: 7 → null"} <= first
+    assert {"size: 3", "snapshots.hours: 1"} <= new
+    assert [str(each.text).split(".")[0][:31] for each in warnings] == [
+        "a, b: Continuous backup ends",
+        "a, b: Scheduled snapshots end",
+        "c: Auto-compaction is off: old ",
+    ]
+    assert run(plan).state == "succeeded"
+
+
+def test_a_file_sets_its_window_at_once_and_restarts_only_inside_it(fleet, run):
+    fleet("ab")
+    hour = timezone.now().hour
+    window = {"start": (hour + 2) % 24, "end": (hour + 3) % 24}
+    options = {"options": {"log_level": "warn"}}
+    content = file_of(
+        {"name": "b"} | options, {"name": "a", "maintenance_window": window} | options
+    )
+    ignoring = requests.preview_apply(ACTOR, content).clusters[1].starts
+    assert ignoring == "after b, although its maintenance window is closed"
+    plan = requests.apply_file(ACTOR, content, in_window=True)
+    assert plan.clusters[0].starts == "at once, since it has no maintenance window"
+    assert f"{window['start']:02}:00 UTC" in plan.clusters[1].starts
+    assert "maintenance window of a opens" in run(plan).message
+    assert [bool(cluster.options) for cluster in Cluster.objects.all()] == [False, True]
+    set_window(ACTOR, "a", None)
+    assert run(plan).state == "succeeded"
+
+
+def test_later_hops_have_the_warnings_of_their_own_dry_run(fleet):
+    fleet("a", size=1)
+    wanted = {"name": "a", "version": "3.10"}
+    (unknown,) = requests.preview_apply(ACTOR, file_of(wanted)).problems
+    assert str(unknown.text).startswith("etcd 3.10 is not a supported version")
+    wanted |= {"version": "3.7", "options": {"log_level": "warn"}}
+    plan = requests.preview_apply(ACTOR, file_of(wanted))
+    assert {problem.code for problem in plan.problems} == {"breaks_quorum"}
+
+
+def test_continuing_undoes_nobody_s_change(fleet, run, finish):
+    fleet("ab")
+    wanted = ({"name": "a", "snapshots": {"daily": 9}}, {"name": "b", "size": 5})
+    plan = requests.apply_file(ACTOR, file_of(*wanted))
+    actions.change_schedule(ACTOR, "a", {"daily": 30})
+    finish(actions.change_members(ACTOR, "b", ChangeRequest(kind="resize", size=7)))
+    assert run(plan).stopped.name == "a"
+    with pytest.raises(ConflictError, match="changed it since"):
+        requests.control_rollout(ACTOR, plan.rollout, "continue")
+    for command, why in (("skip", "changed it since"), ("continue", "Shrinking")):
+        requests.control_rollout(ACTOR, plan.rollout, command)
+        assert why in run(plan).message
+    assert Cluster.objects.get(name="b").size == 7
+
+
+def test_a_failed_create_is_repeated_once_its_cluster_is_deleted(run, world, finish):
+    plan = requests.apply_file(ACTOR, file_of({"name": "a", "size": 1}))
+    runner.advance_rollouts()
+    runner.advance_rollouts()
+    actions.cancel_operation(ACTOR, Operation.objects.get().pk)
+    assert run(plan).state == "failed"
+    if Cluster.objects.exists():
+        with pytest.raises(ConflictError, match="or delete it"):
+            requests.control_rollout(ACTOR, plan.rollout, "continue")
+        finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    requests.control_rollout(ACTOR, plan.rollout, "continue")
+    assert (run(plan).state, Cluster.objects.get().size) == ("succeeded", 1)

@@ -224,6 +224,11 @@ def operations_and_rollouts(browser, values):
     for rollout in values["rollouts"]:
         browser.get(f"/rollouts/{rollout.pk}/")
     browser.get("/rollouts/upgrade/?cluster=plain-1&cluster=old-release&in_window=on")
+    browser.get("/rollouts/apply/")
+    text = "clusters: [{name: fresh}, {name: plain-1, snapshots: {hours: null}}]"
+    browser.post(
+        "/rollouts/apply/", {"definitions": text, "intent": "plan"}, status=200
+    )
 
 
 @visit

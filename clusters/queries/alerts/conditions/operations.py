@@ -50,8 +50,12 @@ def _stopped_rollouts() -> QuerySet[RolloutTurn]:
         cluster_name=OuterRef("cluster_name"), pk__gt=OuterRef("pk")
     )
     failed = RolloutState.FAILED
+    # An earlier failed turn of the same rollout was skipped.
+    next_failure = RolloutTurn.objects.filter(
+        rollout=OuterRef("rollout"), pk__gt=OuterRef("pk"), state=failed
+    )
     rows = RolloutTurn.objects.filter(
-        ~Exists(later), state=failed, rollout__state=failed
+        ~Exists(later), ~Exists(next_failure), state=failed, rollout__state=failed
     )
     return rows.select_related("rollout")
 
@@ -64,7 +68,7 @@ def _report_rollout(context: Context, turn: RolloutTurn) -> None:
         subject=name,
         clusters={str(turn.cluster_uuid): name} if turn.cluster_uuid else {},
         cause=say("A rollout failed. {why}", why=why),
-        next_step=say("Fix the cause and request it again, or dismiss the rollout."),
+        next_step=say("Fix the cause and continue the rollout, or dismiss it."),
         path=f"/rollouts/{turn.rollout_id}/",
     )
     context.findings.add(condition)
