@@ -2,6 +2,7 @@
 
 import gc
 import io
+import logging
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager
@@ -11,10 +12,13 @@ from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.core.handlers.asgi import ASGIHandler
 
 from clusters.connection_limit import BACKLOGS
+from clusters.core.errors import PanelError
 from clusters.limits import request_scope
 from etcdpanel.admission import BURST_SECONDS, admit_early
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.streaming import StreamedRequest
+
+logger = logging.getLogger(__name__)
 
 _LARGE_BODY_BYTES = 64 * 1024
 _MAX_IDLE_THREADS = 32
@@ -89,6 +93,13 @@ class SyncASGIHandler(ASGIHandler):
     async def handle(self, *arguments: Any, **options: Any) -> None:
         with request_scope():
             await super().handle(*arguments, **options)
+
+    async def send_response(self, response: Any, send: Any) -> None:
+        """Leave a stream that fails unfinished, so that the server aborts it."""
+        try:
+            await super().send_response(response, send)
+        except PanelError as error:
+            logger.warning("A download was aborted: %s", error)
 
     def load_middleware(self, *_: bool, **__: bool) -> None:
         """Load synchronous middleware; a live stream holds no thread either way."""

@@ -53,6 +53,11 @@ def click(page, name, role="link"):
     page.get_by_role(role, name=name, exact=True).click()
 
 
+def choose(page, name):
+    page.locator("#key-menu summary").click()
+    page.locator("#key-menu").get_by_role("link", name=name, exact=True).click()
+
+
 def save(page, value):
     page.locator(".cm-editor").first.wait_for()  # it replaces the textarea
     # `fill` selects before it focuses, and the editor may restore its own selection.
@@ -80,7 +85,7 @@ def test_a_prefix_deleted_by_mistake_is_restored_while_a_client_writes(shop):
         shop.etcd.put("/app/other", "after the snapshot")
 
         click(page, "config/")
-        click(page, "Delete prefix…")
+        choose(page, "Delete prefix…")
         click(page, "Delete 2 keys", "button")
         expect(page.get_by_text("2 keys are deleted.")).to_be_visible()
         assert shop.values("/app/config/") == {}
@@ -180,6 +185,22 @@ def test_keys_that_no_snapshot_has_return_from_a_point_in_time(shop):
     expect(page.get_by_role("link", name="/recent/a", exact=True)).to_be_visible()
 
 
+def find_checkout(page):
+    """Search with the keyboard, leave the page, and go back to the match."""
+    page.wait_for_load_state()
+    page.keyboard.press("/")
+    page.keyboard.type("/Checkout\n")
+    expect(page.locator("#search-progress")).to_contain_text("50,000 of 50,000")
+    page.keyboard.press("ArrowDown")
+    expect(page.locator("#key-split mark")).to_contain_text(["/checkout"] * 2)
+    assert Axe().run(page, "main").response["violations"] == []
+    click(page, "Details")
+    page.locator("#history").wait_for()
+    page.go_back()
+    expect(page.locator("#key-split mark")).to_contain_text(["/checkout"] * 2)
+    assert "heckout" not in page.url
+
+
 def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_path):
     route = b'{"uri":"\\/page\\/%d","id":9007199254740993}'
     values = {b"/apisix/other/%05d" % n: b"x" for n in range(49_300)}
@@ -194,34 +215,30 @@ def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_pat
     page = shop.open(prefix="/apisix/")
     expect(page.locator("#key-list tbody")).to_contain_text("49,300 keys")
 
-    page.get_by_label("Value contains").fill("/Checkout")
-    click(page, "Search", "button")
-    expect(page.locator("#search-progress")).to_contain_text("50,000 of 50,000")
-    click(page, "/apisix/routes/698")
-    expect(page.locator("#key-pane")).to_contain_text("checkout")
-    assert Axe().run(page, "main").response["violations"] == []
+    find_checkout(page)
     click(page, "Edit")
-    click(page, "Format", "button")
-    expect(page.locator("#editor-changes .cm-changedLine")).to_have_count(4)
+    expect(page.locator(".cm-line")).to_have_count(4)
+    expect(page.locator("#editor-changes")).to_be_hidden()
     page.get_by_label("Value", exact=True).press("Control+End")
     page.keyboard.type(",")
     click(page, "Save", "button")
     expect(page.locator("#invalid-syntax")).to_contain_text("line 4")
     expect(page.locator("#editor-status")).to_contain_text("Not valid JSON")
     page.get_by_label("Value", exact=True).press("Control+End")
-    page.keyboard.press("Backspace")
+    for key in ("Backspace", "ArrowLeft", "ArrowLeft", "1"):
+        page.keyboard.press(key)
+    expect(page.locator("#editor-changes .cm-changedLine")).to_have_count(1)
     click(page, "Save", "button")
     expect(page.get_by_text("The key is saved.")).to_be_visible()
-    edited = b'{\n  "uri": "\\/checkout",\n  "id": 9007199254740993\n}'
+    edited = rb'{"uri":"\/checkout","id":90071992547409931}'
     assert shop.etcd.get("/apisix/routes/698")[0] == edited
 
     click(page, "routes/")
-    page.locator("#key-export summary").click()
     with page.expect_download() as download:
-        click(page, "As etcdctl prints it (JSON)")
+        choose(page, "Export as etcdctl JSON")
     download.value.save_as(tmp_path / "routes.json")
     other.open()
-    click(page, "Import…")
+    choose(page, "Import…")
     page.get_by_label("File").set_input_files(tmp_path / "routes.json")
     click(page, "Preview", "button")
     page.get_by_label("New prefix").fill("/staging/")
@@ -234,6 +251,56 @@ def test_a_route_is_found_edited_and_imported_into_another_cluster(shop, tmp_pat
     assert other.values("/") == {b"/staging/" + key[15:]: x for key, x in source}
     other.etcd.close()
     shop.api.succeeded(shop.api.delete(other.name))
+
+
+def test_json_is_saved_in_its_own_layout_unless_the_user_chooses(shop):
+    shop.etcd.put("/layout", '{"b": 1.0, "a": []}\r\n')
+    page = shop.open("edit/", key="/layout")
+    save(page, '{\n"b":1.0,\n"a":[1e3,"\\u00e9"]}')
+    expect(page.get_by_text("The key is saved.")).to_be_visible()
+    assert shop.etcd.get("/layout")[0] == b'{"b": 1.0, "a": [1e3, "\\u00e9"]}\r\n'
+    shop.etcd.put("/layout", '{"a":{}}')
+    shop.open("edit/", key="/layout").get_by_label("Save indented").check()
+    click(page, "Save", "button")
+    expect(page.get_by_text("The key is saved.")).to_be_visible()
+    assert shop.etcd.get("/layout")[0] == b'{\n  "a": {}\n}'
+
+    cases = [  # stored, edited, saved
+        (' {"a" :1,  "a":[ ]} ', None, ' {"a" :1,  "a":[ ]} '),
+        ('{"a":1, "b" : 2,"c":3}', '{"a":1,"b":5,"c":3}', '{"a":1, "b" : 5,"c":3}'),
+        ('{ "a": 1 }', '{"a":{"b":", :"},"c":2}', '{ "a": { "b": ", :" }, "c": 2 }'),
+        ("[1, 1, 1]", "[1,1]", "[1, 1]"),
+        ("[1, 1]", "[1,1,1]", "[1, 1, 1]"),
+        ("[1]", "[1,\n", "[1,\n"),
+    ]
+    script = """async (cases) => {
+      const entry = document.querySelector("script[src*=key_editor]").src;
+      const module = new URL("json_layout.js", entry);
+      const { indentJson, restoreLayout } = await import(module);
+      return cases.map(([old, now]) => restoreLayout(now ?? indentJson(old), old));
+    }"""
+    saved = shop.open("new/").evaluate(script, [list(case) for case in cases])
+    assert saved == [case[2] for case in cases]
+
+
+def test_arrow_keys_move_through_folders_and_values(shop):
+    for key in ("a/1", "b/only/1", "b/only/2"):
+        shop.etcd.put(f"/arrows/{key}", f" {key}\r\n")
+    page = shop.open(prefix="/arrows/")
+    expect(page.locator("#key-list tbody tr")).to_have_count(2)
+    page.wait_for_load_state()
+    with page.expect_navigation():
+        for key in ("ArrowDown", "ArrowDown", "ArrowRight"):
+            page.keyboard.press(key)
+    for key in ("ArrowDown", "ArrowDown", "ArrowDown", "ArrowUp", "ArrowDown"):
+        page.keyboard.press(key)
+    expect(page.locator("#value-title")).to_have_text("/arrows/b/only/2")
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.locator("#copy-value").click()
+    expect(page.locator("#copy-value")).to_have_text("Copied")
+    assert page.evaluate("navigator.clipboard.readText()") == " b/only/2\r\n"
+    page.locator("#key-list [aria-current=true]").first.press("ArrowLeft")
+    expect(page.locator("#key-list tbody th")).to_have_text(["only/"])
 
 
 def test_an_expired_login_loses_no_text(shop):
@@ -291,6 +358,11 @@ def test_selected_keys_are_deleted(shop):
     for name in "abc":
         shop.etcd.put(f"/selected/{name}", name)
     page = shop.open(prefix="/selected/")
+    page.wait_for_load_state()
+    page.get_by_label("Select /selected/c").check()
+    page.get_by_label("Select /selected/a").click(modifiers=["Shift"])
+    expect(page.locator("#selection-count")).to_have_text("3 selected")
+    page.get_by_label("Select /selected/a").uncheck()
     page.get_by_label("Select all").check()
     page.get_by_label("Select /selected/b").uncheck()
     click(page, "Delete selected keys…", "button")

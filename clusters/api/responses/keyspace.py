@@ -79,7 +79,7 @@ class KeyPageAnswer(Answer):
 class KeyMatchAnswer(Answer):
     """A key that matches."""
 
-    size = described("In a search of values: bytes of the value.")
+    size = described("Bytes of the value, unless they could not be read in time.")
     preview = described("In a search of values: the text around the match.")
 
 

@@ -34,12 +34,14 @@ class ListDetails(StrEnum):
 class KeySearch:
     """The keys with `prefix` that contain `name`, and whose values contain `value`.
 
-    `name` is in the text form of keys, and `value` is literal.
+    `name` is in the text form of keys, and `value` is literal. With `match_either`, one
+    of the two is enough.
     """
 
     prefix: str = ""
     name: str = ""
     value: str = ""
+    match_either: bool = False
     cursor: str = ""
     limit: int = PAGE_SIZE
     seconds: int = SEARCH_SECONDS

@@ -44,7 +44,7 @@ class KeyPage:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KeyMatch:
-    """A key that a search found. Only a search of values has `size` and `preview`."""
+    """A key that a search found. Only a search of values has a `preview`."""
 
     key: str
     mod_revision: int

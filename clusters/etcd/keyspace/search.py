@@ -1,12 +1,15 @@
 """Find keys by a part of their name or value, without regard to ASCII case."""
 
 import time
+from collections.abc import Iterator
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 
 from clusters.core.keyspace.cursor import ScanPosition
 from clusters.core.keyspace.encoding import key_from_text, key_to_text, prefix_end
 from clusters.core.keyspace.formats import short_preview
+from clusters.core.keyspace.matching import find_spans
 from clusters.core.keyspace.parameters import KeySearch
 from clusters.core.keyspace.results import KeyMatch, SearchPage
 from clusters.core.keyspace.wire import from_wire
@@ -15,6 +18,8 @@ from clusters.etcd.keyspace.session import KeySession
 
 _BYTES_BEFORE_MATCH = 40
 _CONTINUATION_BYTES = bytes(range(0x80, 0xC0))
+# The remaining matches of a search of names have no size after this time.
+_SIZE_SECONDS = 2.0
 
 
 def search_keys(session: KeySession, prefix: bytes, search: Any) -> SearchPage:
@@ -26,7 +31,8 @@ def search_keys(session: KeySession, prefix: bytes, search: Any) -> SearchPage:
     scan = Scan(session, prefix_end(prefix), ScanPosition.parse(cursor, prefix))
     matches: list[KeyMatch] = []
     for kvs in scan.pages(keys_only=not value):
-        found = _find(kvs, name.lower(), value.lower())[: limit - len(matches)]
+        hits = _find(kvs, name.lower(), value, match_either=wanted.match_either)
+        found = list(islice(hits, limit - len(matches)))
         matches += (_describe(kvs[index], offset) for index, offset in found)
         if len(matches) == limit or time.monotonic() > deadline:
             scan.advance(kvs, found[-1][0] + 1 if len(matches) == limit else len(kvs))
@@ -36,24 +42,35 @@ def search_keys(session: KeySession, prefix: bytes, search: Any) -> SearchPage:
         revision=at.revision,
         total=at.total,
         searched=at.done,
-        results=tuple(matches),
+        results=tuple(matches if value else _add_sizes(session, matches, at.revision)),
         cursor="" if at.is_done else at.encode(),
     )
 
 
-def _find(kvs: Any, name: bytes, value: bytes) -> list[tuple[int, int | None]]:
-    """Return the index of each match, and where `value` is in its value."""
-    named = [index for index, kv in enumerate(kvs) if name in kv.key.lower()]
-    if not value:
-        return [(index, None) for index in named]
-    # Some JSON encoders, such as that of APISIX, escape slashes.
-    escaped = value.replace(b"/", rb"\/")
-    texts = ((index, kvs[index].value.lower()) for index in named)
-    return [
-        (index, max(text.find(value), text.find(escaped)))
-        for index, text in texts
-        if value in text or escaped in text
-    ]
+def _find(
+    kvs: Any, name: bytes, value: bytes, *, match_either: bool
+) -> Iterator[tuple[int, int | None]]:
+    """Yield each match's index, and the offset to preview unless no value was read."""
+    for index, kv in enumerate(kvs):
+        is_named = name in kv.key.lower()
+        if not (is_named or match_either):
+            continue
+        if span := next(find_spans(kv.value, value), None):
+            yield index, span[0]
+        elif is_named and (match_either or not value):
+            yield index, 0 if value else None
+
+
+def _add_sizes(
+    session: KeySession, matches: list[KeyMatch], revision: int
+) -> Iterator[KeyMatch]:
+    deadline = time.monotonic() + _SIZE_SECONDS
+    for match in matches:
+        if time.monotonic() > deadline:
+            yield match
+        else:
+            (kv,) = session.range(key_from_text(match.key), b"", revision=revision).kvs
+            yield replace(match, size=len(kv.value))
 
 
 def _describe(kv: Any, offset: int | None) -> KeyMatch:

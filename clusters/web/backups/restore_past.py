@@ -54,6 +54,8 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
         return redirect(f"{page}?{params.urlencode()}")
     failure: SpecError | ConflictError | None = None
     context: dict[str, Any] = {"name": name, "chooser": chooser, "cautions": ()}
+    if request.method != "POST" and chooser["when"] == "time" and "at" not in params:
+        return render(request, "snapshots/restore.html", context)  # asks for the time
     try:
         if request.method == "POST":
             return redirect("operation", operation_id=_submit(request, name).pk)

@@ -216,7 +216,9 @@ def _render(
         "is_new": form.is_new,
         "back": back if form.is_new else key_url(name, form.key),
         "encodings": _ENCODINGS,
-        "syntax": detect_syntax(stored.value if stored else b"").value,
+        "syntax": detect_syntax(
+            stored.value if stored else form.draft.text.encode()
+        ).value,
         "stored_text": as_text(stored.value) if stored and not form.is_new else None,
         "ttl": text_param(request.POST, "ttl"),
         "notes": {problem.field: translate(problem.text) for problem in problems},

@@ -1,7 +1,9 @@
 """A key's page with its value, metadata and revisions, and the value's download."""
 
+import json
 import re
 from typing import Any
+from urllib.parse import unquote
 
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
@@ -16,11 +18,19 @@ from clusters.actions.keyspace.values import find_deletion, read_history, read_v
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.keyspace.diff import diff_values
-from clusters.core.keyspace.formats import ValueFormat, format_value, short_preview
+from clusters.core.keyspace.formats import (
+    FormattedValue,
+    ValueFormat,
+    as_text,
+    format_value,
+    short_preview,
+)
+from clusters.core.keyspace.matching import find_spans
 from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.core.keyspace.results import KeyValue
 from clusters.queries.key_access import key_writes_view
 from clusters.web.keyspace.errors import handle_key_errors
+from clusters.web.keyspace.highlighting import highlight
 from clusters.web.keyspace.links import breadcrumbs, prefix_url
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import error_context, get_actor
@@ -71,7 +81,7 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
         "current": current,
         "deletion": None if current else deletion,
         "is_earlier": current is None or current.mod_revision != stored.mod_revision,
-        "value": value,
+        **_value_context(stored, value),
         "diff": diff,
         "formats": [
             item for item in _FORMAT_TITLES.items() if item[0] in value.formats
@@ -79,6 +89,19 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
         "shown_format": diff.format if diff else value.format,
         "time_left": "" if ttl is None else format_duration(ttl),
         **_history(actor, name, key, start),
+    }
+
+
+@sensitive_variables()
+def _value_context(
+    stored: KeyValue, value: FormattedValue, wanted: str = ""
+) -> dict[str, Any]:
+    text = as_text(stored.value)
+    return {
+        "value": value,
+        "value_html": highlight(value.text, wanted, value.format),
+        # As JSON, because the HTML parser would change line endings.
+        "value_to_copy": text and json.dumps(text, ensure_ascii=False),
     }
 
 
@@ -137,16 +160,24 @@ def download(request: HttpRequest, name: str) -> HttpResponse:
 @require_safe
 @handle_key_errors
 def pane(request: HttpRequest, name: str) -> HttpResponse:
-    """Return the fragment that shows a current value beside a list."""
+    """Return the fragment that shows a current value beside a list.
+
+    The text to highlight is in a header, which keeps it out of access logs.
+    """
     authorize_values(request, name)
     if not (key := request.GET.get("key", "")):
         return redirect(prefix_url(name))
     check_query_encoding(request.META.get("QUERY_STRING", ""))
     stored = read_value(get_actor(request), name, key)
+    wanted = unquote(request.headers.get("X-Search-Text", ""))
+    value = format_value(stored.value)
+    is_shown = any(find_spans(value.text.encode(), wanted.encode()))
+    if not is_shown and any(find_spans(stored.value, wanted.encode())):
+        value = format_value(stored.value, ValueFormat.TEXT)  # indenting split it
     context = {
         "name": name,
         "stored": stored,
-        "value": format_value(stored.value),
+        **_value_context(stored, value, wanted),
         "can_write": key_writes_view(name).allowed,
     }
     return render(request, "keys/_pane.html", context)

@@ -8,20 +8,50 @@ from clusters.actions.keyspace.listing import list_keys, list_leases, measure_sp
 from clusters.core.keyspace.cursor import PageCursor
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.parameters import ListDetails, parse_prefix
+from clusters.core.keyspace.results import KeyPage
 from clusters.queries.key_access import key_writes_view
+from clusters.web.keyspace.links import breadcrumbs
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import get_actor
 from clusters.web.tags import format_duration
 
+# Each takes a request to etcd.
+_MAX_OPENED_FOLDERS = 8
+
 
 def browse(request: HttpRequest, name: str) -> dict[str, Any]:
-    """List the current keys, or those at `revision` unless it is compacted."""
-    prefix, cursor = request.GET.get("prefix", ""), request.GET.get("cursor", "")
-    revision = number_param(request.GET, "revision")
+    """List the current keys, or those at `revision` unless it is compacted.
+
+    A lone folder is opened, unless the user went up to its parent or deleted from it.
+    """
+    query, actor = request.GET.copy(), get_actor(request)
+    revision = number_param(query, "revision")
+    page = _list_page(request, name, query.get("prefix", ""), revision)
+    stays = any(query.get(each) for each in ("stay", "cursor", "deleted"))
+    for _ in range(0 if stays else _MAX_OPENED_FOLDERS):
+        if page.cursor or [entry.is_folder for entry in page.entries] != [True]:
+            break
+        query["prefix"] = page.entries[0].key
+        page = _list_page(request, name, page.entries[0].key, revision)
+    prefix = query.get("prefix", "")
+    return {
+        "page": page,
+        "query": query,
+        "prefix": prefix,
+        "crumbs": breadcrumbs(prefix, query.get("separator")),
+        "can_select": not (revision or actor.is_viewer)
+        and key_writes_view(name).allowed,
+        "asked_revision": revision,
+        "at_revision": revision if revision == page.revision else 0,
+        "before_delete": number_param(request.GET, "before"),
+    }
+
+
+def _list_page(request: HttpRequest, name: str, prefix: str, revision: int) -> KeyPage:
+    actor, cursor = get_actor(request), request.GET.get("cursor", "")
     if revision and not cursor:
         cursor = PageCursor(revision, 0, parse_prefix(prefix) or NUL).encode()
-    actor = get_actor(request)
-    page = list_keys(
+    return list_keys(
         actor,
         name,
         prefix,
@@ -29,14 +59,6 @@ def browse(request: HttpRequest, name: str) -> dict[str, Any]:
         separator=request.GET.get("separator"),
         details=ListDetails.SIZES if actor.is_viewer else ListDetails.PREVIEWS,
     )
-    return {
-        "page": page,
-        "can_select": not (revision or actor.is_viewer)
-        and key_writes_view(name).allowed,
-        "asked_revision": revision,
-        "at_revision": revision if revision == page.revision else 0,
-        "before_delete": number_param(request.GET, "before"),
-    }
 
 
 def space(request: HttpRequest, name: str) -> dict[str, Any]:

@@ -72,6 +72,7 @@ class KeysPage:
             "separator": separator,
             "separators": SEPARATORS,
             "kept_query": urlencode(kept),
+            "crumb_query": urlencode(kept | {"stay": 1}),
             "deleted": request.GET.get("deleted", ""),
             "can_write": not is_viewer and key_writes_view(cluster.name).allowed,
         }

@@ -1,6 +1,7 @@
 """The Keys tab without JavaScript, against a real etcd."""
 
 import html
+import json
 import re
 
 from django.apps import apps
@@ -81,8 +82,8 @@ def test_the_tree_has_folders_breadcrumbs_and_pages(visitor, etcd):
     etcd.transaction([], [etcd.transactions.put(k, "") for k in [*keys, "plain"]], [])
     page = visitor.get(BASE)
     assert names(page) == ["/", "plain"]
-    for folder in ("/", "a/", "b/"):
-        page = follow(visitor, page.root.one("tbody"), folder)
+    page = follow(visitor, page.root.one("tbody"), "/")  # lone folders open
+    assert page.root.id("key-path").text == "All keys / a/ b/"
     assert len(names(page)) == PAGE_SIZE
     assert page.root.id("key-total").text.startswith("101 keys")
     assert names(follow(visitor, page.root, "Next page")) == ["100"]
@@ -248,6 +249,10 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     before = etcd.get_response("/ab").header.revision - 1
     assert restore["href"].endswith(f"/restore/?what=keys&prefix=/a/&revision={before}")
 
+    chooser = follow(visitor, page.root.id("key-menu"), "Restore keys…")
+    assert (chooser.status, chooser.root.id("id_prefix")["value"]) == (200, "/")
+    assert not chooser.root.id("id_at").has("aria-invalid")
+
     deleted = follow(visitor, page.root, "Show the deleted keys")
     assert names(deleted) == ["1", "2", "3"]
     assert f"keys at revision {before}." in deleted.root.id("earlier-keys").text
@@ -345,4 +350,29 @@ def test_a_search_shows_matches_as_text(visitor, etcd):
     page = visitor.post(f"{BASE}search/", {"value": MARKUP})
     assert_inert(page)
     assert names(page) == [f"/{MARKUP}"]
-    assert page.root.one("td", cls="key-preview").text == "…" + "x" * 40 + MARKUP
+    assert page.root.one("td", cls="key-preview").text == f"…{'x' * 40} {MARKUP}"
+
+
+def test_one_text_finds_names_and_escaped_values(visitor, etcd, ann):
+    etcd.put("/a", escaped := rf'{{"city":"\u4e0a\u6d77","b":"{SECRET}"}}')
+    etcd.put("/b", "北京")
+    etcd.put("/上海", SECRET)
+
+    def search(text):
+        page = visitor.post(f"{BASE}search/", {"text": text})
+        rows = page.root.one("tbody").all("tr")
+        return page, [[cell.text for cell in row.all("td")[:-1]] for row in rows]
+
+    page, cells = search("上海")
+    assert [mark.text for mark in page.root.all("mark")] == [r"\u4e0a\u6d77", "上海"]
+    assert cells[1] == [SECRET, "13 bytes"]
+    assert follow(visitor, search("/b")[0].root, "Go to prefix").root.id("key-list")
+    headers = {"X-Search-Text": "%22city%22:%22"}  # indenting would split it
+    pane = visitor.client.get(f"{BASE}pane/?key=/a", headers=headers).text
+    assert "<mark>&quot;city&quot;:&quot;</mark>" in pane
+    assert html.escape(json.dumps(escaped)) in pane
+
+    Restriction.objects.create(user=ann)
+    page, cells = search("上海")
+    assert (cells, SECRET in page.html) == ([["13 bytes"]], False)
+    assert search(SECRET)[1] == []

@@ -2,6 +2,7 @@
 // textarea stays the form's field.
 
 import * as cm from "../vendor/codemirror/codemirror.min.js";
+import { indentJson, isJson, isOneLineJson, restoreLayout } from "./json_layout.js";
 import { SYNTAXES } from "./value_syntax.js";
 
 const LANGUAGES = { text: [], json: cm.jsonLanguage, yaml: cm.yamlLanguage };
@@ -53,10 +54,27 @@ function createView(doc, label, extensions, place) {
   return new cm.EditorView({ doc, root, parent: root, extensions: [shared, extensions] });
 }
 
+// Indents JSON that is on one line. Returns the text whose layout is to be saved, if there is one.
+function indentDraft(textarea, stored) {
+  // On a slow connection, the user may already have typed.
+  if (textarea.value !== textarea.defaultValue) return undefined;
+  // A refused draft with a syntax error is still indented.
+  const original = isJson(textarea.value) ? textarea.value : stored;
+  if (!isOneLineJson(original)) return undefined;
+  if (original === textarea.value) {
+    textarea.value = indentJson(original, stored);
+    textarea.setSelectionRange(0, 0);
+  }
+  return original;
+}
+
+// Returns a function that gives the text to save.
 export function enableCodeEditor(textarea) {
   const part = (name) => document.getElementById(`editor-${name}`);
   const { syntax, sayChanges, sayUnchanged, sayInvalid, sayKept } = part("tools").dataset;
   const stored = document.getElementById("stored-value")?.textContent;
+  const original = indentDraft(textarea, stored);
+  const compared = original && isOneLineJson(stored) ? indentJson(stored) : stored;
   const label = textarea.labels[0];
   const language = new cm.Compartment();
   let timer = 0;
@@ -83,7 +101,7 @@ export function enableCodeEditor(textarea) {
     const chosen = part("syntax").value;
     part("status").textContent = textarea.validationMessage;
     try {
-      return textarea.value ? SYNTAXES[chosen]?.[name](textarea.value) : undefined;
+      return textarea.value ? SYNTAXES[chosen]?.[name](textarea.value, stored) : undefined;
     } catch (error) {
       part("status").textContent = sayInvalid.replace("{syntax}", chosen.toUpperCase()).replace("{why}", () => error.message);
       return undefined;
@@ -95,12 +113,12 @@ export function enableCodeEditor(textarea) {
     diff?.root.host.remove();
     diff?.destroy();
     diff = null;
-    part("changes").hidden = stored === undefined || stored === textarea.value;
+    part("changes").hidden = compared === undefined || compared === textarea.value;
     if (part("changes").hidden) return;
     diff = createView(textarea.value, sayChanges, [
       cm.EditorView.editable.of(false),
       cm.EditorState.phrases.of({ "$ unchanged lines": sayUnchanged }),
-      cm.unifiedMergeView({ original: stored, mergeControls: false, collapseUnchanged: {}, diffConfig: { timeout: PAUSE_MS } }),
+      cm.unifiedMergeView({ original: compared, mergeControls: false, collapseUnchanged: {}, diffConfig: { timeout: PAUSE_MS } }),
     ], (host) => part("changes").append(host));
   }
 
@@ -124,6 +142,8 @@ export function enableCodeEditor(textarea) {
   if (hadFocus) editor.dispatch({ selection: { anchor: textarea.selectionStart, head: textarea.selectionEnd } });
   textarea.hidden = true;
   part("tools").hidden = false;
+  part("style").hidden = !original;
   chooseSyntax();
   if (hadFocus || textarea.autofocus) editor.focus();
+  return () => (original && !part("style").control.checked ? restoreLayout(textarea.value, original) : textarea.value);
 }

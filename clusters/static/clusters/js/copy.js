@@ -3,6 +3,7 @@
 import { announce } from "./announce.js";
 
 function textOf(source) {
+  if (source.dataset.json) return JSON.parse(source.dataset.json);
   const lines = [...source.querySelectorAll("li:not([hidden])")];
   if (!lines.length) return source.textContent.trim();
   return lines.map((line) => [...line.children].map((part) => part.textContent).join("  ")).join("\n");

@@ -6,6 +6,7 @@ const form = document.getElementById("key-form");
 const file = document.getElementById("id_file");
 const value = document.getElementById("id_value");
 const maxBytes = Number(file.dataset.maxBytes);
+const textToSave = value && form.querySelector("select[name=encoding]") ? enableCodeEditor(value) : () => value.value;
 
 // The server would refuse an oversized request without sending the form back.
 function requireSize(field, bytes) {
@@ -13,11 +14,18 @@ function requireSize(field, bytes) {
 }
 
 file.addEventListener("change", () => requireSize(file, file.files[0]?.size ?? 0));
-value?.addEventListener("input", () => requireSize(value, new Blob([value.value]).size));
+// Indented JSON can be too large and still fit on one line.
+function checkText() {
+  requireSize(value, new Blob([value.value]).size);
+  if (value.validity.customError) requireSize(value, new Blob([textToSave()]).size);
+}
+
+value?.addEventListener("input", checkText);
+form.elements.indented?.addEventListener("change", checkText);
 
 // Django limits form fields to 1 MiB, but not files.
 form.addEventListener("formdata", ({ formData }) => {
-  if (value) formData.set("value", new Blob([file.files.length ? "" : value.value]), "value");
+  if (value) formData.set("value", new Blob([file.files.length ? "" : textToSave()]), "value");
 });
 
 // A form that is sent without a login would lose its text. A new login also has a new CSRF token.
@@ -38,5 +46,3 @@ form.addEventListener("submit", async (event) => {
   if (hasLogin) form.requestSubmit();
   hasLogin = false;
 });
-
-if (value && form.querySelector("select[name=encoding]")) enableCodeEditor(value);

@@ -1,21 +1,7 @@
 // Checks and formats JSON and YAML. Numbers, escapes and comments stay as they were written.
 
 import { parseAllDocuments } from "../vendor/codemirror/codemirror.min.js";
-
-const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[[\]{},:]|[^[\]{},:\s]+/g;
-
-function formatJson(text) {
-  JSON.parse(text);
-  let depth = 0;
-  const newLine = (change) => `\n${"  ".repeat((depth += change))}`;
-  const parts = text.match(JSON_TOKEN).map((token) => {
-    if (token === "{" || token === "[") return token + newLine(1);
-    if (token === "}" || token === "]") return newLine(-1) + token;
-    if (token === ",") return token + newLine(0);
-    return token === ":" ? ": " : token;
-  });
-  return parts.join("") + (text.endsWith("\n") ? "\n" : "");
-}
+import { indentJson } from "./json_layout.js";
 
 // The failsafe schema reads every scalar as text, so `010` and `no` are written back unchanged.
 function parseYaml(text) {
@@ -36,6 +22,6 @@ function formatYaml(text) {
 // Each function throws if the text is not valid. `format` returns null if it would change more
 // than whitespace.
 export const SYNTAXES = {
-  json: { check: JSON.parse, format: formatJson },
+  json: { check: JSON.parse, format: indentJson },
   yaml: { check: parseYaml, format: formatYaml },
 };
