@@ -71,6 +71,7 @@ class KeysPage:
             "crumbs": breadcrumbs(key or prefix, separator),
             "separator": separator,
             "separators": SEPARATORS,
+            "query": request.GET,
             "kept_query": urlencode(kept),
             "crumb_query": urlencode(kept | {"stay": 1}),
             "deleted": request.GET.get("deleted", ""),

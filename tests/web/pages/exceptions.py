@@ -14,8 +14,7 @@ OPTIONAL_VARIABLES = {
         "destinations/remove.html: wrong",
         "keys/_matches.html: failure.do",
         "keys/_matches.html: failure.what",
-        "keys/_search_form.html: search.name",
-        "keys/_search_form.html: search.value",
+        "keys/_search_form.html: text",
         "snapshots/_form_errors.html: others",
     ),
     "the template also serves a page without it": (
