@@ -25,6 +25,11 @@ _SUPPORTED_SIGNATURES = {
     b"\xfd7zXZ\x00": "xz",
     b"BZh": "bzip2",
 }
+_ENCRYPTION_SIGNATURES = {
+    "age": (b"age-encryption.org/", b"-----BEGIN AGE ENCRYPTED"),
+    "OpenPGP": (b"-----BEGIN PGP MESSAGE", b"\x8c\x0d\x04", b"\x84\x5e\x03"),
+    "OpenSSL": (b"Salted__",),
+}
 _TAR_MAGIC_OFFSET, _TAR_MAGIC = 257, b"ustar"
 
 
@@ -50,6 +55,25 @@ def unsupported_format_error(archive_format: str | Text) -> SpecError:
     return upload_error("file_packed", text)
 
 
+def diagnose_encryption(head: bytes) -> SpecError | None:
+    for tool, signatures in _ENCRYPTION_SIGNATURES.items():
+        if head.startswith(signatures):
+            text = say("The file is encrypted ({tool}). Decrypt it first.", tool=tool)
+            return upload_error("file_encrypted", text)
+    return None
+
+
+def diagnose_key_file(head: bytes) -> SpecError | None:
+    """Return an error that names the type of a file whose keys could not be read."""
+    if archive_format := detect_archive_format(head):
+        text = say("The file is packed ({how}). Unpack it first.", how=archive_format)
+    elif len(head) >= HEAD_BYTES and read_meta(head):
+        text = say("This is a snapshot. Upload it under Backups, and restore its keys.")
+    else:
+        return diagnose_encryption(head)
+    return upload_error("key_file_invalid", text)
+
+
 def diagnose_header(head: bytes) -> SpecError | None:
     """Return an error if `head` rules out a snapshot, otherwise None."""
     if not head:
@@ -71,7 +95,7 @@ def diagnose_header(head: bytes) -> SpecError | None:
     text = say(
         "This is not an etcd snapshot. Create one with: etcdctl snapshot save FILE"
     )
-    return upload_error("no_snapshot", text)
+    return diagnose_encryption(head) or upload_error("no_snapshot", text)
 
 
 def diagnose_bad_checksum(path: Path) -> SpecError:

@@ -4,6 +4,7 @@ The web process and all workers share that folder. A file is complete before its
 known to anyone else, and is never changed, so it needs no locks.
 """
 
+import json
 import os
 import sqlite3
 import tempfile
@@ -13,13 +14,15 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import IO
 
+from clusters.backups.file_types import diagnose_key_file
 from clusters.core.backups.key_import import ImportOptions, file_gone_error
 from clusters.core.closing import Closing
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Problem, SpecError
+from clusters.core.keyspace.doubts import warning
 from clusters.core.keyspace.encoding import key_to_text, prefix_end
-from clusters.core.keyspace.import_formats import FileKey, KeyFile
+from clusters.core.keyspace.import_formats import FileFormat, FileKey, KeyFile
 from clusters.core.keyspace.parameters import field_error
-from clusters.core.text import quote, say
+from clusters.core.text import Text, quote, say
 from clusters.disk import sync_folder, translate_os_errors
 
 LIFETIME_SECONDS = 3600
@@ -28,7 +31,7 @@ _MAX_BATCH_BYTES = 4 << 20
 _SCHEMA = """
 PRAGMA journal_mode = OFF;
 CREATE TABLE keys (key BLOB PRIMARY KEY, value, lease, mod_revision);
-CREATE TABLE source (cluster_id, name);
+CREATE TABLE source (cluster_id, name, format, doubts);
 """
 
 
@@ -44,13 +47,13 @@ class KeyStaging:
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             return tempfile.TemporaryFile(dir=self._folder)
 
-    def store(self, name: str, file: KeyFile, source: str) -> None:
+    def store(self, name: str, file: KeyFile, source: str, *, is_copy: bool) -> None:
         """Parse and stage a file. `source` is its hash, or a copy's cluster."""
         path = self._folder / name
         try:
             with translate_os_errors(self._folder):
                 path.touch(mode=0o600, exist_ok=False)
-                _write(path, file, source)
+                _write(path, file, source, is_copy=is_copy)
                 sync_folder(self._folder)
         except BaseException:
             self.discard(name)
@@ -85,16 +88,22 @@ def _connect(path: Path, options: str) -> sqlite3.Connection:
     return sqlite3.connect(uri, uri=True, check_same_thread=False)
 
 
-def _write(path: Path, file: KeyFile, source: str) -> None:
+def _write(path: Path, file: KeyFile, source: str, *, is_copy: bool) -> None:
     latest = FileKey(b"", b"")
     try:
         with closing(_connect(path, "nolock=1")) as database, database:
             database.executescript(_SCHEMA)
             rows = (latest := each for each in file)
             database.executemany("INSERT INTO keys VALUES (?, ?, ?, ?)", rows)
-            database.execute(
-                "INSERT INTO source VALUES (?, ?)", (file.cluster_id, source)
-            )
+            doubts = [
+                (each.code, each.text.as_json(), each.is_advisory)
+                for each in (() if is_copy else file.doubts.to_problems())
+            ]
+            kind = FileFormat.COPY if is_copy else file.format
+            row = (file.cluster_id, source, kind.value, json.dumps(doubts))
+            database.execute("INSERT INTO source VALUES (?, ?, ?, ?)", row)
+    except SpecError as error:
+        raise diagnose_key_file(file.head) or error from None
     except sqlite3.IntegrityError:
         key = quote(key_to_text(latest.key)[:200])
         text = say("The file has the key {key} more than once.", key=key)
@@ -121,14 +130,24 @@ class StagedKeys(Closing):
         source = self._database.execute("SELECT * FROM source").fetchone()
         self.cluster_id: str = source[0]
         self.source: str = source[1]
+        # An earlier release staged neither.
+        self.format, self._doubts = source[2:] or (FileFormat.ETCDCTL, "[]")
         ends = [
             self._select("key", b"", None, f"ORDER BY key {order} LIMIT 1").fetchone()
             for order in ("ASC", "DESC")
         ]
         keys = [self._rename(row[0]) for row in ends if row]
         self.first = keys[0] if keys else None
+        self.last = keys[-1] if keys else b""
         self.is_one_key = len(set(keys)) == 1
         self.prefix: bytes = os.path.commonprefix(keys) or b""  # noqa: RUF071 (keys, not paths)
+
+    @property
+    def doubts(self) -> list[Problem]:
+        return [
+            warning(code, Text.from_json(text), is_advisory=is_advisory)
+            for code, text, is_advisory in json.loads(self._doubts)
+        ]
 
     def index(self) -> Iterator[None]:
         """Do nothing: unlike a snapshot, the file is in key order."""
@@ -151,6 +170,24 @@ class StagedKeys(Closing):
     def has_values(self) -> bool:
         rest = "AND length(value) LIMIT 1"
         return self._select("1", b"", None, rest).fetchone() is not None
+
+    def count_leased(self) -> int:
+        return int(self._select("count(*)", b"", None, "AND lease").fetchone()[0])
+
+    def find_larger(self, size: int) -> tuple[int, bytes]:
+        """Count the keys whose conditional put exceeds `size`, and return the first."""
+        size -= 2 * (len(self._new) - len(self._old))
+        rest = f"AND 2 * length(key) + length(value) > {size:d}"
+        count, first = self._select("count(*), min(key)", b"", None, rest).fetchone()
+        return count, self._rename(first or b"")
+
+    def has_old_prefix(self, prefix: bytes) -> bool:
+        """Return whether a key's name in the file has this prefix."""
+        if not (prefix.startswith(self._old) or self._old.startswith(prefix)):
+            return False
+        start = self._rename(prefix)
+        row = self._select("key", start, None, "ORDER BY key LIMIT 1").fetchone()
+        return bool(row and row[0].startswith(prefix))
 
     def get_old_key(self, key: bytes) -> bytes:
         """Return the name that a key has in the file."""

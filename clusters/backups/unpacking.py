@@ -23,11 +23,13 @@ from clusters.backups.bbolt import read_meta
 from clusters.backups.file_types import (
     SNIFF_BYTES,
     detect_archive_format,
+    diagnose_encryption,
     unsupported_format_error,
     upload_error,
 )
 from clusters.backups.xz import open_xz
-from clusters.core.errors import SpecError
+from clusters.core.errors import Problem, SpecError
+from clusters.core.keyspace.doubts import warning
 from clusters.core.text import quote, say
 from clusters.disk import translate_os_errors
 
@@ -74,6 +76,11 @@ _READ_ERRORS = (
 )
 # Left beside a member's `db` by a defragmentation or a transfer from the leader.
 _TEMPORARY = re.compile(r"(^|/)snap/(db\.tmp[.\d]*|tmp\d+|[0-9a-f]{16}\.snap\.db)$")
+# The rest of a data directory has a warning of its own, and macOS adds metadata.
+_EXPECTED = re.compile(r"(^|/)((wal|snap)/[^/]*|\._[^/]*|\.DS_Store)$")
+# A delta snapshot of Gardener's etcd-backup-restore
+_DELTA = re.compile(r"(^|/)Incr-\d+-\d+-")
+_MAX_NAMED_FILES = 5
 
 
 class _Stream(io.RawIOBase):
@@ -136,6 +143,9 @@ class Unpacker:
         self._entries = 0
         self._allowed_bytes = FREE_BYTES
         self._found: str | None = None
+        self._ignored: list[str] = []
+        self._has_deltas = False
+        self._encrypted: SpecError | None = None
 
     def database(self, file: IO[bytes]) -> Iterator[bytes]:
         """Yield the database in chunks.
@@ -160,7 +170,27 @@ class Unpacker:
             )
             raise upload_error("archive_damaged", text) from error
         if self._found is None:
-            raise _no_snapshot_error()
+            raise self._encrypted or _no_snapshot_error()
+
+    def iter_warnings(self) -> Iterator[Problem]:
+        """Name the files that were left out, once the database is read."""
+        if not self._ignored:
+            return
+        more = ["…"] * (len(self._ignored) > _MAX_NAMED_FILES)
+        text = say(
+            "Only the database in the archive is used. Ignored files ({count}): "
+            "{names}.",
+            count=len(self._ignored),
+            names=", ".join(self._ignored[:_MAX_NAMED_FILES] + more),
+        )
+        if self._has_deltas:
+            text = say(
+                "{ignored} The Incr- files are delta snapshots, so the changes after "
+                "the full snapshot are missing. To include them, restore the folder "
+                "with etcdbrctl first.",
+                ignored=text,
+            )
+        yield warning("files_ignored", text)
 
     def _search(self, source: IO[bytes], name: str, layer: int) -> Iterator[bytes]:
         if layer > MAX_LAYERS:
@@ -180,9 +210,18 @@ class Unpacker:
         elif read_meta(stream.head) and not _TEMPORARY.search(name):
             self._record_database(name)
             yield from stream.chunks()
-        elif not self._entries and len(stream.head) == SNIFF_BYTES:
-            raise _no_snapshot_error()  # it is the only file, so the rest is irrelevant
+        else:
+            self._ignore(name, stream.head)
         stream.drain()  # a decompressor verifies its checksum at the end
+
+    def _ignore(self, name: str, head: bytes) -> None:
+        self._encrypted = self._encrypted or diagnose_encryption(head)
+        if not self._entries and len(head) == SNIFF_BYTES:
+            # It is the only file, so the rest is irrelevant.
+            raise self._encrypted or _no_snapshot_error()
+        if head and not _EXPECTED.search(name):
+            self._ignored.append(_printable(name))
+            self._has_deltas |= bool(_DELTA.search(name))
 
     def _tar(self, stream: _Stream, layer: int) -> Iterator[bytes]:
         stream.header_budget = _MAX_HEADER_BYTES

@@ -30,7 +30,7 @@ from clusters.backups.file_types import (
 )
 from clusters.backups.unpacking import Unpacker
 from clusters.core.backups.manifest import DataComparison, Manifest
-from clusters.core.errors import SpecError
+from clusters.core.errors import Problem, SpecError
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
@@ -107,6 +107,7 @@ class IncomingSnapshot:
         self.path = path
         self.is_member_database = False
         self.sha256 = ""
+        self.warnings: list[Problem] = []
         self._max_bytes = max_bytes
         self._start()
 
@@ -171,6 +172,7 @@ class IncomingSnapshot:
             self._start()
             for chunk in unpacker.database(archive):
                 self.write(chunk)
+        self.warnings += unpacker.iter_warnings()
 
     def _convert_member_database(self) -> None:
         """Convert to a snapshot: drop the preallocated space and append the

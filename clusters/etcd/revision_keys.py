@@ -75,6 +75,9 @@ class RevisionKeys:
     def count(self, start: bytes, end: bytes) -> int:
         return int(self._count(start, end).count)
 
+    def count_current(self, start: bytes, end: bytes) -> int:
+        return int(self._session.range(start, end, count_only=True).count)
+
     def read_current_value(self, key: bytes) -> bytes | None:
         return next((each.value for each in self._session.range(key).kvs), None)
 

@@ -1,5 +1,6 @@
 """The base class of the commands that import and copy keys."""
 
+import json
 from argparse import Namespace
 from dataclasses import asdict
 
@@ -75,7 +76,7 @@ class KeyImportCommand(OperationStartCommand):
                 self._print_preview(args, found)
                 return ExitCode.DONE
             if not args.json:
-                self.print_line(_summarize(found))
+                self._print_summary(found)
             operation = with_accepted_warnings(
                 self,
                 args,
@@ -92,15 +93,27 @@ class KeyImportCommand(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
-        self.print_line(progress.explanation)
+        self.print_line(f"{progress.explanation} {progress.advice}".rstrip())
+
+    def _print_summary(self, found: ImportPreview) -> None:
+        self.print_line(_("Read as: %s.") % translate(found.describe_format()))
+        self.print_line(_summarize(found))
+        if found.deleted or found.remaining:
+            template = _("Old keys to delete: %(deleted)s. To remain: %(remaining)s.")
+            self.print_line(template % asdict(found))
 
     def _print_preview(self, args: Namespace, found: ImportPreview) -> None:
         problems = unaccepted_problems(report_advisory(found.problems), args.accept)
         if args.json:
             self.print_json(asdict(found) | {"problems": problems_json(problems)})
             return
-        for line in (*key_table(found.keys, is_import=True), _summarize(found)):
+        for line in key_table(found.keys, is_import=True):
             self.print_line(line)
+        # Only a dry run shows values, since the output of a script is often logged.
+        for each in found.samples:
+            value = json.dumps(each.value, ensure_ascii=False)
+            self.print_line(f"{each.key} = {value} ({each.size} B)")
+        self._print_summary(found)
         for problem in problems:
             self.print_line(f"{problem.code}: {translate(problem.text)}")
         template = _("To skip keys that are written from now on, add: --revision %s")

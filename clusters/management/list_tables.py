@@ -126,7 +126,9 @@ def _operation_row(operation: OperationRow) -> tuple[str, ...]:
     return (
         operation.id[:SHORT_ID],
         f"{operation.created_at:%Y-%m-%d %H:%M}",
-        format_kind(operation.kind, is_undo=operation.is_undo),
+        format_kind(
+            operation.kind, is_undo=operation.is_undo, is_rename=operation.is_rename
+        ),
         operation.cluster,
         translate_code(operation.condition),
         operation.explanation if has_failed else "",

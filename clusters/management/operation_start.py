@@ -58,7 +58,9 @@ class OperationStartCommand(PanelCommand):
 
     def outcome(self, progress: OperationProgress) -> str:
         params = {
-            "kind": format_kind(progress.kind, is_undo=progress.is_undo),
+            "kind": format_kind(
+                progress.kind, is_undo=progress.is_undo, is_rename=progress.is_rename
+            ),
             "cluster": progress.cluster,
         }
         template = _("%(kind)s of %(cluster)s: %(state)s.")
@@ -86,6 +88,8 @@ class OperationStartCommand(PanelCommand):
             self.print_json(_operation_json(operation))
         else:
             kind = operation.get_kind_display()
+            if operation.is_rename:
+                kind = format_kind(operation.kind, is_rename=True)
             params = {"kind": kind, "cluster": operation.cluster_name}
             self.print_line(self.started_message() % params)
             self.print_line(_("operation %s") % operation.pk)

@@ -214,6 +214,11 @@ class Operation(models.Model):
         return OPERATIONS[self.kind]
 
     @property
+    def is_rename(self) -> bool:
+        is_import = self.kind == OperationKind.IMPORT_KEYS
+        return is_import and bool(self.request.get("options", {}).get("rename"))
+
+    @property
     def is_over(self) -> bool:
         return self.state not in ACTIVE_STATES
 

@@ -17,6 +17,7 @@ _CODES = frozenset(
         gettext_noop("needs_operator"),
         gettext_noop("errored"),
         gettext_noop("paused"),
+        gettext_noop("incomplete"),
         gettext_noop("done"),
         # Observed states of members, clusters and hosts
         gettext_noop("started"),
@@ -88,10 +89,12 @@ def translate_code(code: str) -> str:
     return gettext(code) if code in _CODES else code
 
 
-def format_kind(kind: str, *, is_undo: bool = False) -> str:
+def format_kind(kind: str, *, is_undo: bool = False, is_rename: bool = False) -> str:
     """Translate an operation's kind, using the current name of a renamed one."""
     if is_undo:
         return gettext("undo")
+    if is_rename:
+        return gettext("rename keys")
     renamed = {"prove": gettext("verify"), "align": gettext("sync")}
     return renamed.get(kind) or translate_code(kind)
 

@@ -1,7 +1,7 @@
 """Group an operation's steps into phases, with the rollback shown separately."""
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any, TypeVar
 
@@ -88,7 +88,7 @@ class Timeline:
 
 
 def build_timeline(operation: OperationProgress) -> Timeline:
-    forward = [step for step in operation.steps if not step.rollback]
+    forward = [_without_result(step) for step in operation.steps if not step.rollback]
     backward = [step for step in operation.steps if step.rollback]
     is_past = operation.is_over or bool(backward)
     missed = [step for step in forward if is_past and _never_started(step)]
@@ -101,6 +101,13 @@ def build_timeline(operation: OperationProgress) -> Timeline:
         has_hosts=len({step.host for step in forward if step.host}) > 1,
         evidence=tuple(x for x in operation.evidence if x != operation.explanation),
     )
+
+
+def _without_result(step: StepLine) -> StepLine:
+    """Drop the message of a step that writes keys: it is the operation's result."""
+    writes_keys = step.kind in {StepKind.IMPORT_KEYS, StepKind.RESTORE_KEYS}
+    is_result = writes_keys and step.state == StepState.SUCCEEDED
+    return replace(step, message="") if is_result else step
 
 
 def _never_started(step: StepLine) -> bool:

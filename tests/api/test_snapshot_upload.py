@@ -1,6 +1,8 @@
 """Uploading a snapshot as a request body."""
 
 import gzip
+import io
+import zipfile
 
 import pytest
 
@@ -32,6 +34,7 @@ def test_upload_returns_the_snapshot(api):
     [
         ("/snapshots/", b"", "file", "file_empty"),
         ("/snapshots/", gzip.compress(sample())[:-9], "file", "archive_damaged"),
+        ("/snapshots/", b"age-encryption.org/v1\n", "file", "file_encrypted"),
         ("/snapshots/", database(), "file", "member_database"),
         ("/snapshots/", sample()[:-100], "file", "snapshot_cut"),
         ("/snapshots/?name=A+B", sample(), "name", "name_invalid"),
@@ -45,6 +48,16 @@ def test_invalid_upload_is_a_field_error(api, home, path, content, field, code):
     assert problem["code"] == code
     assert not Snapshot.objects.exists()
     assert not list(home.rglob("data"))
+
+
+def test_ignored_delta_snapshots_are_named(api):
+    with zipfile.ZipFile(content := io.BytesIO(), "w") as archive:
+        archive.writestr("v2/Full-00000000-00000040-1.gz", gzip.compress(sample()))
+        archive.writestr("v2/Incr-00000041-00000041-2.gz", gzip.compress(b"[]"))
+    response = api.post("/snapshots/", content.getvalue())
+    (warning,) = response.json()["warnings"]
+    assert (response.status_code, warning["code"]) == (201, "files_ignored")
+    assert "v2/Incr-00000041-00000041-2.gz. The Incr- files" in warning["message"]
 
 
 def test_viewer_cannot_upload(api, user):

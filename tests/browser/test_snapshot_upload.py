@@ -74,3 +74,13 @@ def test_archived_data_directory_requires_consent(tab, file):
     page.get_by_label("Also accept").check()
     page.get_by_role("button", name="Upload").click()
     expect(page).to_have_url(re.compile(r"/restore/$"))
+
+
+def test_ignored_files_of_an_archive_require_consent(tab, file):
+    file.write_bytes(tar_of({"Full-0-40-1": sample(), "Incr-41-41-2": b"[]"}))
+    page = tab.open(PATH)
+    send(page, file)
+    expect(page.locator("#notes-file")).to_contain_text("Incr-41-41-2")
+    page.get_by_label("I accept").check()
+    page.get_by_role("button", name="Upload").click()
+    expect(page).to_have_url(re.compile(r"/restore/$"))

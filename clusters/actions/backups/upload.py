@@ -8,6 +8,7 @@ from pathlib import Path, PurePath
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
 from django.db import transaction
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record, record_refusal, subjects
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
@@ -82,6 +83,7 @@ class Upload:
             text = say("The data in this file is damaged. Upload another snapshot.")
             raise upload_error("snapshot_damaged", text) from error
         _require_known_version(found)
+        require_accepted(self._actor, self._incoming.warnings, accept)
         cluster_name = name or self._name or _name_from_filename(file)
         manifest = build_manifest(cluster_name, found, self._incoming)
         self._folder.store_upload(manifest, self._incoming.path)

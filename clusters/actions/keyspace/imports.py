@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 
 from django.utils.crypto import salted_hmac
@@ -10,6 +11,11 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.key_comparison import compare_source
+from clusters.actions.keyspace.import_warnings import (
+    explain_lease_loss,
+    file_warnings,
+    no_values_warnings,
+)
 from clusters.actions.keyspace.staging import get_file_name, get_staging
 from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import start_preempting
@@ -22,21 +28,40 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.backups.staged_keys import StagedKeys
-from clusters.core.backups.key_comparison import RESTORABLE, ComparisonQuery, KeyCounts
-from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportPreview
-from clusters.core.backups.kubernetes_keys import kubernetes_warnings
+from clusters.core.backups.key_comparison import (
+    RESTORABLE,
+    ComparedKey,
+    ComparisonQuery,
+    KeyCounts,
+)
+from clusters.core.backups.key_import import (
+    FREE_SPACE,
+    OLD_KEYS_REMAIN,
+    ImportOptions,
+    ImportPreview,
+    KeySample,
+    describe_lost_leases,
+)
+from clusters.core.backups.kubernetes_keys import (
+    KUBERNETES_PREFIXES,
+    kubernetes_warnings,
+    new_name_warnings,
+)
 from clusters.core.checkup.results import format_bytes
 from clusters.core.errors import Problem
-from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.doubts import warning
+from clusters.core.keyspace.encoding import NUL, key_from_text, key_to_text
+from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.parameters import check_number, field_error, parse_prefix
 from clusters.core.keyspace.wire import to_wire
-from clusters.core.text import say
+from clusters.core.text import say, say_count
 from clusters.models import Cluster, Operation
 from clusters.models.key_rules import require_key_writes_allowed
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import observed_facts
 
 _KIND = OperationKind.IMPORT_KEYS
+_MAX_SAMPLES = 5
 
 
 @action("key.preview_import", Policy.CHANGE_CLUSTER, cluster="name")
@@ -74,7 +99,7 @@ def import_keys(
         text = say("The cluster was restored after the comparison.")
         raise field_error("cluster_id", "comparison_outdated", text)
     with get_staging().open(file_name, options) as keys:
-        source = keys.source
+        source, lease_loss = keys.source, explain_lease_loss(keys, found.cluster_id)
     request = _build_request(
         actor,
         name,
@@ -84,8 +109,9 @@ def import_keys(
         revision=found.revision,
         cluster_id=found.cluster_id,
         quota=_get_space(cluster)[1],
+        lease_loss=lease_loss.as_json(),
     )
-    add_details(file="", digest="", options={}, cluster_id="", quota=0)
+    add_details(file="", digest="", options={}, cluster_id="", quota=0, lease_loss="")
     add_details(prefix=found.prefix, added=found.added, changed=found.changed)
     add_details(renames=options.rename and key_to_text(options.prefixes[0]))
 
@@ -127,42 +153,90 @@ def _compare(
     parse_prefix(options.new_prefix or "", "new_prefix")
     with get_staging().open(file_name, options) as keys:
         _validate(cluster, keys, options)
-        prefix, has_values = key_to_text(keys.prefix), keys.has_values()
+        return _compare_keys(cluster, file_name, keys, options, revision)
+
+
+def _compare_keys(
+    cluster: Cluster,
+    file_name: str,
+    keys: StagedKeys,
+    options: ImportOptions,
+    revision: int,
+) -> ImportPreview:
+    prefix = key_to_text(keys.prefix)
     query = ComparisonQuery(
         prefix=prefix, states=RESTORABLE, revision=check_number(revision, "revision")
     )
     source = {"file": file_name, "options": to_wire(options)}
     found, sizes = compare_source(cluster, source, query)
     counts, selection = found.counts or KeyCounts(), options.to_selection()
+    leased = counts.lease_expired if selection.changed else counts.missing_lease_expired
+    # A rename leaves an old key with a lease even if its copy is equal already.
+    equal_leased = keys.count_leased() - counts.lease_expired
+    permanent = 0
     if options.include_leased:
         counts = replace(counts, missing_lease_expired=0, changed_lease_expired=0)
-    differing = counts.changed - counts.changed_lease_expired
+        permanent, leased, equal_leased = leased, 0, 0
+    added = counts.missing - counts.missing_lease_expired
+    changed = counts.changed - counts.changed_lease_expired if selection.changed else 0
+    kept = 0 if selection.changed else counts.changed
+    remaining = kept + leased + equal_leased if options.rename else 0
     needed = sizes.count_restorable(
         changed=selection.changed, without_lease=selection.without_lease
     )
+    problems = [
+        *_quota_problems(cluster, needed),
+        *file_warnings(cluster, keys, options),
+        *no_values_warnings(keys, added=added, changed=changed),
+        *kubernetes_warnings(found.kubernetes, selection),
+    ]
+    if len(set(options.prefixes)) > 1:
+        removes = options.rename and any(map(keys.has_old_prefix, KUBERNETES_PREFIXES))
+        problems += new_name_warnings(
+            found.kubernetes, selection, removes_objects=removes
+        )
+    if permanent:
+        why = explain_lease_loss(keys, found.cluster_id)
+        text = say(
+            "{first} {second}", first=describe_lost_leases(permanent), second=why
+        )
+        problems.append(warning("leases_dropped", text))
+    if remaining:
+        text = say_count(
+            remaining,
+            "{count} old key will remain: it has a lease, or its new name is taken.",
+            "{count} old keys will remain: they have a lease, or their new names are "
+            "taken.",
+        )
+        problems.append(warning(OLD_KEYS_REMAIN, text))
     return ImportPreview(
         revision=found.revision,
         cluster_id=found.cluster_id,
         prefix=prefix,
-        added=counts.missing - counts.missing_lease_expired,
-        changed=differing if selection.changed else 0,
+        added=added,
+        changed=changed,
         unchanged=counts.unchanged,
-        kept=0 if selection.changed else counts.changed,
-        leased=counts.lease_expired
-        if selection.changed
-        else counts.missing_lease_expired,
+        kept=kept,
+        leased=leased,
         others=counts.added,
         keys=found.keys,
-        problems=(
-            *_quota_problems(cluster, needed),
-            *kubernetes_warnings(found.kubernetes, selection),
-            *(
-                [_no_values_warning()]
-                if selection.changed and differing and not has_values
-                else []
-            ),
-        ),
+        problems=tuple(problems),
+        format=keys.format,
+        samples=tuple(islice(_iter_samples(keys, found.keys, options), _MAX_SAMPLES)),
+        deleted=keys.count() - remaining if options.rename else 0,
+        remaining=remaining,
     )
+
+
+def _iter_samples(
+    keys: StagedKeys, differing: Sequence[ComparedKey], options: ImportOptions
+) -> Iterator[KeySample]:
+    for each in differing:
+        is_skipped = each.lease_expired and not options.include_leased
+        if options.to_selection().includes(each.state) and not is_skipped:
+            key = key_from_text(each.key)
+            value = keys.read(key, key + NUL)[0].value
+            yield KeySample(key=each.key, value=short_preview(value), size=len(value))
 
 
 def _validate(cluster: Cluster, keys: StagedKeys, options: ImportOptions) -> None:
@@ -203,11 +277,3 @@ def _quota_problems(cluster: Cluster, needed: int) -> Iterator[Problem]:
             advice=FREE_SPACE,
         )
         yield Problem(field="file", code="exceeds_quota", text=text)
-
-
-def _no_values_warning() -> Problem:
-    text = say(
-        "Every value in the file is empty, as in an export with --keys-only. The "
-        "import would erase the values of existing keys."
-    )
-    return Problem(field="accept", code="empty_values", text=text, can_accept=True)

@@ -23,7 +23,7 @@ from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.errors import no_such_key_error
-from clusters.core.keyspace.import_formats import KeyFile
+from clusters.core.keyspace.import_formats import KeyFile, ReadOptions
 from clusters.core.keyspace.parameters import field_error
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
@@ -63,10 +63,18 @@ class IncomingKeys(Closing):
             self._file.write(chunk)
         self._hash.update(chunk)
 
-    def stage(self, chunks: Iterable[bytes] = (), *, source: str = "") -> str:
+    def stage(
+        self,
+        chunks: Iterable[bytes] = (),
+        options: ReadOptions | None = None,
+        *,
+        source: str = "",
+    ) -> str:
         """Parse the file, whose rest is in `chunks`. A copy names its `source`."""
         for chunk in chunks:
             self.write(chunk)
+        if options not in {None, ReadOptions()}:  # it is another request then
+            self._hash.update(repr(options).encode())
         staging, file_id = get_staging(), secrets.token_hex(16)
         size = self._file.tell()
         release_connection()
@@ -76,7 +84,8 @@ class IncomingKeys(Closing):
         ):
             self._file.seek(0)
             name = get_file_name(self._actor, self._cluster, file_id)
-            staging.store(name, KeyFile(self._file), source or self._hash.hexdigest())
+            file, digest = KeyFile(self._file, options), self._hash.hexdigest()
+            staging.store(name, file, source or digest, is_copy=bool(source))
         record(self._actor, "key.stage", cluster=self._cluster, new={"size": size})
         if user := self._actor.user:  # local commands delete their own files
             excess = staging.list_names(f"{user.pk}.*")[MAX_FILES_PER_USER:]

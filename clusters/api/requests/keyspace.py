@@ -119,6 +119,8 @@ class KeyImportQuery(DryRunQuery):
     )
     keep_existing = flag_parameter(_KEEP_EXISTING)
     include_leased = flag_parameter(_INCLUDE_LEASED)
+    literal_keys = flag_parameter("Read no escapes in the keys of a map.")
+    nested_json = flag_parameter("Store a JSON map's objects and lists as JSON text.")
     revision = _revision(_SKIPS, default=0)
     accept = _text("Codes of warnings to accept, joined by commas.")
 

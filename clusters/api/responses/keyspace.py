@@ -14,7 +14,7 @@ from rest_framework.serializers import (
 from clusters.api.responses.base import Answer, FoundAnswer
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.snapshot_keys import ComparedKeyAnswer
-from clusters.core.backups.key_import import ImportPreview
+from clusters.core.backups.key_import import ImportPreview, KeySample
 from clusters.core.keyspace.formats import as_text, preview
 from clusters.core.keyspace.kubernetes import KubernetesObject
 from clusters.core.keyspace.results import (
@@ -93,6 +93,14 @@ class KeySearchAnswer(Answer):
     cursor = described("Pass it to continue. Empty once all keys are searched.")
 
 
+@derived_from(KeySample)
+class KeySampleAnswer(Answer):
+    """A key as an import would write it."""
+
+    value = described("The start of the value, with binary data escaped as in keys.")
+    size = described("Bytes of the value.")
+
+
 @derived_from(ImportPreview, exclude=["problems"])
 class KeyImportPreviewAnswer(Answer):
     """What an import or a copy would do."""
@@ -102,6 +110,10 @@ class KeyImportPreviewAnswer(Answer):
     leased = described("Keys that are skipped because they have a lease.")
     others = described("Keys with the prefix that only the cluster has. They stay.")
     keys = ComparedKeyAnswer(many=True, help_text="The first 50 that differ.")
+    format = described("As detected: etcdctl, json, yaml, workbench or copy.")
+    samples = KeySampleAnswer(many=True, help_text="Up to 5 keys that are written.")
+    deleted = described("Old keys that a rename deletes.")
+    remaining = described("Old keys that a rename leaves.")
     errors = DictField(  # type: ignore[assignment]
         child=FoundAnswer(many=True), help_text="What would refuse the real request."
     )

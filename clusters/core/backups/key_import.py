@@ -1,8 +1,8 @@
 """The request, the preview and the report of an import of keys."""
 
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
-from typing import Self
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Self
 
 from clusters.core.backups.key_comparison import ComparedKey
 from clusters.core.backups.key_restore import (
@@ -13,10 +13,19 @@ from clusters.core.backups.key_restore import (
 )
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.keyspace.encoding import key_from_text, key_to_text
+from clusters.core.keyspace.import_formats import FileFormat
 from clusters.core.text import Text, say, say_count
 
 MAX_FILE_BYTES = 256 * 1024**2
 FREE_SPACE = say("Compact and defragment, or raise the quota. Then import again.")
+OLD_KEYS_REMAIN = "old_keys_remain"
+_FORMAT_NAMES = {
+    FileFormat.ETCDCTL: say("etcdctl's JSON, with keys and values in Base64"),
+    FileFormat.JSON: say("a JSON map from keys to values"),
+    FileFormat.YAML: say("a YAML map from keys to values"),
+    FileFormat.WORKBENCH: say("etcd-workbench's hexadecimal lines, without leases"),
+    FileFormat.COPY: say("the keys of a cluster"),
+}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,11 +64,21 @@ class ImportOptions:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class KeySample:
+    """A key as it will be written, with the start of its value of `size` bytes."""
+
+    key: str
+    value: str = field(repr=False)
+    size: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class ImportPreview:
     """What an import would do with its keys, which share `prefix` in the cluster.
 
     `kept` keys differ from the file, `leased` ones are skipped for their lease, and
-    `others` are only in the cluster. `keys` are the first that differ.
+    `others` are only in the cluster. `keys` are the first that differ, and `samples`
+    the first that are written. A rename leaves `remaining` old keys.
     """
 
     revision: int
@@ -73,25 +92,63 @@ class ImportPreview:
     others: int
     keys: tuple[ComparedKey, ...]
     problems: tuple[Problem, ...]
+    format: str
+    samples: tuple[KeySample, ...]
+    deleted: int
+    remaining: int
+
+    def describe_format(self) -> Text:
+        return _FORMAT_NAMES[FileFormat(self.format)]
 
 
 class ImportProgress(RestoreProgress):
     """The outcomes of an import, and those of the old keys of a rename."""
 
     __slots__ = ()
-    totals = (KeyOutcome.RESTORED, KeyOutcome.SOURCE_DELETED)
+    totals = (
+        KeyOutcome.RESTORED,
+        KeyOutcome.SOURCE_DELETED,
+        KeyOutcome.SOURCE_REMAINS,
+        KeyOutcome.LEASE_DROPPED,
+    )
     reasons = SKIP_REASONS | {
         KeyOutcome.LEASE_EXPIRED: say("attached to a lease"),
         KeyOutcome.SOURCE_CHANGED: say("not deleted, because its copy is not the same"),
     }
 
     def describe_totals(self) -> Iterator[Text]:
-        written, deleted = (self.counts[outcome] for outcome in self.totals)
+        written, deleted, remaining, permanent = (self.counts[x] for x in self.totals)
         yield say_count(written, "Wrote {count} key.", "Wrote {count} keys.")
         if deleted:
             yield say_count(
                 deleted, "Deleted {count} old key.", "Deleted {count} old keys."
             )
+        if remaining:
+            yield say_count(
+                remaining, "{count} old key remains.", "{count} old keys remain."
+            )
+        if permanent:
+            yield describe_lost_leases(permanent)
+
+
+def describe_lost_leases(count: int) -> Text:
+    return say_count(
+        count,
+        "{count} key loses its lease, and never expires.",
+        "{count} keys lose their leases, and never expire.",
+    )
+
+
+def summarize_import(
+    request: Mapping[str, Any], counts: Mapping[str, int]
+) -> dict[str, Any]:
+    """Return the further fields of an import's operation that has succeeded."""
+    if counts.get(KeyOutcome.SOURCE_REMAINS):
+        advice = say("The rename is incomplete. Rename or delete the remaining keys.")
+        return {"code": OLD_KEYS_REMAIN, "advice": advice.as_json()}
+    if counts.get(KeyOutcome.LEASE_DROPPED) and "lease_loss" in request:
+        return {"advice": request["lease_loss"]}
+    return {}
 
 
 def file_gone_error() -> NotFoundError:

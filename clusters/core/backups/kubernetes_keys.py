@@ -7,18 +7,20 @@ from dataclasses import dataclass, replace
 
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import Problem
+from clusters.core.keyspace.doubts import warning
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.kubernetes import ENCRYPTED_MAGIC
-from clusters.core.text import Text, say, say_count
+from clusters.core.text import say, say_count
 
 KUBERNETES_KEYS = "kubernetes_keys"
 ENCRYPTED_VALUES = "encrypted_values"
 
 # The default of --etcd-prefix, and those of OpenShift.
-_PREFIXES = (b"/registry/", b"/kubernetes.io/", b"/openshift.io/")
-_ENDPOINT_PREFIXES = tuple(prefix + b"masterleases/" for prefix in _PREFIXES)
+KUBERNETES_PREFIXES = (b"/registry/", b"/kubernetes.io/", b"/openshift.io/")
+_ENDPOINT_PREFIXES = tuple(prefix + b"masterleases/" for prefix in KUBERNETES_PREFIXES)
 # The provider, its version and the key's name precede the ciphertext.
 _ENCRYPTION = re.compile(ENCRYPTED_MAGIC + rb"(\w{1,20}:v\d{1,3}:[ -9;-~]{1,100}):")
+_BOUND_TO_NAME = ("aesgcm:", "kms:")
 _UNKNOWN_ENCRYPTION = "?"
 _MAX_GROUPS = 100
 _MAX_NAMED = 10
@@ -56,7 +58,7 @@ class KubernetesTally:
         self, key: bytes, value: bytes, *, is_changed: bool, lease_expired: bool
     ) -> None:
         encryption = _read_encryption(value)
-        if encryption or key.startswith(_PREFIXES):
+        if encryption or key.startswith(KUBERNETES_PREFIXES):
             self.add(
                 KubernetesKeys(
                     is_changed=is_changed,
@@ -87,12 +89,14 @@ def must_keep_lease(key: bytes) -> bool:
 def names_kubernetes_keys(selection: KeySelection) -> bool:
     """Return whether the prefix or a chosen key lies among the keys of Kubernetes."""
     texts = selection.keys or (selection.prefix,)
-    return any(key_from_text(text).startswith(_PREFIXES) for text in texts)
+    return any(key_from_text(text).startswith(KUBERNETES_PREFIXES) for text in texts)
 
 
 def may_include_kubernetes_keys(selection: KeySelection) -> bool:
     prefix = key_from_text(selection.prefix)
-    is_above = not selection.keys and any(p.startswith(prefix) for p in _PREFIXES)
+    is_above = not selection.keys and any(
+        p.startswith(prefix) for p in KUBERNETES_PREFIXES
+    )
     return is_above or names_kubernetes_keys(selection)
 
 
@@ -111,13 +115,35 @@ def kubernetes_warnings(
         yield _encryption_warning(counts)
 
 
+def new_name_warnings(
+    groups: Iterable[KubernetesKeys], selection: KeySelection, *, removes_objects: bool
+) -> Iterator[Problem]:
+    """Yield the warnings about keys that are written under other names."""
+    if removes_objects:
+        text = say(
+            "The old keys include Kubernetes objects. Kubernetes sees them as deleted, "
+            "and its controllers act on that at once."
+        )
+        yield warning("kubernetes_keys_deleted", text)
+    bound = (x for x in groups if x.encryption.startswith(_BOUND_TO_NAME))
+    if count := sum(x.count for x in bound if x.is_written(selection)):
+        text = say(
+            "Kubernetes has encrypted {count} of the values with aesgcm or KMS, which "
+            "bind a value to its key's name. Under any name but the original one, it "
+            "cannot be decrypted, and every list that includes it fails.",
+            count=count,
+        )
+        # Such a rename deletes the only readable copy of a Secret.
+        yield warning("encrypted_for_name", text, is_advisory=not removes_objects)
+
+
 def objects_warning() -> Problem:
     text = say(
         "These keys include Kubernetes objects. They bypass the API server's checks, "
         "and controllers act on them at once: an object whose owner no longer exists "
         "is deleted again. If you have the objects' manifests, apply those instead."
     )
-    return _warning(KUBERNETES_KEYS, text)
+    return warning(KUBERNETES_KEYS, text)
 
 
 def _encryption_warning(counts: Counter[str]) -> Problem:
@@ -134,13 +160,7 @@ def _encryption_warning(counts: Counter[str]) -> Problem:
         "that includes it fail, and Kubernetes cannot delete it. Check their "
         "--encryption-provider-config first."
     )
-    return _warning(ENCRYPTED_VALUES, say("{first} {then}", first=found, then=risk))
-
-
-def _warning(code: str, text: Text) -> Problem:
-    return Problem(
-        field="accept", code=code, text=text, can_accept=True, is_advisory=True
-    )
+    return warning(ENCRYPTED_VALUES, say("{first} {then}", first=found, then=risk))
 
 
 def _read_encryption(value: bytes) -> str:

@@ -1,6 +1,6 @@
-"""Read the members of a large JSON or YAML mapping one at a time.
+"""Read the members of large JSON objects one at a time.
 
-Every scalar stays the text that was written, so `no`, `010` and `1.50` are unchanged.
+Every scalar but null stays the text that was written, so `1.50` is unchanged.
 Streaming JSON libraries convert numbers, so this uses the standard decoder per member.
 """
 
@@ -16,15 +16,11 @@ from clusters.core.text import Text, quote, say
 MAX_ENTRY_CHARACTERS = 32 << 20
 _READ_CHARACTERS = 1 << 20
 _SPACE = re.compile(r"[ \t\r\n]*")
-_CONSTANTS = {True: "true", False: "false", None: "null"}
-_BINARY = "tag:yaml.org,2002:binary"
-_NO_MAPPING = say(
-    "This is not a file of keys. Use an export of the panel, of etcd-workbench or of "
-    "etcdctl get -w json, or a JSON or YAML map from keys to values."
-)
+_CONSTANTS = {True: "true", False: "false", None: None}
+_LAST_COMMA = say("JSON does not allow a comma after the last entry. Remove it.")
 NOT_TEXT = say("A value must be text. Put a nested structure in quotes.")
 
-# The line, the name and the value. A list is an iterator, valid until the next member.
+# The line, the name and the value. The list `kvs` is an iterator, valid until the next.
 Member = tuple[int, str, Any]
 
 
@@ -34,27 +30,34 @@ def file_error(line: int, why: Text) -> SpecError:
 
 
 class JsonMembers:
-    """The members of the JSON object in a file."""
+    """The members of the JSON objects in a file; each iteration reads one object.
+
+    A list in place of an object is its member `kvs`. `source` is the text of the latest
+    value, if that is an object or a list.
+    """
 
     def __init__(self, file: TextIO) -> None:
         self._file, self._text, self._at = file, "", 0
         self._line, self._counted = 1, 0
+        self.source = ""
         self._decoder = json.JSONDecoder(
-            parse_int=str, parse_float=str, parse_constant=str
+            parse_int=str,
+            parse_float=str,
+            parse_constant=str,
+            object_pairs_hook=self._build_object,
         )
 
     def __iter__(self) -> Iterator[Member]:
+        if self.peek() == "[":
+            yield self.line, "kvs", self._iter_list()
+            return
         for _ in self._items("{", "}"):
-            if self._peek() != '"':
+            if self.peek() != '"':
                 raise self._unexpected('"')
             line, name = self.line, self._decode()
             self._expect(":")
-            if self._peek() == "[":
-                yield line, name, (self._decode() for _ in self._items("[", "]"))
-            else:
-                yield line, name, self._decode()
-        if self._peek():
-            raise file_error(self.line, say("There is text after the end of the JSON."))
+            is_streamed = name == "kvs" and self.peek() == "["
+            yield line, name, self._iter_list() if is_streamed else self._decode()
 
     @property
     def line(self) -> int:
@@ -62,18 +65,28 @@ class JsonMembers:
         self._counted = self._at
         return self._line
 
+    def _iter_list(self) -> Iterator[Any]:
+        return (self._decode() for _ in self._items("[", "]"))
+
+    def _build_object(self, pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        if len(fields := dict(pairs)) < len(pairs):
+            raise file_error(self.line, say("This entry has a field more than once."))
+        return fields
+
     def _items(self, opening: str, closing: str) -> Iterator[None]:
         self._expect(opening)
-        has_more = self._peek() != closing
+        has_more = self.peek() != closing
         while has_more:
             yield
-            if has_more := self._peek() == ",":
+            if has_more := self.peek() == ",":
                 self._at += 1
+                if self.peek() == closing:
+                    raise file_error(self.line, _LAST_COMMA)
         self._expect(closing)
 
     def _decode(self) -> Any:
         while True:
-            self._peek()
+            self.peek()
             try:
                 value, end = self._decoder.raw_decode(self._text, self._at)
             except RecursionError:
@@ -87,15 +100,20 @@ class JsonMembers:
                     "This is not valid JSON: {why}.",
                     why=quote(error.msg.removesuffix(" at")),
                 )
+                around = self._text[: self._at + 1].rstrip()
+                if around.endswith(("}", "]")) and around[:-1].rstrip().endswith(","):
+                    why = _LAST_COMMA
                 raise file_error(self.line, why) from None
             # A number may go on, even after the "e+" at which this one has ended.
             if len(self._text) - end > len("e+") or not self._read_more():
+                is_nested = isinstance(value, dict | list)
+                self.source = self._text[self._at : end] if is_nested else ""
                 self._at = end
                 return (
-                    value if isinstance(value, str | dict | list) else _CONSTANTS[value]
+                    value if is_nested or isinstance(value, str) else _CONSTANTS[value]
                 )
 
-    def _peek(self) -> str:
+    def peek(self) -> str:
         """Skip whitespace, and return the next character, or "" at the end."""
         while True:
             self._at = _SPACE.match(self._text, self._at).end()  # type: ignore[union-attr]
@@ -103,12 +121,14 @@ class JsonMembers:
                 return self._text[self._at : self._at + 1]
 
     def _expect(self, character: str) -> None:
-        if self._peek() != character:
+        if self.peek() != character:
             raise self._unexpected(character)
         self._at += 1
 
     def _unexpected(self, wanted: str) -> SpecError:
         why = say("This is not valid JSON: {text} is missing.", text=wanted)
+        if self.peek() in {"/", "#"}:
+            why = say("JSON does not allow comments. Remove this one.")
         return file_error(self.line, why)
 
     def _read_more(self) -> bool:
@@ -119,55 +139,3 @@ class JsonMembers:
             self._line = self.line
             self._text, self._at, self._counted = self._text[self._at :] + more, 0, 0
         return bool(more)
-
-
-def iter_yaml_members(file: TextIO) -> Iterator[Member]:
-    """Parse to events, which neither expands aliases nor constructs objects."""
-    import yaml
-
-    events = yaml.parse(file, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    try:
-        root = next((e for e in events if isinstance(e, yaml.NodeEvent)), None)
-        if not isinstance(root, yaml.MappingStartEvent):
-            raise field_error("file", "key_file_invalid", _NO_MAPPING)
-        yield from _iter_mapping(events, is_nested=False)
-        if more := next((e for e in events if isinstance(e, yaml.NodeEvent)), None):
-            raise file_error(_line_of(more), say("A second YAML document begins here."))
-    except yaml.YAMLError as error:
-        if not (mark := getattr(error, "problem_mark", None)):
-            text = say("The file has a control character, which YAML does not allow.")
-            raise field_error("file", "key_file_invalid", text) from None
-        why = say("This is not valid YAML: {why}.", why=quote(vars(error)["problem"]))
-        raise file_error(mark.line + 1, why) from None
-
-
-def _iter_mapping(events: Iterator[Any], *, is_nested: bool) -> Iterator[Member]:
-    import yaml
-
-    while not isinstance(name := next(events), yaml.MappingEndEvent):
-        line, value = _line_of(name), next(events)
-        if not isinstance(name, yaml.ScalarEvent) or name.tag == _BINARY:
-            raise file_error(line, NOT_TEXT)
-        if isinstance(value, yaml.ScalarEvent):
-            is_binary = value.tag == _BINARY
-            yield (
-                line,
-                name.value,
-                {"value_base64": value.value} if is_binary else value.value,
-            )
-        elif isinstance(value, yaml.MappingStartEvent) and not is_nested:
-            yield line, name.value, _read_yaml_fields(events)
-        else:
-            raise file_error(line, NOT_TEXT)
-
-
-def _read_yaml_fields(events: Iterator[Any]) -> dict[str, Any]:
-    fields: dict[str, Any] = {}
-    for line, field, text in _iter_mapping(events, is_nested=True):
-        if fields.setdefault(field, text) != text:
-            raise file_error(line, NOT_TEXT)
-    return fields
-
-
-def _line_of(event: Any) -> int:
-    return int(event.start_mark.line) + 1

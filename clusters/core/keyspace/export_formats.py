@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.formats import as_text
 from clusters.core.keyspace.leases import lease_to_text
+from clusters.core.keyspace.other_files import SPLIT_LINE
 
 _HEADER_FIELDS = ("cluster_id", "member_id", "revision", "raft_term")
 _NO_FOLDING = 2**30
@@ -97,7 +98,7 @@ def _represent_text(dumper: Any, text: str) -> Any:
     """Only double quotes keep every character, and a blank line at the end of a block
     would end the document.
     """
-    style = "|" if "\n" in text else None
+    style = "|" if "\n" in text else "'" if SPLIT_LINE.search(text) else None
     if not text.replace("\n", "").isprintable() or f"\n{text}".endswith("\n\n"):
         style = '"'
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, style=style)

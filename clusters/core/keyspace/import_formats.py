@@ -3,30 +3,66 @@
 import base64
 import io
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import dataclass, fields
+from decimal import Decimal
+from enum import StrEnum
 from functools import partial
-from typing import IO, Any, NamedTuple
+from typing import IO, Any, NamedTuple, Self
 
-from clusters.core.compose.decoding import detect_encoding
+from clusters.core.compose.decoding import UNREADABLE, detect_encoding
 from clusters.core.errors import SpecError
+from clusters.core.keyspace import other_files
 from clusters.core.keyspace.documents import (
     MAX_ENTRY_CHARACTERS,
     NOT_TEXT,
     JsonMembers,
     Member,
     file_error,
-    iter_yaml_members,
 )
+from clusters.core.keyspace.doubts import BINARY_KEYS, INCOMPLETE, NO_FOLDERS, Doubts
 from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.keyspace.formats import as_text
 from clusters.core.keyspace.parameters import field_error
-from clusters.core.text import say
+from clusters.core.text import quote, say
 
 _HEAD_BYTES = 65536
-_HEX_LINE = re.compile(r"(?:[0-9A-Fa-f]{2})+\r?\n")
-_JSON_OBJECT = re.compile(r'\s*\{\s*["}]')
+_HEX_LINE = re.compile(r"(?:[0-9A-Fa-f]{2})+[ \t]*[\r\n]")
+_JSON = re.compile(r'\s*(/[/*] |\{\s*(["}]|/[/*] )|\[\s*[{\]"])')
+_SEPARATOR = re.compile(r"[/:.]")
+# What remains of "C:\new" if its backslash is read as an escape
+_WINDOWS_PATH = re.compile(r"[A-Z]:[\a\b\t\n\v\f\r\x1b]\w")
+# Longer text is unlikely to be valid Base64 by chance.
+_MAX_WORD_LENGTH = 64
 _VALUE_FIELDS = frozenset({"value", "value_base64"})
 _INT64 = range(-(2**63), 2**63)
+_NESTED = say(
+    "A value must be text. Put a nested structure in quotes, or store it as JSON text "
+    "(nested_json)."
+)
+
+
+class FileFormat(StrEnum):
+    """Where staged keys come from."""
+
+    ETCDCTL = "etcdctl"
+    JSON = "json"
+    YAML = "yaml"
+    WORKBENCH = "workbench"
+    COPY = "copy"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ReadOptions:
+    """How to read a map: keys without escapes, and nested JSON as its text."""
+
+    literal_keys: bool = False
+    nested_json: bool = False
+
+    @classmethod
+    def select(cls, given: Mapping[str, Any]) -> Self:
+        return cls(**{each.name: bool(given.get(each.name)) for each in fields(cls)})
 
 
 class FileKey(NamedTuple):
@@ -41,64 +77,254 @@ class FileKey(NamedTuple):
 class KeyFile:
     """Iterates over a file's keys and closes it. A fault raises SpecError.
 
-    Afterwards `cluster_id` is that of the exported cluster, if the file names it.
+    Afterwards `format` and `doubts` are known, and `cluster_id` is that of the exported
+    cluster, if the file names one.
     """
 
-    def __init__(self, file: IO[bytes]) -> None:
-        encoding, start = detect_encoding(head := file.read(_HEAD_BYTES))
+    def __init__(self, file: IO[bytes], options: ReadOptions | None = None) -> None:
+        self.head = file.read(_HEAD_BYTES)
+        encoding, start = detect_encoding(self.head)
         file.seek(start)
-        self._head = head[start:].decode(encoding, "replace")
+        self._start = self.head[start:].decode(encoding, "replace")
         self._file = io.TextIOWrapper(file, encoding)
-        self.cluster_id = ""
+        self._options = options or ReadOptions()
+        self.format, self.doubts = FileFormat.YAML, Doubts()
+        self._cluster_ids: set[int] = set()
+        # The first names of a map, and whether it has a separator in a key, and a list
+        self._names: set[str] = set()
+        self._has_folders = self._has_list = False
+        # Of etcdctl's fields `key` and `value`: whether any is evidently Base64
+        self._is_encoded: dict[str, bool] = {}
+        # The line of the latest response, and its numbers of listed and of all keys
+        self._page = (0, 0, 0)
+
+    @property
+    def cluster_id(self) -> str:
+        return f"{min(self._cluster_ids):x}" if len(self._cluster_ids) == 1 else ""
 
     def __iter__(self) -> Iterator[FileKey]:
         try:
-            if _HEX_LINE.match(self._head):
+            other_files.check_start(self._start)
+            if _HEX_LINE.match(self._start):
+                self.format = FileFormat.WORKBENCH
                 yield from self._read_workbench()
-            elif _JSON_OBJECT.match(self._head):
-                yield from self._read_members(JsonMembers(self._file))
+            elif _JSON.match(self._start):
+                self.format = FileFormat.JSON
+                yield from self._read_json()
             else:
-                yield from self._read_members(iter_yaml_members(self._file))
+                from clusters.core.keyspace.yaml_members import YamlMembers
+
+                yield from self._read_members(YamlMembers(self._file, self.doubts))
         except UnicodeDecodeError:
             text = say("The file is not text in UTF-8 or UTF-16.")
             raise field_error("file", "key_file_invalid", text) from None
         finally:
             self._file.close()
+        if self._names and not self._has_folders:
+            why = say(
+                "No key has a /, : or . in it, so this may not be a file of keys."
+            )
+            self.doubts.add(0, why, NO_FOLDERS)
 
     def _read_workbench(self) -> Iterator[FileKey]:
         """Each key and each value is one line of hexadecimal digits."""
         lines = enumerate(
             iter(partial(self._file.readline, MAX_ENTRY_CHARACTERS), ""), 1
         )
+        has_text, has_letters = False, False
         for number, key in lines:
             if key.isspace():
                 continue
-            _, value = next(lines, (0, None))
-            try:
-                yield FileKey(bytes.fromhex(key), bytes.fromhex(value))  # type: ignore[arg-type]
-            except (ValueError, TypeError):
-                raise _entry_error(number) from None
+            _, value = next(lines, (0, ""))
+            with _translating_faults(partial(int, number)):
+                found = FileKey(bytes.fromhex(key), bytes.fromhex(value))
+            if not value.endswith("\n"):
+                why = say(
+                    "This entry is incomplete: etcd-workbench ends every value with a "
+                    "line break. Export the keys again."
+                )
+                raise file_error(number, why)
+            has_text = has_text or as_text(found.key) is not None
+            has_letters = has_letters or not key.strip().isdigit()
+            yield found
+        if not has_text:
+            why = say(
+                "Read as etcd-workbench's hexadecimal lines, every key is binary. The "
+                "file may instead be etcdctl's output without -w json."
+            )
+            self.doubts.add(0, why, BINARY_KEYS, refuses=not has_letters)
 
-    def _read_members(self, members: Iterable[Member]) -> Iterator[FileKey]:
+    def _read_json(self) -> Iterator[FileKey]:
+        members = JsonMembers(self._file)
+        while following := members.peek():
+            is_response = self.format == FileFormat.ETCDCTL and following in "{["
+            if self._page[0] and not is_response:
+                why = say("There is text after the end of the JSON.")
+                raise file_error(members.line, why)
+            yield from self._read_members(members, is_list=following == "[")
+        self._check_count()
+        if not all(self._is_encoded.values()):
+            why = say(
+                "Decoded from Base64, all keys or all values are binary. The file may "
+                "have been decoded already; if so, import the original."
+            )
+            self.doubts.add(0, why)
+
+    def _read_members(
+        self, members: Iterable[Member], *, is_list: bool = False
+    ) -> Iterator[FileKey]:
+        """Read one map, or one response of etcdctl."""
         # In etcdctl's format these describe the response, and in a map they are keys.
         ambiguous: dict[str, FileKey] = {}
-        is_etcdctl, map_line = False, 0
+        line, map_line, listed = 1, 0, 0
         for line, name, value in members:
             with _translating_faults(partial(getattr, members, "line", line)):
                 if name == "header" and isinstance(value, dict) and "revision" in value:
-                    self.cluster_id = f"{int(value.get('cluster_id', 0)):x}"
-                    is_etcdctl = True
+                    given = value.get("cluster_id", value.get("clusterId"))
+                    self._cluster_ids.add(_to_integer(given))
+                    self.format = FileFormat.ETCDCTL
                 elif name == "kvs" and isinstance(value, Iterator):
-                    yield from map(_from_etcdctl, value)
-                    is_etcdctl = True
+                    listed += yield from self._read_entries(
+                        members, value, is_list=is_list
+                    )
+                    self.format = FileFormat.ETCDCTL
                 elif name in {"count", "more"} - ambiguous.keys():
-                    ambiguous[name] = _from_map(line, name, value)
+                    ambiguous[name] = self._from_map(members, line, name, value)
                 else:
                     map_line = line
-                    yield _from_map(line, name, value)
-        if is_etcdctl and map_line:
+                    yield self._from_map(members, line, name, value)
+        if self.format != FileFormat.ETCDCTL:
+            other_files.check_names(self._names, has_list=self._has_list)
+            self._page = (line, 0, 0)
+            yield from ambiguous.values()
+        elif map_line:
             raise file_error(map_line, say("etcdctl's format has no such field."))
-        yield from () if is_etcdctl else ambiguous.values()
+        else:
+            self._names.clear()
+            self._end_response(line, listed, {n: k.value for n, k in ambiguous.items()})
+
+    def _read_entries(
+        self, members: Any, entries: Iterator[Any], *, is_list: bool
+    ) -> Generator[FileKey, None, int]:
+        """Yield the keys of the list `kvs`, and return their number."""
+        count = 0
+        for entry in entries:
+            # Without a response around it, only a revision shows that it is in Base64.
+            if is_list and not (isinstance(entry, dict) and "mod_revision" in entry):
+                raise other_files.list_error(entry)
+            count += 1
+            yield self._from_etcdctl(members, entry)
+        return count
+
+    def _end_response(self, line: int, listed: int, given: dict[str, bytes]) -> None:
+        with _translating_faults(partial(int, line)):
+            total = _to_integer(given.get("count", b"%d" % listed).decode())
+        if total != self._page[2] - self._page[1]:  # not the next page of the same dump
+            self._check_count()
+        if given.get("more") == b"true" and total == listed:
+            why = say("The dump says that more keys follow.")
+            self.doubts.add(line, why, INCOMPLETE)
+        self._page = (line, listed, total)
+
+    def _check_count(self) -> None:
+        line, listed, total = self._page
+        if listed != total:
+            why = say(
+                "The dump has {listed} of the {total} keys that it counts, as after "
+                "--limit or a filter.",
+                listed=listed,
+                total=total,
+            )
+            self.doubts.add(line, why, INCOMPLETE)
+
+    def _from_etcdctl(self, members: Any, entry: Any) -> FileKey:
+        texts = {"key": entry["key"], "value": entry.get("value")}
+        if unknown := entry.keys() - other_files.ENTRY_FIELDS:
+            why = say("The field {name} is unknown.", name=quote(min(unknown), 40))
+            if "value" not in entry and any("val" in x.lower() for x in unknown):
+                raise file_error(members.line, why)
+            self.doubts.add(members.line, why)
+        decoded = []
+        for field, given in texts.items():
+            text = "" if given is None else given
+            try:
+                decoded.append(_decode(text))
+            except ValueError:
+                why = say(
+                    "This entry is not in Base64. If the dump was decoded, import the "
+                    "original."
+                )
+                raise file_error(members.line, why) from None
+            if text and not self._is_encoded.get(field):
+                is_word = len(text) <= _MAX_WORD_LENGTH and not text.endswith("=")
+                self._is_encoded[field] = (
+                    not is_word or as_text(decoded[-1]) is not None
+                )
+        lease = _to_integer(entry.get("lease"))
+        revision = _to_integer(entry.get("mod_revision"))
+        if not decoded[0] or lease not in _INT64 or revision not in _INT64:
+            raise ValueError
+        return FileKey(decoded[0], decoded[1], lease, revision)
+
+    def _from_map(self, members: Any, line: int, name: str, value: Any) -> FileKey:
+        if len(self._names) <= other_files.MAX_SHAPE_FIELDS:
+            self._names.add(name)
+        key, lease = self._read_key(line, name), None
+        if isinstance(value, dict | list):
+            self._has_list |= isinstance(value, list)
+            if self._options.nested_json and self.format == FileFormat.JSON:
+                return FileKey(key, members.source.encode())
+            names = value.keys() - {"lease"} if isinstance(value, dict) else set()
+            if len(names) != 1 or not names <= _VALUE_FIELDS:
+                other_files.check_names(self._names, has_list=self._has_list)
+                is_json = self.format == FileFormat.JSON
+                raise file_error(line, _NESTED if is_json else NOT_TEXT)
+            lease = dict(value).get("lease")
+            if "value_base64" in names:
+                return FileKey(key, _decode(dict(value)["value_base64"]), _flag(lease))
+            if lease is None:
+                why = say("Only the field value of this structure is written.")
+                self.doubts.add(line, why)
+            value = dict(value)["value"]
+        return FileKey(key, self._read_value(line, value), _flag(lease))
+
+    def _read_key(self, line: int, name: str) -> bytes:
+        if not name:
+            raise file_error(line, say("A key cannot be empty."))
+        self._has_folders = self._has_folders or bool(_SEPARATOR.search(name))
+        if not name.isprintable() or name != name.strip() or UNREADABLE in name:
+            why = say("The key has an invisible or a replaced character.")
+            self.doubts.add(line, why)
+        literal = name.encode()  # fails for half of a surrogate pair
+        key = literal if self._options.literal_keys else key_from_text(name)
+        if key != literal:
+            why = say(
+                "A backslash in the key is read as an escape, as the panel's exports "
+                "mean it. For another tool's file, take keys literally (literal_keys)."
+            )
+            self.doubts.add(line, why)
+        return key
+
+    def _read_value(self, line: int, value: str | None) -> bytes:
+        if value is None:
+            self.doubts.add(line, say("null is written as an empty value."))
+            return b""
+        if UNREADABLE in value:
+            why = say(
+                "The value has the character U+FFFD, with which tools such as jq "
+                "replace binary data. It may be damaged."
+            )
+            self.doubts.add(line, why)
+        if _WINDOWS_PATH.match(value):
+            why = say("A backslash in this path is read as an escape. Double it.")
+            self.doubts.add(line, why)
+        return str.encode(value)
+
+
+def is_rounded(cluster_id: str) -> bool:
+    """Return whether an ID has the digits that jq 1.6 and JavaScript would print."""
+    number = int(cluster_id or "0", 16)
+    return number > 2**53 and _to_integer(repr(float(number))) == number
 
 
 @contextmanager
@@ -107,37 +333,21 @@ def _translating_faults(get_line: Callable[[], Any]) -> Iterator[None]:
         yield
     except UnicodeDecodeError:
         raise
-    except (ValueError, TypeError, KeyError):
+    except (ValueError, TypeError, KeyError, ArithmeticError):
         raise _entry_error(get_line()) from None
 
 
-def _from_etcdctl(entry: Any) -> FileKey:
-    key, value = _decode(entry["key"]), _decode(entry.get("value", ""))
-    lease, revision = int(entry.get("lease", 0)), int(entry.get("mod_revision", 0))
-    if not key or lease not in _INT64 or revision not in _INT64:
+def _to_integer(text: str | None) -> int:
+    """Read an ID, which jq may have written with an exponent."""
+    number = Decimal(text or 0)
+    if not abs(number) < 10**20 or number != int(number):
         raise ValueError
-    return FileKey(key, value, lease, revision)
+    return int(number)
 
 
-def _from_map(line: int, name: str, value: Any) -> FileKey:
-    if not name:
-        raise file_error(line, say("A key cannot be empty."))
-    if isinstance(value, str):
-        return FileKey(key_from_text(name), value.encode())
-    names = value.keys() - {"lease"} if isinstance(value, dict) else set()
-    if len(names) != 1 or not names <= _VALUE_FIELDS:
-        raise file_error(line, NOT_TEXT)
-    content = (
-        str.encode(value["value"])
-        if "value" in value
-        else _decode(value["value_base64"])
-    )
-    # A map does not name its cluster, so the lease's ID is of no use.
-    return FileKey(
-        key_from_text(name),
-        content,
-        lease=int(value.get("lease") not in (None, "", "0")),
-    )
+def _flag(lease: str | None) -> int:
+    """A map does not name its cluster, so the lease's ID is of no use."""
+    return int(lease not in (None, "", "0"))
 
 
 def _decode(text: str) -> bytes:

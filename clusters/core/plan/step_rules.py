@@ -61,6 +61,7 @@ _CHECKS = say("Checks")
 STORAGE = say("Network and storage")
 _DISCOVERY = say("Discovery")
 _MEMBERS = say("Members")
+_KEYS = say("Keys")
 _QUORUM = say("Quorum")
 _PROXIES = say("Proxies")
 FINAL = say("Final steps")
@@ -176,10 +177,10 @@ STEPS: dict[str, StepRules] = {
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
     StepKind.RESTORE_KEYS: StepRules(
-        say("Restore keys of {name}"), _MEMBERS, timeout_seconds=_COPY
+        say("Restore keys of {name}"), _KEYS, timeout_seconds=_COPY
     ),
     StepKind.IMPORT_KEYS: StepRules(
-        say("Import keys into {name}"), _MEMBERS, timeout_seconds=_COPY
+        say("Write keys to {name}"), _KEYS, timeout_seconds=_COPY
     ),
     StepKind.COMMIT_DATA: StepRules(say("Record the restored data of {name}"), FINAL),
     StepKind.COMMIT_OPTIONS: StepRules(say("Save the new options of {name}"), FINAL),

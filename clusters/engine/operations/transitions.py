@@ -14,6 +14,7 @@ from django.db.models import F, Q
 from django.db.models.functions import Now
 
 from clusters.core import epochs
+from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.observed import MemberReport
@@ -263,7 +264,7 @@ def _build_end_entry(
             or _describe_key_restore(row)
             or summarize_repair(row)
         )
-        changes = {"explanation": reason.as_json()}
+        changes = {"explanation": reason.as_json(), **_summarize_import(row)}
     else:  # after a rollback: keep its cause
         reason, changes = Text.from_json(row.explanation), {}
 
@@ -300,6 +301,13 @@ def _discard_import_file(row: Operation) -> None:
     if row.kind == OperationKind.IMPORT_KEYS:
         staging = wiring.get_snapshot_catalog().folder.imports
         transaction.on_commit(partial(staging.discard, row.request["file"]))
+
+
+def _summarize_import(row: Operation) -> dict[str, Any]:
+    if row.kind != OperationKind.IMPORT_KEYS:
+        return {}
+    counts = row.steps.values_list("result", flat=True).first()
+    return summarize_import(row.request, counts or {})
 
 
 def _describe_key_restore(row: Operation) -> Text:

@@ -1,6 +1,7 @@
 """The step that imports, copies or renames keys: a restore from a staged file."""
 
 from collections.abc import Iterator
+from itertools import repeat
 
 from clusters.backups.key_pairs import KeyScope, Window
 from clusters.backups.key_restore import KeyWriter, Outcomes, delete_sources
@@ -8,6 +9,7 @@ from clusters.core.backups.key_comparison import KeyState, estimate_size
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportProgress
 from clusters.core.backups.key_restore import KeyOutcome
 from clusters.core.errors import BackendError, PanelError
+from clusters.core.keyspace.encoding import NUL, prefix_range
 from clusters.core.keyspace.errors import request_too_large_error
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
 from clusters.core.keyspace.wire import from_wire
@@ -48,13 +50,28 @@ class _KeyImport(KeyRestore):
         )
         self._require_space(live, window)
         written = set()
+        leases = {x.key: x.stored.lease for x in window.pairs if x.stored is not None}
         for key, outcome in writer.restore(window.pairs):
             if outcome == KeyOutcome.RESTORED:
                 written.add(key)
+                if leases[key] and not live.has_lease(leases[key]):
+                    yield key, KeyOutcome.LEASE_DROPPED
             yield key, outcome
         if self._options.rename:
             deletes = self._find_copied(window, written)
             yield from delete_sources(live, deletes, self._job.guard)
+            if window.end > self._keys.last and leases:
+                remaining = self._count_old_keys(live)
+                yield from repeat((b"", KeyOutcome.SOURCE_REMAINS), remaining)
+
+    def _count_old_keys(self, live: RevisionKeys) -> int:
+        """Count in the cluster, where clients may have added keys since the export."""
+        old, new = self._options.prefixes
+        if self._keys.last == new:
+            return live.count_current(old, old + NUL)
+        last = self._keys.last  # it has the old prefix too if the prefixes overlap
+        copies = last.startswith(old) and live.count_current(last, last + NUL)
+        return live.count_current(*prefix_range(old)) - copies
 
     def _find_copied(
         self, window: Window, written: set[bytes]

@@ -7,6 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.keyspace.staging import receive_keys
+from clusters.core.keyspace.import_formats import ReadOptions
 from clusters.management.base import ExitCode
 from clusters.management.files import read_chunks
 from clusters.management.key_import import KeyImportCommand
@@ -32,9 +33,20 @@ class Command(KeyImportCommand):
         parser.add_argument(
             "--prefix", default="", help=_("only the keys with this prefix")
         )
+        parser.add_argument(
+            "--literal-keys",
+            action="store_true",
+            help=_("read no escapes in the keys of a map"),
+        )
+        parser.add_argument(
+            "--nested-json",
+            action="store_true",
+            help=_("store the objects and lists of a JSON map as JSON text"),
+        )
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         with receive_keys(self.actor, args.name) as incoming:
-            file_id = incoming.stage(read_chunks(args.file, field="file"))
+            chunks = read_chunks(args.file, field="file")
+            file_id = incoming.stage(chunks, ReadOptions.select(vars(args)))
         return self.import_file(args, args.name, file_id, args.prefix)

@@ -83,7 +83,9 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     yield ""
     yield from _connection_lines(page)
     for operation in page.operations[:1]:
-        kind = format_kind(operation.kind, is_undo=operation.is_undo)
+        kind = format_kind(
+            operation.kind, is_undo=operation.is_undo, is_rename=operation.is_rename
+        )
         text = _format_state(kind, operation.state, operation.explanation)
         yield _("Last operation: %s") % text
 

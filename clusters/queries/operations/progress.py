@@ -7,6 +7,7 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from clusters.core.backups.key_import import OLD_KEYS_REMAIN
 from clusters.core.errors import NotFoundError
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
@@ -23,6 +24,7 @@ from clusters.queries.texts import translate, translate_evidence, translate_stor
 PAGE_SIZE = 50
 EVENT_PAGE = 500
 PAUSED = "paused"
+INCOMPLETE = "incomplete"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -67,16 +69,21 @@ class OperationRow:
     paused_at: datetime | None
     paused_by: str
     is_undo: bool = False
+    is_rename: bool = False
 
     @property
     def title(self) -> str:
         if self.is_undo:
             return translate(say("Undo the restore of {name}", name=self.cluster))
+        if self.is_rename:
+            return translate(say("Rename keys of {name}", name=self.cluster))
         return translate(OPERATIONS[self.kind].title(self.cluster))
 
     @property
     def condition(self) -> str:
-        """Return the display state: `paused`, or else the stable state code."""
+        """Return the display state: `paused`, `incomplete`, or the state code."""
+        if self.code == OLD_KEYS_REMAIN:
+            return INCOMPLETE
         return PAUSED if self.paused_at else self.state
 
     @property
@@ -296,6 +303,7 @@ def _row(operation: Operation) -> dict[str, Any]:
         "paused_at": operation.paused_at,
         "paused_by": format_actor(operation.pause_actor) if operation.paused_at else "",
         "is_undo": bool(operation.request.get("undo")),
+        "is_rename": operation.is_rename,
     }
 
 

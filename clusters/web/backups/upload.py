@@ -92,6 +92,7 @@ def _render_form(request: HttpRequest, error: SpecError | None = None) -> HttpRe
     context = {
         "notes": {problem.field: translate(problem.text) for problem in problems},
         "name": text_param(request.POST, "name") if error else "",
+        "codes": [problem.code for problem in problems],
         "accepted": request.POST.getlist("accept") if error else (),
     }
     template = (

@@ -17,6 +17,7 @@ from clusters.actions.keyspace.imports import import_keys, preview_import
 from clusters.actions.policy import authorize_action
 from clusters.core.backups.key_import import MAX_FILE_BYTES, ImportOptions
 from clusters.core.errors import NotFoundError, PanelError
+from clusters.core.keyspace.import_formats import ReadOptions
 from clusters.core.keyspace.parameters import check_query_encoding, field_error
 from clusters.core.text import say
 from clusters.queries.texts import translate
@@ -63,7 +64,8 @@ def _stage_upload(
         raise handler.error
     if not handler.file_name:
         raise field_error("file", "file_missing", say("Choose a file."))
-    return redirect("key_import_preview", name, incoming.stage())
+    file_id = incoming.stage(options=ReadOptions.select(request.POST))
+    return redirect("key_import_preview", name, file_id)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -78,6 +80,7 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
     target = text_param(request.POST, "cluster") or queries.cluster_row(name).name
     failure = None
     if request.method == "POST":
+        options = replace(options, include_leased=options.rename)
         try:
             file_id = staging.stage_copy(actor, name, target, prefix, is_key=bool(key))
         except PanelError as error:
@@ -121,6 +124,7 @@ def preview(request: HttpRequest, name: str, file_id: str) -> HttpResponse:
         problems = [(each, translate(each.text)) for each in found.problems]
         is_refused = not all(each.can_accept for each in found.problems)
         context |= {"found": found, "problems": problems, "is_refused": is_refused}
+        context["format"] = translate(found.describe_format())
     context |= {"options": options, "query": _to_query(options)}
     return render_form(request, name, "keys/import_preview.html", context, failure)
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from clusters.core.errors import SpecError
 from clusters.core.keyspace import documents
 from clusters.core.keyspace.export_formats import FORMATS, ExportFormat
-from clusters.core.keyspace.import_formats import KeyFile
+from clusters.core.keyspace.import_formats import KeyFile, ReadOptions, is_rounded
 
 pytestmark = pytest.mark.quick
 
@@ -72,14 +72,14 @@ def test_scalars_stay_text(monkeypatch):
     for size in range(1, 9):
         monkeypatch.setattr(documents, "_READ_CHARACTERS", size)
         found = read('{"a": 1.50, "b": 1e+3, "c": false, "d": null}')
-        assert list(found.values()) == [b"1.50", b"1e+3", b"false", b"null"]
+        assert list(found.values()) == [b"1.50", b"1e+3", b"false", b""]
     assert read("a: !!binary |\n  AP8=\n") == {b"a": b"\0\xff"}
 
 
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ('{"a": "1",\n\n"b": "2",}', "Line 3: This is not valid JSON"),
+        ('{"a": "1",\n\n"b": "2",}', "Line 3: JSON does not allow a comma"),
         ('{"a": "1",\n"b": "2', "Line 2: This is not valid JSON"),
         ('{"a": "1"}\n{"b": "2"}', "Line 2: There is text after"),
         ('{"a": {"b": 1}}', "Line 1: A value must be text"),
@@ -87,10 +87,10 @@ def test_scalars_stay_text(monkeypatch):
         pytest.param('{"a": ' + '{"a":' * 10**5, "must be text", id="deep"),
         ('{"": "x"}', "cannot be empty"),
         ('{"a": "\\ud800"}', "wrongly encoded"),
-        ('{"kvs": [{"key": "YQ=="},\n{"key": "!"}]}', "Line 2: This entry"),
+        ('{"kvs": [{"key": "YQ=="},\n{"key": "!"}]}', "Line 2: .* not in Base64"),
         ('{"kvs": [7]}', "This entry"),
         (json.dumps({"kvs": [{"key": "YQ==", "lease": 2**63}]}), "This entry"),
-        ("a: &x 1\nb: *x\n", "Line 2: A value must be text"),
+        ("a: &x 1\nb: *x\n", "Line 2: .* an alias"),
         ("a:\n  b:\n    c: 1\n", "must be text"),
         ("a: 1\n---\nb: 2\n", "Line 3: A second YAML document"),
         ("a: 1\n@ This export is incomplete.\n", "Line 2: This is not valid YAML"),
@@ -102,8 +102,119 @@ def test_scalars_stay_text(monkeypatch):
         ("header: {revision: 3}\nb: c", "Line 2: etcdctl's format has no"),
         ("? !!binary /w==\n: a", "must be text"),
         ("a: {value: x, value: y}", "must be text"),
+        ('{"a": {"value": "x", "value": "y"}}', "more than once"),
+        ('{"a": {"value": "x",}}', "comma"),
+        ('// note\n{"a": "1"}', "comments"),
+        ('{"a": "1" // note\n}', "comments"),
+        ('{"\\ud83d": "x"}', "wrongly encoded"),
+        ('{"kvs": [{"key": "YQ==", "Value": "YQ=="}]}', "Value is unknown"),
+        ("/pw: !Xk29a\n", "a tag"),
+        ("/pw: !secret db\n", "a tag"),
+        ("/pw: ! x\n", "a tag"),
+        ("!k /pw: x\n", "a tag"),
+        ("/pw: &Xk29a\n", "an anchor"),
+        ("/a: é😀\n/color: #ff0000\n", "Line 2: .* a comment"),
+        ("/a: 1\n\t/b: 2\n", "a tab"),
+        ("```yaml\n/a: 1\n```\n", "Markdown fence"),
+        ("2f61\n7b2278223a", "line break"),
+        ("Error: context deadline exceeded\n", "failed command"),
+        ('{"level":"warn","ts":"2026","msg":"x"}\nError: x\n', "failed command"),
+        ('{"code":3, "message":"key is not provided"}', "failed command"),
+        ('{"code":3, "message":"x", "details":[]}', "failed command"),
+        ('"ClusterID" : 1\n"Key" : "/a"\n', "-w fields"),
+        ('{"key":"YQ==","mod_revision":2,"value":"YQ=="}', "one entry"),
+        ('/app/a,"{""x"": 1}"\n', "CSV"),
+        ('/b: 1\n/app/a={"x": 1}\n', "CSV"),
+        ('/app/a\n{"x": 1}\n', "without -w json"),
+        ('[{"key":"/abc","value":"root"}]', "jq 'from_entries'"),
+        ('[{"key":"a","flags":0,"value":"YQ=="}]', "base64d"),
+        ('{"total":1,"list":[{"key":"/r/1","value":{}}]}', "APISIX"),
+        ('{"/pg/config": {"ttl": 30}}', "nested_json"),
     ],
 )
 def test_a_faulty_file_is_refused(content, message):
     with pytest.raises(SpecError, match=message):
         read(content)
+
+
+def dump(*keys, **fields):
+    kvs = [{"key": key, "value": "YQ==", "mod_revision": 2} for key in keys]
+    return json.dumps({"header": {"revision": 9}, "kvs": kvs, **fields}) + "\n"
+
+
+def read_doubts(content):
+    list(file := KeyFile(io.BytesIO(content.encode())))
+    return list(file.doubts.to_problems())
+
+
+@pytest.mark.parametrize(
+    ("content", "message"),
+    [
+        (dump("YQ==", more=True, count=4), "1 of the 4 keys"),
+        (dump("YQ==", more=True), "more keys follow"),
+        (dump("YQ==", count=3) + dump("Yg==", count=1), "1 of the 3 keys"),
+        ('{"kvs":[{"key":"/db/user","value":"root"}]}', "decoded already"),
+        ('{"kvs":[{"key":"YQ==","ttl":1}]}', "ttl is unknown"),
+        ('{"/a": null}', "empty value"),
+        ('{"/a": {"value": "1"}}', "Only the field value"),
+        ('{"/by\\\\x2dlabel": "on"}', "as an escape"),
+        ('{"/a": "k8s\\u0000\\ufffd"}', "U+FFFD"),
+        ('{"/a": "C:\\new"}', "backslash in this path"),
+        ('{"health": "true"}', "may not be a file of keys"),
+        ("/a: x #1\n/b: # later\n", "quotes. Further cases: 1."),
+        pytest.param(
+            "".join(f"/{n}: é😀\r\n" for n in range(9000)) + "/a: x #1",
+            "Line 9001: The text from #",
+            id="late comment",
+        ),
+        ("/a: &x 1\n", "an anchor"),
+        ("/a: ~\n", "unquoted null"),
+        ("/a: “x”\n", "Curly quotes"),
+        ("/a: x\n  y\n", "joined"),
+        ("/a\u200b: x\n", "invisible"),
+        ("/a,Note: x\n", "CSV"),
+        ("/a: 1\nError: context deadline exceeded\n", "error message"),
+        ("00ff\n61\n", "every key is binary"),
+    ],
+)
+def test_a_doubt_is_named_and_advisory(content, message):
+    (problem,) = read_doubts(content)
+    assert message in str(problem.text)
+    assert problem.is_advisory
+
+
+def test_decimal_lines_are_not_taken_for_binary_keys_without_acceptance():
+    (problem,) = read_doubts("20260101\n12\n20260102\n40\n")
+    assert (problem.can_accept, problem.is_advisory) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("content", "expected"),
+    [
+        (dump("YQ==", count=1) + dump("Yg==", count=1), {b"a": b"a", b"b": b"a"}),
+        (
+            dump("YQ==", more=True, count=2) + dump("Yg==", count=1),
+            {b"a": b"a", b"b": b"a"},
+        ),
+        (json.dumps(json.loads(dump("YQ=="))["kvs"]), {b"a": b"a"}),
+        (json.dumps({"/😀": "😀"}), {"/😀".encode(): "😀".encode()}),
+        ("# note\n/a: '#1' # note\n/b: x#y\n---\n", {b"/a": b"#1", b"/b": b"x#y"}),
+        ("{/a: !!str 1}", {b"/a": b"1"}),
+    ],
+)
+def test_ordinary_variants_are_read_without_doubt(content, expected, monkeypatch):
+    monkeypatch.setattr(documents, "_READ_CHARACTERS", 1)
+    assert (read(content), read_doubts(content)) == (expected, [])
+
+
+def test_options_keep_backslashes_and_nested_json():
+    content = rb'{"/by\\x2d": {"ttl": 1.50}, "/l": [1e3]}'
+    file = KeyFile(
+        io.BytesIO(content), ReadOptions(literal_keys=True, nested_json=True)
+    )
+    assert [k[:2] for k in file] == [(rb"/by\x2d", b'{"ttl": 1.50}'), (b"/l", b"[1e3]")]
+
+
+def test_a_rounded_id_is_recognized():
+    assert is_rounded(f"{14841639068965180000:x}")
+    assert not is_rounded(f"{14841639068965178418:x}")

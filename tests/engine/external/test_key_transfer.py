@@ -1,8 +1,10 @@
 """Search, export, import, copy and rename keys, on a real etcd."""
 
+import gzip
 import json
 import os
 import random
+from base64 import b64encode
 from io import StringIO
 
 import pytest
@@ -19,9 +21,10 @@ from clusters.actions.retry import retry_operation
 from clusters.backups.key_restore import KeyWriter
 from clusters.core.backups.key_import import ImportOptions
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
-from clusters.core.keyspace.encoding import prefix_end
+from clusters.core.keyspace.encoding import key_from_text, prefix_end
 from clusters.core.keyspace.errors import unconfirmed_error
 from clusters.core.keyspace.export_formats import ExportFormat
+from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.parameters import KeySearch
 from clusters.engine import wiring
 from clusters.engine.steps import restore_keys
@@ -30,6 +33,7 @@ from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import ApiToken, AuditEntry, Operation
 from clusters.models.operation import Via
+from clusters.web.timeline import build_timeline
 from tests import builders
 from tests.engine.conftest import ACTOR
 from tests.engine.external import key_restore
@@ -59,6 +63,11 @@ def run(keys, file_id, revision=0, accept=(), **options):
 def under(keys, folder):
     found = keys.values().items()
     return {k.removeprefix(folder): v for k, v in found if k.startswith(folder)}
+
+
+def warnings(file_id, **options):
+    found = preview_import(ACTOR, "prod", file_id, ImportOptions(**options))
+    return {each.code: str(each.text) for each in found.problems}
 
 
 def staged_files():
@@ -213,11 +222,25 @@ def test_a_lease_is_kept_only_in_its_own_cluster(keys):
     keys.put({"lock": b"1"}, lease)
     own = json.loads(read_export(keys.prefix))
     foreign = own | {"header": own["header"] | {"cluster_id": 1}}
-    for folder, content in (("own/", own), ("foreign/", foreign)):
+    rounded = own | {"header": {"revision": 1, "cluster_id": 1.484163906896518e19}}
+    for folder, content, why in (
+        ("own/", own, ""),
+        ("foreign/", foreign, "another cluster"),
+        ("rounded/", rounded, "rounded"),
+    ):
         prefixes = {"prefix": keys.prefix, "new_prefix": keys.prefix + folder}
-        run(keys, stage(content), include_leased=True, **prefixes)
+        found = warnings(stage(content), include_leased=True, **prefixes)
+        done = run(keys, stage(content), include_leased=True, **prefixes)
+        assert why in found.get("leases_dropped", "")
+        assert why in done.advice
+        assert ("1 key loses its lease" in done.explanation) == bool(why)
     leases = {name: kv.lease for name, kv in keys.stored().items()}
-    assert leases == {"lock": lease, "own/lock": lease, "foreign/lock": 0}
+    assert leases == {
+        "lock": lease,
+        "own/lock": lease,
+        "foreign/lock": 0,
+        "rounded/lock": 0,
+    }
 
 
 def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
@@ -245,7 +268,89 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
         "lock": b"1",
     }
     assert len(under(keys, "new/")) == 199
-    assert "Wrote 198 keys. Deleted 196 old keys." in done.explanation
+    assert (
+        "Wrote 198 keys. Deleted 196 old keys. 5 old keys remain." in done.explanation
+    )
+    assert (done.state, done.condition) == ("succeeded", "incomplete")
+    assert done.title == "Rename keys of prod"
+    (phase,) = build_timeline(done).phases
+    assert (phase.title, phase.steps[0].step.message) == ("Keys", "")
+
+
+def test_a_rename_says_what_remains_and_the_page_keeps_leases(keys, client, ann):
+    lease = keys.client.lease(600).id
+    keys.put({"old/a": b"1", "new/equal": b"1"})
+    keys.put({"old/lock": b"1", "old/equal": b"1"}, lease)
+    old, new = f"{keys.prefix}old/", f"{keys.prefix}new/"
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
+    options = ImportOptions(prefix=old, new_prefix=new, rename=True)
+    found = preview_import(ACTOR, "prod", file_id, options)
+    assert (found.format, found.deleted, found.remaining) == ("copy", 1, 2)
+    assert [each.code for each in found.problems] == ["old_keys_remain"]
+    joined = warnings(file_id, prefix=old, new_prefix=new[:-1])
+    assert f"becomes {keys.prefix}newlock" in joined["separator_differs"]
+    client.force_login(ann)
+    url = f"{reverse('key_copy', args=['prod'])}?prefix={old}"
+    assert "include_leased" in client.post(url, {"new_prefix": new, "rename": 1}).url
+    assert "include_leased" not in client.post(url, {"new_prefix": new}).url
+
+
+def test_a_rename_that_makes_secrets_unreadable_needs_acceptance(keys):
+    old, new = f"/registry{keys.prefix}", keys.prefix
+    keys.client.put(f"{old}secret", b"k8s:enc:kms:v2:name:\xff")
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
+    options = {"prefix": old, "new_prefix": new}
+    assert "encrypted_for_name" in warnings(file_id, **options)
+    assert "kubernetes_keys_deleted" in warnings(file_id, rename=True, **options)
+    with pytest.raises(SpecError, match="cannot be decrypted"):
+        run(keys, file_id, rename=True, **options)
+    done = run(keys, file_id, accept=["encrypted_for_name"], rename=True, **options)
+    assert done.condition == "succeeded"
+    back = staging.stage_copy(ACTOR, "prod", "prod", new)
+    assert run(keys, back, prefix=new, new_prefix=old, rename=True).state == "succeeded"
+
+
+def _random_file(rng, turn):
+    """Return a file in any format, with text that its syntax may reinterpret."""
+    pieces = [*"ab1/é😀", *"ab", " #", "#", "!", "&", "\\x2d", "null", '"', ": ", "\n "]
+
+    def text():
+        return "".join(rng.choices(pieces, k=rng.randint(0, 3)))
+
+    pairs = {f"/{n}{text()}": text() for n in rng.sample(range(6), rng.randint(1, 4))}
+    raw = [(key.encode(), value.encode()) for key, value in pairs.items()]
+    kvs = [
+        {"key": b64encode(k).decode(), "value": b64encode(v).decode(), "lease": lease}
+        for (k, v), lease in zip(raw, rng.choices([0, 0, 7], k=4), strict=False)
+    ]
+    forms = (
+        json.dumps({key: value or None for key, value in pairs.items()}),
+        json.dumps({"kvs": kvs, "count": 3}),
+        "".join(f"{key}: {value}\n" for key, value in pairs.items()),
+        "".join(f"{key.hex()}\n{value.hex()}\n" for key, value in raw),
+    )
+    return forms[turn % len(forms)].encode(rng.choice(["utf-8", "utf-16"]))
+
+
+def test_the_keys_written_equal_those_previewed(keys):
+    rng, formats = random.Random(60), set()
+    for turn in range(12):
+        try:
+            file_id = stage(_random_file(rng, turn))
+        except SpecError:
+            continue
+        flags = {n: rng.random() < 0.3 for n in ("keep_existing", "include_leased")}
+        options = ImportOptions(prefix="/", new_prefix=keys.prefix, **flags)
+        before, found = keys.stored(), preview_import(ACTOR, "prod", file_id, options)
+        codes = [each.code for each in found.problems]
+        keys.finish(import_keys(ACTOR, "prod", file_id, options, accept=codes))
+        written = [kv for name, kv in keys.stored().items() if before.get(name) != kv]
+        assert len(written) == found.added + found.changed
+        assert [(kv.key, short_preview(kv.value), len(kv.value)) for kv in written] == [
+            (key_from_text(each.key), each.value, each.size) for each in found.samples
+        ]
+        formats.add(found.format)
+    assert formats == {"etcdctl", "json", "yaml", "workbench"}
 
 
 def test_a_rename_continues_after_an_outage(keys, monkeypatch):
@@ -269,7 +374,11 @@ def test_a_rename_continues_after_an_outage(keys, monkeypatch):
 
 
 def test_bad_files_change_nothing_and_leave_nothing(keys, monkeypatch):
-    for content, message in ((b"a: 1\nb: 2\na: 3\n", "key a more"), (b"{}", "no keys")):
+    for content, message in (
+        (b"a: 1\nb: 2\na: 3\n", "key a more"),
+        (b"{}", "no keys"),
+        (gzip.compress(b"a: 1"), "gzip"),
+    ):
         with pytest.raises(SpecError, match=message):
             stage(content)
     monkeypatch.setattr(staging, "MAX_FILE_BYTES", 8)
@@ -285,11 +394,17 @@ def test_an_export_without_values_needs_acceptance(keys):
     keys.put({"a": b"1"})
     arguments = ("get", "--prefix", keys.prefix, "--keys-only", "-w", "json")
     with pytest.raises(SpecError, match="would erase"):
-        run(keys, stage(keys.etcd.etcdctl(*arguments).encode()))
+        run(keys, file_id := stage(keys.etcd.etcdctl(*arguments).encode()))
+    keys.delete("a")
+    assert "empty_values" in warnings(file_id)
+    assert run(keys, file_id).state == "succeeded"
 
 
 def test_an_import_that_skips_a_key_for_its_size_fails(keys):
-    done = run(keys, stage({"a": "v" * 1_700_000, "b": "1"}), new_prefix=keys.prefix)
+    file_id = stage({"a": "v" * 1_700_000, "b": "1"})
+    found = warnings(file_id, new_prefix=keys.prefix)
+    assert f"1, such as {keys.prefix}a." in found["keys_too_large"]
+    done = run(keys, file_id, new_prefix=keys.prefix)
     assert (done.state, done.code) == ("failed", "value_too_large")
     assert keys.values() == {"b": b"1"}
 
@@ -338,6 +453,14 @@ def test_rest_imports_once_and_copies(keys, client, ann):
     url = f"{reverse('api:key_import', args=['prod'])}?new_prefix={keys.prefix}"
     dry = client.post(f"{url}&dry_run=true", "a: 010\n", "text/plain").json()
     assert (dry["added"], dry["errors"], staged_files()) == (1, {}, [])
+    sample = {"key": f"{keys.prefix}a", "value": "010", "size": 3}
+    assert (dry["format"], dry["samples"]) == ("yaml", [sample])
+    assert "warnings" not in dry
+    nested = client.post(
+        f"{url}&dry_run=true&nested_json=true", '{"a":[1],"b":null}', "text/plain"
+    ).json()
+    assert nested["samples"][0]["value"] == "[1]"
+    assert [each["code"] for each in nested["warnings"]] == ["file_ambiguous"]
     headers = {"Idempotency-Key": "one"}
     first = client.post(url, "a: 010\n", "text/plain", headers=headers).json()
     keys.finish(Operation.objects.get())
@@ -363,6 +486,8 @@ def test_commands_export_import_and_copy(keys, tmp_path):
     assert file.read_text() == f"{keys.prefix}old/a: 'no'\n"
     assert json.loads(command("export_keys", "prod", "-", old))["count"] == 1
     assert "Equal already: 1." in command("import_keys", "prod", file, "--dry-run")
+    shown = command("import_keys", "prod", file, old, "--new-prefix=/x/", "--dry-run")
+    assert '/x/a = "no" (2 B)\nRead as: a YAML map' in shown
     for name, *source in (("import_keys", file), ("copy_keys",)):
         new = f"--new-prefix={keys.prefix}{name}/"
         assert "To add: 1." in command(name, "prod", *source, old, new)

@@ -46,6 +46,7 @@ from clusters.api.views.snapshot_upload import CHUNK_BYTES, PassthroughParser
 from clusters.connection_limit import current_client
 from clusters.core.backups.key_import import ImportOptions
 from clusters.core.keyspace.export_formats import ExportFormat
+from clusters.core.keyspace.import_formats import ReadOptions
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.queries.advisory import report_advisory
 
@@ -108,7 +109,8 @@ class Import(KeysApiView):
         actor = self.get_actor(idempotency_key(request))
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with staging.receive_keys(actor, name, size=size) as incoming:
-            file_id = incoming.stage(iter(partial(request.read, CHUNK_BYTES), b""))
+            chunks = iter(partial(request.read, CHUNK_BYTES), b"")
+            file_id = incoming.stage(chunks, ReadOptions.select(query))
         return _start(actor, name, file_id, **query)
 
 

@@ -1,0 +1,80 @@
+"""The warnings of an import, a copy or a rename that follow from its staged keys."""
+
+from collections.abc import Iterator
+
+from clusters.backups.staged_keys import StagedKeys
+from clusters.core.backups.key_import import ImportOptions
+from clusters.core.checkup.results import format_bytes
+from clusters.core.errors import Problem
+from clusters.core.keyspace.doubts import NO_FOLDERS, warning
+from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.import_formats import FileFormat, is_rounded
+from clusters.core.text import Text, quote, say
+from clusters.models import Cluster
+
+_SEPARATORS = (b"/", b":", b".")
+_DEFAULT_REQUEST_BYTES = 1536 * 1024
+# About what a transaction with one put has besides its key and value
+_REQUEST_OVERHEAD = 32
+
+
+def file_warnings(
+    cluster: Cluster, keys: StagedKeys, options: ImportOptions
+) -> Iterator[Problem]:
+    old, new = options.prefixes
+    # A new prefix gives the keys their folder.
+    yield from (x for x in keys.doubts if x.code != NO_FOLDERS or old == new)
+    before, after = keys.get_old_key(keys.last), keys.last
+    had_separator = old.endswith(_SEPARATORS) if old else before[:1] not in _SEPARATORS
+    if new and after != new and had_separator != new.endswith(_SEPARATORS):
+        text = say(
+            "The new prefix drops or adds a separator: {old} becomes {new}.",
+            old=_quote_key(before),
+            new=_quote_key(after),
+        )
+        yield warning("separator_differs", text)
+    limit = cluster.options.get("max_request_bytes") or _DEFAULT_REQUEST_BYTES
+    count, first = keys.find_larger(limit - _REQUEST_OVERHEAD)
+    if count:
+        text = say(
+            "Keys larger than {limit}: {count}, such as {key}. Unless the cluster's "
+            "max_request_bytes is higher, they are skipped and the operation fails.",
+            limit=format_bytes(limit),
+            count=count,
+            key=_quote_key(first),
+        )
+        yield warning("keys_too_large", text)
+
+
+def no_values_warnings(
+    keys: StagedKeys, *, added: int, changed: int
+) -> Iterator[Problem]:
+    if changed and not keys.has_values():
+        text = say(
+            "Every value in the file is empty, as in an export with --keys-only. The "
+            "import would erase the values of existing keys."
+        )
+        yield warning("empty_values", text, is_advisory=False)
+    elif added and keys.format != FileFormat.COPY and not keys.has_values():
+        text = say(
+            "Every value in the file is empty, as in an export with --keys-only."
+        )
+        yield warning("empty_values", text)
+
+
+def explain_lease_loss(keys: StagedKeys, cluster_id: str) -> Text:
+    """Return why a key that has a lease would be written without it."""
+    if keys.cluster_id == cluster_id:
+        return say("The lease has ended.")
+    if keys.format != FileFormat.COPY and is_rounded(keys.cluster_id):
+        return say(
+            "The file's cluster and lease IDs seem to be rounded, as jq 1.6 does. "
+            "Import the original dump."
+        )
+    if keys.cluster_id in {"", "0"}:
+        return say("The file does not name the cluster that has the lease.")
+    return say("The lease belongs to another cluster.")
+
+
+def _quote_key(key: bytes) -> Text:
+    return quote(key_to_text(key), 200)
