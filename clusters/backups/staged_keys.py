@@ -131,7 +131,8 @@ class StagedKeys(Closing):
         self.cluster_id: str = source[0]
         self.source: str = source[1]
         # An earlier release staged neither.
-        self.format, self._doubts = source[2:] or (FileFormat.ETCDCTL, "[]")
+        self.format: str = source[2] if source[2:] else FileFormat.ETCDCTL
+        self._doubts: str = source[3] if source[3:] else "[]"
         ends = [
             self._select("key", b"", None, f"ORDER BY key {order} LIMIT 1").fetchone()
             for order in ("ASC", "DESC")

@@ -46,7 +46,7 @@ class _Source:
     def __init__(self, file: TextIO) -> None:
         self._file, self._text, self._start, self._needed = file, "", 0, 0
 
-    def read(self, size: int) -> str:
+    def read(self, size: int = 1, /) -> str:
         kept = self._text[self._needed - self._start :]
         more = self._file.read(max(size, len(kept)))
         self._text, self._start = kept + more, self._needed
