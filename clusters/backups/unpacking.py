@@ -15,12 +15,14 @@ import zipfile
 import zlib
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import IO, Any
 
 from clusters.backups.bbolt import read_meta
 from clusters.backups.file_types import (
+    FIELD,
     SNIFF_BYTES,
     detect_archive_format,
     diagnose_encryption,
@@ -190,7 +192,7 @@ class Unpacker:
                 "with etcdbrctl first.",
                 ignored=text,
             )
-        yield warning("files_ignored", text)
+        yield replace(warning("files_ignored", text), field=FIELD)
 
     def _search(self, source: IO[bytes], name: str, layer: int) -> Iterator[bytes]:
         if layer > MAX_LAYERS:
