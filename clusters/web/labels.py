@@ -16,7 +16,7 @@ from clusters.models.operation import OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
 from clusters.queries.members.rows import DAMAGED, HUNG, Condition
-from clusters.queries.operations.progress import PAUSED
+from clusters.queries.operations.progress import INCOMPLETE, PAUSED
 
 LazyText = str | Promise
 
@@ -82,6 +82,7 @@ OPERATION: Mapping[str, StateStyle] = {
     OperationState.QUEUED: StateStyle(OperationState.QUEUED.label, "idle", "clock"),
     OperationState.RUNNING: StateStyle(OperationState.RUNNING.label, "busy", "turning"),
     PAUSED: StateStyle(_("paused"), "warn", "pause"),
+    INCOMPLETE: StateStyle(_("incomplete"), "warn", "alert"),
     OperationState.SUCCEEDED: StateStyle(
         OperationState.SUCCEEDED.label, "good", "check"
     ),
@@ -215,7 +216,18 @@ WARNINGS: Mapping[str, LazyText] = {
     "keys_of_other_cluster": _("the keys come from another cluster"),
     "shrinks": _("members are removed"),
     "disk_space_unknown": _("defragmenting can fill a disk"),
-    "empty_values": _("the values of existing keys are erased"),
+    "empty_values": _("the keys get empty values"),
+    "file_incomplete": _("only the keys in the file are imported"),
+    "file_ambiguous": _("the file is read as described"),
+    "binary_keys": _("the keys are binary"),
+    "keys_without_folders": _("these names are keys"),
+    "separator_differs": _("the keys get such names"),
+    "keys_too_large": _("these keys may be skipped"),
+    "leases_dropped": _("these keys never expire"),
+    "old_keys_remain": _("only some keys are renamed"),
+    "kubernetes_keys_deleted": _("Kubernetes loses these objects"),
+    "encrypted_for_name": _("Kubernetes cannot decrypt these values"),
+    "files_ignored": _("the rest of the archive is left out"),
     "invalid_syntax": _("the value is no longer valid JSON or YAML"),
     "kubernetes_keys": _("Kubernetes objects are written without the API server"),
     "encrypted_values": _("Kubernetes may be unable to decrypt these values"),

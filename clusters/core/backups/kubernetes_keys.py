@@ -133,8 +133,7 @@ def new_name_warnings(
             "cannot be decrypted, and every list that includes it fails.",
             count=count,
         )
-        # Such a rename deletes the only readable copy of a Secret.
-        yield warning("encrypted_for_name", text, is_advisory=not removes_objects)
+        yield warning("encrypted_for_name", text)
 
 
 def objects_warning() -> Problem:

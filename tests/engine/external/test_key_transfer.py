@@ -33,6 +33,7 @@ from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import ApiToken, AuditEntry, Operation
 from clusters.models.operation import Via
+from clusters.queries.advisory import collect_advisory
 from clusters.web.timeline import build_timeline
 from tests import builders
 from tests.engine.conftest import ACTOR
@@ -295,16 +296,16 @@ def test_a_rename_says_what_remains_and_the_page_keeps_leases(keys, client, ann)
     assert "include_leased" not in client.post(url, {"new_prefix": new}).url
 
 
-def test_a_rename_that_makes_secrets_unreadable_needs_acceptance(keys):
+def test_a_rename_that_makes_secrets_unreadable_warns_and_can_be_reversed(keys):
     old, new = f"/registry{keys.prefix}", keys.prefix
     keys.client.put(f"{old}secret", b"k8s:enc:kms:v2:name:\xff")
     file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
     options = {"prefix": old, "new_prefix": new}
     assert "encrypted_for_name" in warnings(file_id, **options)
     assert "kubernetes_keys_deleted" in warnings(file_id, rename=True, **options)
-    with pytest.raises(SpecError, match="cannot be decrypted"):
-        run(keys, file_id, rename=True, **options)
-    done = run(keys, file_id, accept=["encrypted_for_name"], rename=True, **options)
+    with collect_advisory() as reported:
+        done = run(keys, file_id, rename=True, **options)
+    assert "encrypted_for_name" in {each.code for each in reported}
     assert done.condition == "succeeded"
     back = staging.stage_copy(ACTOR, "prod", "prod", new)
     assert run(keys, back, prefix=new, new_prefix=old, rename=True).state == "succeeded"
