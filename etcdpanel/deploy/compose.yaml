@@ -1,6 +1,6 @@
 # The panel in production: nginx with TLS, two web processes, two workers, the scheduler,
-# PostgreSQL and Redis. It needs `.env`, `etcdpanel.crt` and `etcdpanel.key` in this
-# folder; the production guide has the steps.
+# PostgreSQL and Redis. It needs `.env` in this folder, and `etcdpanel.crt` and
+# `etcdpanel.key` in TLS_FOLDER; the production guide has the steps.
 name: etcdpanel-server
 
 x-panel: &panel
@@ -46,8 +46,17 @@ services:
       default: {ipv4_address: "${SUBNET:-10.214.0}.10"}
     volumes:
       - ./nginx/etcdpanel.conf:/etc/nginx/conf.d/default.conf:ro
-      - ./etcdpanel.crt:/etc/nginx/etcdpanel.crt:ro
-      - ./etcdpanel.key:/etc/nginx/etcdpanel.key:ro
+      # Only a mounted folder shows a file that a renewal replaces. Without TLS_FOLDER, the
+      # files are in this folder, whose other secrets nginx must not see.
+      - ${TLS_FOLDER:-./etcdpanel.crt}:/tls/crt:ro
+      - ${TLS_FOLDER:-./etcdpanel.key}:/tls/key:ro
+    command:
+      - sh
+      - -ec
+      - |
+        ln -sf /tls/crt${TLS_FOLDER:+/etcdpanel.crt} /etc/nginx/etcdpanel.crt
+        ln -sf /tls/key${TLS_FOLDER:+/etcdpanel.key} /etc/nginx/etcdpanel.key
+        exec nginx -g 'daemon off;'
     configs:
       - {source: upstream, target: /etc/nginx/conf.d/upstream.conf}
     restart: unless-stopped
