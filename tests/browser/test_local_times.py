@@ -1,12 +1,14 @@
 """Pages show and read times in the browser's time zone."""
 
 from datetime import UTC, datetime
+from zoneinfo import ZoneInfo
 
 import pytest
 from playwright.sync_api import expect
 
-from clusters.models import StateTransition
+from clusters.models import Event, StateTransition
 from clusters.models.audit import AuditEntry
+from tests.browser.fake_operation import FakeOperation
 from tests.web.test_cluster_tabs import cluster
 
 pytestmark = pytest.mark.extended
@@ -66,3 +68,19 @@ def test_the_audit_log_filters_by_time_of_day(tab_with, ann, has_script, start, 
     expect(page.locator(".audit tbody tr")).to_have_count(1)
     expect(page.locator(".audit tbody")).to_contain_text("/minute/20")
     expect(page.get_by_label(f"Start ({zone})")).to_have_value(start)
+
+
+def test_the_log_of_an_operation_is_local(tab_with, docker):
+    running = FakeOperation()
+    running.say("taken at 2026-07-31 20:00:00 UTC")
+    Event.objects.update(at=datetime(2026, 7, 31, 20, tzinfo=UTC))
+    page = tab_with(timezone_id="Europe/Berlin").open(running.path)
+    lines = page.locator("#log li")
+    expect(lines).to_have_text(["22:00:00.000taken at 2026-07-31 22:00:00 UTC+2"])
+    expect(page.locator("#log-title")).to_have_text("Log UTC+2")
+
+    running.say("due at 2026-01-31 20:00 UTC")
+
+    expect(lines.last).to_contain_text("due at 2026-01-31 21:00 UTC+1")
+    local = Event.objects.latest("number").at.astimezone(ZoneInfo("Europe/Berlin"))
+    expect(lines.last.locator("time")).to_contain_text(f"{local:%H:%M:%S}")

@@ -72,12 +72,16 @@ def test_filters_are_in_the_url_and_markup_stays_text(tab, shop):
     expect(page.locator("#logs-failures")).to_contain_text("There is no member etcd9")
 
 
-def test_the_beginning_of_a_log_is_shown_and_downloaded_in_order(tab, shop):
+def test_the_beginning_of_a_log_is_shown_and_downloaded_in_order(tab_with, shop):
+    tab = tab_with(timezone_id="Pacific/Honolulu")
     shop.recreate("etcd1", json_line(102, "new"))
     shop.write("etcd2", json_line(101, "before"), json_line(103, "after"))
     page = tab.open("/clusters/shop/logs/?tail=3")
     expected = ["before", "Cause: Change the options of shop.", "new", "after"]
     expect(page.locator("#logs-lines li:not(.log-date)")).to_contain_text(expected)
+    expect(page.locator(".log-date")).to_have_text("2026-01-30 UTC-10")
+    expect(page.locator("#logs-lines time").first).to_have_text("22:01:41.000")
+    expect(page.locator(".log-begins").last).to_contain_text("22:01:42 UTC-10")
     with page.expect_download() as download:
         page.get_by_role("button", name="Download").click()
     saved = download.value.path().read_text().splitlines()

@@ -9,8 +9,14 @@ const UTC_TIME = new RegExp(String.raw`${TIME}(?:${ZONE}|(?=\D{1,6}${TIME}${ZONE
 const TIMED = "[data-local-time], .notice p, .notice strong, .wrong span, .points li";
 
 // The date and time on a local clock, such as 2030-01-31T18:00:00.
-const localClock = (moment) =>
-  new Date(moment - moment.getTimezoneOffset() * MINUTE).toISOString().slice(0, 19);
+const localClock = (moment, length = 19) =>
+  new Date(moment - moment.getTimezoneOffset() * MINUTE).toISOString().slice(0, length);
+
+// The time of a log line, such as 18:00:00.000.
+export const localLogTime = (time) => localClock(new Date(time), 23).slice(11);
+
+// Such as 2030-01-31 UTC+8.
+export const localDate = (time) => `${localClock(new Date(time), 10)} ${zoneAt(new Date(time))}`;
 
 // Such as UTC, UTC+8 or UTC-3:30. Daylight saving time makes it depend on the moment.
 function zoneAt(moment) {
@@ -26,15 +32,21 @@ function toLocal(_match, day, time) {
   return `${localDay} ${localTime.slice(0, time.length)} ${zoneAt(moment)}`;
 }
 
+export const withLocalTimes = (message) => message.replace(UTC_TIME, toLocal);
+
 // Converts HTML from the server. Call it once for each document, before any morph.
 export function showLocalTimes(root) {
   for (const element of root.querySelectorAll(TIMED)) {
     for (const node of element.childNodes) {
-      if (node.nodeType === Node.TEXT_NODE) node.data = node.data.replace(UTC_TIME, toLocal);
+      if (node.nodeType === Node.TEXT_NODE) node.data = withLocalTimes(node.data);
     }
   }
+  for (const time of root.querySelectorAll("time[data-log-time]")) {
+    time.textContent = localLogTime(time.dateTime);
+  }
   for (const label of root.querySelectorAll("[data-local-zone]")) {
-    label.textContent = label.textContent.replace("UTC", zoneAt(new Date()));
+    const moment = new Date(label.dataset.localZone || Date.now());
+    label.textContent = label.textContent.replace("UTC", zoneAt(moment));
   }
 }
 

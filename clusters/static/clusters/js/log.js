@@ -1,5 +1,7 @@
 // The operation log: follow, filter by level, search, and skip duplicate lines.
 
+import { localLogTime, withLocalTimes } from "./local_times.js";
+
 const list = document.getElementById("log");
 const fold = document.getElementById("log-fold");
 const template = document.getElementById("log-line");
@@ -73,8 +75,8 @@ export function addEvent(line) {
   element.dataset.level = line.level;
   element.className = `line-${ranks[line.level] === undefined ? "info" : line.level}`;
   element.querySelector("time").dateTime = line.at;
-  element.querySelector("time").textContent = new Date(line.at).toISOString().slice(11, 23);
-  element.querySelector(".line-words").textContent = line.message;
+  element.querySelector("time").textContent = localLogTime(line.at);
+  element.querySelector(".line-words").textContent = withLocalTimes(line.message);
   add(element);
 }
 

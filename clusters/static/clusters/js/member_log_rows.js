@@ -1,5 +1,7 @@
 // The rows of the Logs tab. Log text only ever becomes text nodes.
 
+import { localDate, localLogTime, withLocalTimes } from "./local_times.js";
+
 const MAX_ROWS = 2000;
 const MEMBER_COLORS = 7;
 const PREVIEW_LENGTH = 300;
@@ -29,7 +31,7 @@ function buildRow(line, members) {
   const pairs = Object.entries(line.fields).filter(([name]) => name !== "caller");
   const preview = pairs.map(([name, value]) => ` ${name}=${value}`).join("");
   const color = Math.max(members.indexOf(line.member), 0) % MEMBER_COLORS;
-  const time = element("time", "", new Date(line.time).toISOString().slice(11, 23));
+  const time = element("time", "", localLogTime(line.time));
   time.dateTime = line.time;
   const words = element(
     "span",
@@ -48,14 +50,21 @@ function buildRow(line, members) {
     words,
   );
   const row = element("li", TONES[line.level], element("details", "", summary));
-  lines.set(row, { ...line, at: Date.parse(line.time) });
+  lines.set(row, { ...line, at: Date.parse(line.time), date: localDate(line.time) });
+  return row;
+}
+
+// Copies and downloads keep UTC, like the lines in them.
+function buildNotice(message, className = "") {
+  const row = element("li", `log-notice ${className}`, withLocalTimes(message));
+  row.dataset.message = message;
   return row;
 }
 
 // A notice with a time, such as where a log begins, is ordered like a line of its member.
 function buildMark({ code, member, message, time }) {
-  const row = element("li", `log-notice log-mark${code === "log_begins" ? " log-begins" : ""}`, message);
-  lines.set(row, { member, time, at: Date.parse(time) });
+  const row = buildNotice(message, `log-mark${code === "log_begins" ? " log-begins" : ""}`);
+  lines.set(row, { member, at: Date.parse(time), date: localDate(time) });
   return row;
 }
 
@@ -85,7 +94,7 @@ function insert(row) {
 function markDates() {
   let date = "";
   for (const row of [...list.children]) {
-    const own = lines.get(row)?.time.slice(0, 10);
+    const own = lines.get(row)?.date;
     if (own && own !== date) row.before(element("li", "log-date", (date = own)));
   }
 }
@@ -100,7 +109,7 @@ export function addBatch(batch) {
   for (const mark of marks) insert(buildMark(mark));
   // After the lines, so that a flood does not push its own notice out of view.
   for (const { message, time } of batch.notices) {
-    if (!time) list.append(element("li", "log-notice", message));
+    if (!time) list.append(buildNotice(message));
   }
   for (let extra = list.children.length - MAX_ROWS; extra > 0; extra -= 1) {
     list.firstElementChild.remove();
@@ -118,7 +127,7 @@ export function asText() {
   const rows = [...list.querySelectorAll("li:not(.log-date)")];
   const format = (line) => `${line.time} ${line.member} ${line.raw}`;
   return rows
-    .map((row) => `${lines.get(row)?.raw ? format(lines.get(row)) : `# ${row.textContent}`}\n`)
+    .map((row) => `${lines.get(row)?.raw ? format(lines.get(row)) : `# ${row.dataset.message ?? row.textContent}`}\n`)
     .join("");
 }
 
