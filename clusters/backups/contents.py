@@ -7,6 +7,7 @@ Sources: https://github.com/etcd-io/etcd, `server/storage/schema` for the bucket
 import json
 import mmap
 import re
+from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
@@ -73,6 +74,21 @@ def read_compaction_mark(path: Path) -> int:
             database = Database(data, meta)
             entries = _read_bucket(database, database.buckets(), b"meta")
             return _read_int(entries, b"scheduledCompactRev")
+    return 0
+
+
+def read_last_revision(path: Path) -> int:
+    """Return the last revision that a snapshot stores; 0 if unknown."""
+    with (
+        path.open("rb") as file,
+        map_file(file) as data,
+        suppress(DamagedDatabaseError, KeyError),
+    ):
+        if meta := newest_meta(data):
+            database = Database(data, meta)
+            for leaf in deque(database.leaves(database.buckets()[b"key"]), maxlen=1):
+                revisions = (revision for revision, *_ in database.entries(leaf))
+                return int.from_bytes(max(revisions, default=b"")[:8])
     return 0
 
 

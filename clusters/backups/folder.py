@@ -69,23 +69,23 @@ class SnapshotFolder:
         manifest: Manifest,
         chunks: Iterable[bytes],
         guard: Callable[[], None],
-        complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
+        complete: Callable[[Manifest, Path], Manifest] = lambda manifest, _: manifest,
     ) -> Manifest:
         """Write a snapshot, verify its checksum, and then rename it into place.
 
         `guard` raises if another worker has taken over. `complete` adds to the manifest
-        what was unknown before the copy, and raises if that is unavailable.
+        what was unknown before the copy, and raises if that is unavailable. It may
+        change the revision, and so the key.
         """
-        data, manifest_path = (
-            self.data(manifest.key),
-            self._path(manifest.key, _MANIFEST_SUFFIX),
-        )
-        data_part, manifest_part = _part_path(data), _part_path(manifest_path)
+        data = self.data(manifest.key)
+        data_part = _part_path(data)
+        manifest_part = _part_path(self._path(manifest.key, _MANIFEST_SUFFIX))
         with translate_os_errors(data.parent):
             data.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             try:
                 size, digest = _write_data(data_part, chunks)
-                manifest = complete(replace(manifest, size=size, sha256=digest))
+                manifest = replace(manifest, size=size, sha256=digest)
+                manifest = complete(manifest, data_part)
                 # At a compacted revision, HashKV reports the previous compaction.
                 if (
                     mark := read_compaction_mark(data_part)
@@ -93,8 +93,8 @@ class SnapshotFolder:
                     manifest = replace(manifest, compaction_mark=mark)
                 _write_manifest(manifest_part, manifest)
                 guard()
-                data_part.rename(data)
-                manifest_part.rename(manifest_path)
+                data_part.rename(self.data(manifest.key))
+                manifest_part.rename(self._path(manifest.key, _MANIFEST_SUFFIX))
             finally:
                 data_part.unlink(missing_ok=True)
                 manifest_part.unlink(missing_ok=True)

@@ -4,6 +4,7 @@ import logging
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from django.db import transaction
@@ -83,7 +84,7 @@ class SnapshotCatalog:
         manifest: Manifest,
         chunks: Iterable[bytes],
         guard: Callable[[], None],
-        complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
+        complete: Callable[[Manifest, Path], Manifest] = lambda manifest, _: manifest,
     ) -> Manifest:
         """Store a new snapshot, without checking the disk cap.
 

@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
+from pathlib import Path
 from typing import Any
 
+from clusters.backups.contents import read_last_revision
 from clusters.core.backups.change_log import get_etcd_id
 from clusters.core.backups.manifest import (
     Manifest,
@@ -16,7 +18,7 @@ from clusters.core.backups.manifest import (
     describe_snapshot,
 )
 from clusters.core.backups.source import choose_snapshot_source
-from clusters.core.errors import Unavailable
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.revision_times import Sighting
 from clusters.core.observed import MemberReport
@@ -159,7 +161,7 @@ def _build_manifest(
         cluster=spec.name,
         cluster_uuid=job.backends.catalog.cluster_uuid(spec.name),
         cluster_id=as_hex(report.cluster_id),
-        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        taken_at=_format_now(),
         revision=report.revision,
         compact_revision=0,  # filled in with the members' hashes
         hash_kv=0,
@@ -179,6 +181,10 @@ def _build_manifest(
         change_log=_find_base_tag(observed.recorder, report),
         branch=_describe_lineage(observed.seen, report),
     )
+
+
+def _format_now() -> str:
+    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _describe_lineage(seen: Sighting | None, report: MemberReport) -> dict[str, Any]:
@@ -211,6 +217,8 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
     ):
         # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")
+        # Only now has the member chosen the data, which must not be newer than this.
+        initial = replace(initial, taken_at=_format_now())
         hashes_future = executor.submit(
             fetch_hashes, job.etcd, reachable, initial.revision
         )
@@ -218,7 +226,9 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
             initial,
             _report_progress(job, chain([first], chunks), report.db_size),
             job.guard,
-            lambda manifest: _with_hashes(job, manifest, hashes_future.result()),
+            lambda manifest, file: _with_last_revision(
+                client, _with_hashes(job, manifest, hashes_future.result()), file
+            ),
         )
 
 
@@ -238,6 +248,24 @@ def _with_hashes(
     return (
         external.mark_uncompared(job.spec, compared) if manifest.external else compared
     )
+
+
+def _with_last_revision(client: Snapshots, manifest: Manifest, file: Path) -> Manifest:
+    """Include the writes between the member's report and the start of the stream.
+
+    After a compaction or a failure, only the reported revision has a hash with which
+    the file can be verified.
+    """
+    revision = read_last_revision(file)
+    if revision <= manifest.revision:
+        return manifest
+    with suppress(BackendError):
+        hashed, keys = client.hashed(revision), client.keys(revision)
+        if max(hashed.compact_revision, 0) == manifest.compact_revision:
+            return replace(
+                manifest, revision=revision, keys=keys, hash_kv=hashed.hash_kv
+            )
+    return manifest
 
 
 def _report_progress(job: Job, chunks: Iterator[bytes], total: int) -> Iterator[bytes]:

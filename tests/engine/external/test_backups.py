@@ -18,6 +18,7 @@ from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.etcd.compat import open_client
+from clusters.etcd.snapshots import EtcdSnapshots
 from clusters.models import Cluster, Host, Operation, Place, Snapshot
 from clusters.queries.backups.external import backup_warnings
 from clusters.queries.backups.restore_request import default_request
@@ -72,6 +73,23 @@ def test_first_snapshot_is_due_at_once_and_verified_right_after(
         assert etcd.etcdctl("get", "a", "-w", "json") == before
     proof = Snapshot.objects.get().manifest["proof"]
     assert (proof["keys"], proof["same"], proof["etcd_version"][:3]) == (1, True, "3.5")
+
+
+def test_a_snapshot_under_writes_has_the_revision_and_keys_of_its_file(
+    process_host, take, finish, tmp_path, monkeypatch
+):
+    def copy_after_a_write(client, stop, copy=EtcdSnapshots.copy):
+        etcd.etcdctl("put", "late", "1")
+        return copy(client, stop)
+
+    monkeypatch.setattr(EtcdSnapshots, "copy", copy_after_a_write)
+    with running_etcd(tmp_path / "etcd") as etcd:
+        etcd.etcdctl("put", "a", "1")
+        await_serving(connect(etcd.settings))
+        row = take()
+    assert (row.revision, row.manifest["keys"], row.key[-3:]) == (3, 2, "-r3")
+    assert finish(actions.verify_snapshot(ACTOR, row.pk)).state == "succeeded"
+    assert Snapshot.objects.get().manifest["proof"]["same"]
 
 
 def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
