@@ -65,7 +65,7 @@ class Rewound:
     unknown: UnknownLeases
 
 
-def rewind_database(  # noqa: PLR0913
+def rewind_database(  # noqa: PLR0913 (independent inputs, three of them optional)
     source: mmap.mmap,
     target: IO[bytes],
     revision: int,

@@ -6,9 +6,9 @@ from dataclasses import asdict, replace
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.actions.backups.restore_past import Moment
 from clusters.actions.backups.rewind import preview_past_snapshot
 from clusters.management.base import PanelCommand
+from clusters.queries.backups.past_checks import Moment
 from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.lookup import find_history
 

@@ -1,7 +1,7 @@
 """Restore the newest data, a time or a revision of a cluster, in one operation."""
 
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from typing import Any
 
 from django.db import transaction
@@ -21,40 +21,26 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, hash_request, run_idempotent
 from clusters.core.backups.choice import Choice
 from clusters.core.backups.key_restore import KeySelection
-from clusters.core.backups.key_validation import revision_problems, selection_problems
-from clusters.core.backups.kubernetes_keys import names_kubernetes_keys, objects_warning
+from clusters.core.backups.key_validation import revision_problems
 from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
-from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.members.validation import BREAKS_QUORUM
-from clusters.core.provisioning.validation import unaccepted_problems
-from clusters.core.text import say
 from clusters.models import Operation, Snapshot
-from clusters.models.external_rules import require_managed, require_permitted
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.past_checks import (
+    Moment,
+    past_key_problems,
+    require_stored,
+)
 from clusters.queries.backups.restore_preview import (
     build_restore_request,
-    preview_restore,
 )
 from clusters.queries.backups.restore_validation import (
     past_in_place_problems,
     unverified_problems,
 )
-from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
-from clusters.queries.backups.snapshots import get_snapshot
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Moment:
-    """A time, `latest` or a revision. The ID of a `snapshot` selects its history."""
-
-    at: str = ""
-    revision: int | None = None
-    snapshot: str = ""
-
-    def parse(self, name: str) -> RewindTarget:
-        return parse_target(name, self.at, self.revision, self.snapshot)
 
 
 @action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
@@ -112,7 +98,7 @@ def restore_past_as_new(
 
     def submit() -> Operation:
         choice, warnings = choose_after_check(actor, target)
-        row = _require_stored(name, choice.revision, _find_source(choice))
+        row = require_stored(name, choice.revision, _find_source(choice))
         request = build_restore_request(row, new_name, hosts, accept, settings)
         point = _build_params(choice).get("point", {})
         require_accepted(actor, warnings, accept)
@@ -162,54 +148,6 @@ def restore_past_keys(
         return start_with_params(actor, kind, request, params)
 
     return run_idempotent(actor, kind, request, submit)
-
-
-def check_in_place(
-    name: str, moment: Moment, past: RewindPreview, accept: Sequence[str]
-) -> tuple[Problem, ...]:
-    """Return what would refuse a restore of the previewed data, for a dry run."""
-    cluster = moment.parse(name).require_cluster()
-    require_managed(name)
-    source = get_snapshot(past.source) if past.source else None
-    discarded = discarded_writes_warning(cluster, past.revision)
-    found = report_advisory((*past_in_place_problems(cluster, source), discarded))
-    return tuple(unaccepted_problems(found, accept))
-
-
-def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) -> None:
-    """Raise SpecError if a new cluster with the previewed data would be refused."""
-    source = get_snapshot(past.source) if past.source else None
-    row = _require_stored(name, past.revision, source)
-    preview_restore(row.pk, new_name, is_base=True, **options)
-
-
-def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:
-    """Raise the errors of a restore of keys, for a dry run."""
-    moment.parse(name).require_cluster()
-    require_permitted(name, OperationKind.RESTORE_KEYS)
-    if problems := report_advisory(past_key_problems(selection)):
-        raise SpecError(problems)
-
-
-def past_key_problems(selection: KeySelection) -> list[Problem]:
-    """Without a comparison, only the selection shows that keys are Kubernetes'."""
-    problems = list(selection_problems(selection))
-    if not problems and names_kubernetes_keys(selection):
-        problems.append(objects_warning())
-    return problems
-
-
-def _require_stored(name: str, revision: int, row: Snapshot | None) -> Snapshot:
-    """Return the source for a new cluster, whose operation cannot read the old one."""
-    if row:
-        return row
-    text = say(
-        "Only the running cluster has revision {revision}. Take a snapshot of {name}, "
-        "then try again.",
-        revision=revision,
-        name=name,
-    )
-    raise field_error("at", "snapshot_required", text)
 
 
 def _find_source(choice: Choice) -> Snapshot | None:

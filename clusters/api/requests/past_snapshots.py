@@ -10,7 +10,6 @@ from django.http import RawPostDataException
 from rest_framework.exceptions import ParseError, UnsupportedMediaType
 from rest_framework.request import Request
 
-from clusters.actions.backups.restore_past import Moment
 from clusters.api.fields import (
     MAX_NAME_LENGTH,
     MAX_UNKNOWN_FIELDS,
@@ -24,6 +23,7 @@ from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import Problem, field_error
 from clusters.core.text import say
 from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.past_checks import Moment
 
 _PAST_NAMES = ("at", "revision", "time", "when", "date", "before", "until")
 _PAST_PREFIXES = ("at_", "rev", "time", "point")

@@ -7,9 +7,6 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.backups.restore_past import (
-    check_as_new,
-    check_in_place,
-    check_keys,
     restore_past_as_new,
     restore_past_in_place,
     restore_past_keys,
@@ -28,6 +25,11 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.core.errors import SpecError
+from clusters.queries.backups.past_checks import (
+    check_as_new,
+    check_in_place,
+    check_keys,
+)
 
 
 class PastRestore(ClusterApiView):

@@ -13,8 +13,6 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions.backups.restore_dry_run import preview_restore_in_place
 from clusters.actions.backups.restore_past import (
-    check_as_new,
-    check_in_place,
     restore_past_as_new,
     restore_past_in_place,
 )
@@ -36,6 +34,7 @@ from clusters.management.snapshots import add_snapshot_argument
 from clusters.models import Operation
 from clusters.queries import OperationProgress
 from clusters.queries.backups.external import manual_restore_error
+from clusters.queries.backups.past_checks import check_as_new, check_in_place
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot

@@ -13,7 +13,7 @@ from clusters.actions.backups.key_restore import (
     preview_key_restore,
     restore_keys,
 )
-from clusters.actions.backups.restore_past import check_keys, restore_past_keys
+from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.key_restore import KeySelection
@@ -31,6 +31,7 @@ from clusters.management.snapshot_keys import (
     key_table,
 )
 from clusters.queries import OperationProgress
+from clusters.queries.backups.past_checks import check_keys
 from clusters.queries.texts import translate
 
 

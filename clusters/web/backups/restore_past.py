@@ -11,8 +11,6 @@ from django.views.decorators.http import require_http_methods
 
 from clusters import queries
 from clusters.actions.backups.restore_past import (
-    Moment,
-    past_key_problems,
     restore_past_as_new,
     restore_past_in_place,
     restore_past_keys,
@@ -25,6 +23,7 @@ from clusters.core.quantities import parse_integer
 from clusters.models import Cluster, Operation
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.past_checks import Moment, past_key_problems
 from clusters.queries.backups.recorded_changes import count_later_deletes
 from clusters.queries.backups.restore_validation import past_in_place_problems
 from clusters.queries.backups.rewind import RewindPreview, find_subject, list_histories

@@ -7,13 +7,14 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.actions.backups.restore_past import Moment, restore_past_as_new
+from clusters.actions.backups.restore_past import restore_past_as_new
 from clusters.core.clock import SUSPENSION_SECONDS
 from clusters.core.rollouts.differences import describe_spec, find_differences
 from clusters.engine.health import automation, full_check
 from clusters.models import Cluster, Installation, Operation
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.queries.advisory import collect_advisory
+from clusters.queries.backups.past_checks import Moment
 from tests.engine.backups import test_restore as restores
 from tests.engine.backups.test_restore import get_revision, lose_members, write_keys
 from tests.engine.conftest import ACTOR

@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups import listing
-from clusters.actions.backups.restore_past import Moment, restore_past_keys
+from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.backups.rewind import preview_past_snapshot
 from clusters.backups.rewind import read_users
 from clusters.backups.snapshot_files import open_intact
@@ -25,6 +25,7 @@ from clusters.models import ChangeSegment, Operation, Place, Snapshot, SnapshotS
 from clusters.models.history import load_history
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.backups.past_checks import Moment
 from tests.backups import test_rewind as files
 from tests.engine.conftest import ACTOR
 from tests.engine.external import test_change_log as logs

@@ -1,0 +1,85 @@
+"""What would refuse the restore of a moment, for dry runs and the restore itself."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.backups.key_validation import selection_problems
+from clusters.core.backups.kubernetes_keys import names_kubernetes_keys, objects_warning
+from clusters.core.errors import Problem, SpecError, field_error
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Snapshot
+from clusters.models.external_rules import require_managed, require_permitted
+from clusters.models.operation import OperationKind
+from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.restore_preview import (
+    preview_restore,
+)
+from clusters.queries.backups.restore_validation import (
+    past_in_place_problems,
+)
+from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
+from clusters.queries.backups.snapshots import get_snapshot
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Moment:
+    """A time, `latest` or a revision. The ID of a `snapshot` selects its history."""
+
+    at: str = ""
+    revision: int | None = None
+    snapshot: str = ""
+
+    def parse(self, name: str) -> RewindTarget:
+        return parse_target(name, self.at, self.revision, self.snapshot)
+
+
+def check_in_place(
+    name: str, moment: Moment, past: RewindPreview, accept: Sequence[str]
+) -> tuple[Problem, ...]:
+    """Return what would refuse a restore of the previewed data, for a dry run."""
+    cluster = moment.parse(name).require_cluster()
+    require_managed(name)
+    source = get_snapshot(past.source) if past.source else None
+    discarded = discarded_writes_warning(cluster, past.revision)
+    found = report_advisory((*past_in_place_problems(cluster, source), discarded))
+    return tuple(unaccepted_problems(found, accept))
+
+
+def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) -> None:
+    """Raise SpecError if a new cluster with the previewed data would be refused."""
+    source = get_snapshot(past.source) if past.source else None
+    row = require_stored(name, past.revision, source)
+    preview_restore(row.pk, new_name, is_base=True, **options)
+
+
+def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:
+    """Raise the errors of a restore of keys, for a dry run."""
+    moment.parse(name).require_cluster()
+    require_permitted(name, OperationKind.RESTORE_KEYS)
+    if problems := report_advisory(past_key_problems(selection)):
+        raise SpecError(problems)
+
+
+def past_key_problems(selection: KeySelection) -> list[Problem]:
+    """Without a comparison, only the selection shows that keys are Kubernetes'."""
+    problems = list(selection_problems(selection))
+    if not problems and names_kubernetes_keys(selection):
+        problems.append(objects_warning())
+    return problems
+
+
+def require_stored(name: str, revision: int, row: Snapshot | None) -> Snapshot:
+    """Return the source for a new cluster, whose operation cannot read the old one."""
+    if row:
+        return row
+    text = say(
+        "Only the running cluster has revision {revision}. Take a snapshot of {name}, "
+        "then try again.",
+        revision=revision,
+        name=name,
+    )
+    raise field_error("at", "snapshot_required", text)
