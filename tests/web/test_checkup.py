@@ -8,6 +8,7 @@ from django.core.management import call_command
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.urls import resolve
+from django.utils import timezone
 from rest_framework.test import APIClient
 
 from clusters.models import CheckupDismissal, Cluster, Observation, Place, Snapshot
@@ -91,6 +92,23 @@ def test_dismissing_on_the_overview_also_hides_the_advisory(cluster, client, ann
     assert (page.count(OLD), page.count("Dismissed by ann")) == (1, 1)
     assert api.get(API).json()["marks"]
     assert client.post(f"{path}restore/", follow=True).content.decode().count(OLD) == 2
+
+
+def test_the_panel_archive_is_reported_once_for_all_clusters(cluster, client, ann):
+    def reported():
+        pages = (client.get(path).content.decode() for path in (PAGE, "/destinations/"))
+        return ["The panel itself has no recent backup" in page for page in pages]
+
+    client.force_login(ann)
+    assert reported() == [False, True]
+    Place.objects.create(
+        name="nas",
+        where={"address": "/nas"},
+        approved_for_archives=True,
+        archived_at=timezone.now(),
+    )
+    assert reported() == [False, False]
+    assert "Panel archive" not in client.get(PAGE).content.decode()
 
 
 def test_commands_show_dismiss_and_restore(cluster):

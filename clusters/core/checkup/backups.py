@@ -1,7 +1,9 @@
 """The rules that a verified snapshot and a panel archive are stored off-site."""
 
+from collections.abc import Callable, Iterator
+
 from clusters.core.checkup.exposure import is_exposed
-from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.facts import BackupFacts, ClusterFacts
 from clusters.core.checkup.results import (
     DAY,
     Fix,
@@ -42,24 +44,29 @@ def check_backups(facts: ClusterFacts) -> Results:
 
 
 def check_panel_archive(facts: ClusterFacts) -> Results:
+    return check_archives(facts.backups, facts.now, facts.format_date)
+
+
+def check_archives(
+    backups: BackupFacts, now: float, format_date: Callable[[float], str]
+) -> Iterator[Item]:
     """Warn only once archives have stopped, since `backup-panel` may be in use."""
-    newest = facts.backups.newest_archive
-    if (newest or 0) > facts.now - MAX_ARCHIVE_AGE_DAYS * DAY:
+    newest = backups.newest_archive
+    if (newest or 0) > now - MAX_ARCHIVE_AGE_DAYS * DAY:
         return
     evidence = say(
         "No destination outside the panel's disk has an archive of the panel. If its "
         "machine is lost, so are its users, hosts and CAs."
     )
     if newest:
-        date = facts.format_date(newest)
-        evidence = say("The newest archive is from {date}.", date=date)
+        evidence = say("The newest archive is from {date}.", date=format_date(newest))
     text = say("As an admin, approve an encrypted destination for panel archives.")
     command = "etcdpanel approve-destination NAME --archives"
-    if facts.backups.approved_for_archives:
+    if backups.approved_for_archives:
         text, command = say("Check the destinations."), "etcdpanel list-destinations"
     yield Item(
         severity=Severity.WARNING if newest else Severity.INFO,
-        title=say("The panel has no recent off-site archive"),
+        title=say("The panel itself has no recent backup"),
         evidence=(evidence,),
         fix=Fix(text=text, action="list_destinations", commands=(command,)),
         subject=(newest,),

@@ -1,13 +1,16 @@
 """Load the facts for a cluster's check-up, in a constant number of queries."""
 
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import UTC, datetime
 
 from django.db.models import Count, Exists, Max, OuterRef, Q
 from django.utils import timezone
 
+from clusters.core.checkup.backups import check_archives
 from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
+from clusters.core.checkup.results import Item
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
@@ -62,6 +65,12 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     return _with_certificates(facts, cluster) if spec.has_certificates else facts
 
 
+def find_archive_risk() -> Item | None:
+    """Apply the rule about the panel's archive, which needs no cluster."""
+    backups = _archives(Place.objects.filter(on_panel_disk=False))
+    return next(check_archives(backups, timezone.now().timestamp(), _format_date), None)
+
+
 def _format_date(moment: float) -> str:
     return f"{datetime.fromtimestamp(moment, UTC):%Y-%m-%d}"
 
@@ -99,11 +108,8 @@ def _backups(cluster: Cluster) -> BackupFacts:
     newest = {str(cluster.pk): found["newest"]}
     failed = snapshot_failures([cluster], newest).get(cluster.pk)
     places = list(Place.objects.filter(on_panel_disk=False).order_by("name"))
-    approved = [one for one in places if one.approved_for_archives]
-    archived = [one.archived_at.timestamp() for one in approved if one.archived_at]
-    return BackupFacts(
-        approved_for_archives=bool(approved),
-        newest_archive=max(archived, default=None),
+    return replace(
+        _archives(places),
         failure=describe_failure(failed) if failed else None,
         destinations=len(places),
         unusable=tuple(describe_failing_destination(one) for one in places if one.code),
@@ -111,6 +117,14 @@ def _backups(cluster: Cluster) -> BackupFacts:
         interval_hours=schedule.hours if schedule else 0,
         newest_copied=found["copied"] and found["copied"].timestamp(),
         newest_verified=found["verified"] and found["verified"].timestamp(),
+    )
+
+
+def _archives(places: Iterable[Place]) -> BackupFacts:
+    approved = [one for one in places if one.approved_for_archives]
+    archived = [one.archived_at.timestamp() for one in approved if one.archived_at]
+    return BackupFacts(
+        approved_for_archives=bool(approved), newest_archive=max(archived, default=None)
     )
 
 

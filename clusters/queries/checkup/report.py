@@ -12,7 +12,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.text import say
 from clusters.models import CheckupDismissal, CheckupEvidence
-from clusters.queries.checkup.facts import load_facts
+from clusters.queries.checkup.facts import find_archive_risk, load_facts
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
 from clusters.queries.texts import translate
@@ -114,6 +114,12 @@ def checkup_report(name: str) -> CheckupReport:
         passed=tuple(map(_rule_result, checkup.passed)),
         collected_at=row.collected_at if row else None,
     )
+
+
+def archive_item() -> CheckupItem | None:
+    """Return the item about the panel's archive, which all clusters share."""
+    item = find_archive_risk()
+    return _item_view("", ItemCode.NO_PANEL_ARCHIVE, item, None) if item else None
 
 
 def _rule_result(code: ItemCode, reason: str = "") -> RuleResult:

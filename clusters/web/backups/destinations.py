@@ -21,6 +21,7 @@ from clusters.actions.backups.destinations import (
 from clusters.core.errors import SpecError
 from clusters.queries.backups.destinations import passphrase_entered_by
 from clusters.queries.backups.external import unencrypted_copies_warning
+from clusters.queries.checkup.report import archive_item
 from clusters.web.backups.destination_forms import (
     FOLDER,
     AccessKeyForm,
@@ -49,7 +50,8 @@ def destination_list(request: HttpRequest) -> HttpResponse:
         queries.destination_list(),
         key=lambda destination: destination.usable is not False,
     )
-    return render(request, template, {"places": destinations})
+    context = {"places": destinations, "archive": archive_item()}
+    return render(request, template, context)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

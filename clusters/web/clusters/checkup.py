@@ -30,7 +30,12 @@ _NOTICES: dict[str, frozenset[str]] = {
 
 def card_context(cluster: ClusterPage) -> dict[str, Any]:
     """Return the check-up, and the cluster without its dismissed advisories."""
-    report = checkup_report(cluster.name)
+    report, shared = checkup_report(cluster.name), ItemCode.NO_PANEL_ARCHIVE
+    report = replace(  # the page of the destinations reports it for the whole panel
+        report,
+        items=tuple(item for item in report.items if item.code != shared),
+        passed=tuple(rule for rule in report.passed if rule.code != shared),
+    )
     hidden = {c for item in report.dismissed_items for c in _NOTICES.get(item.code, ())}
     marks = tuple(mark for mark in cluster.marks if mark.code not in hidden)
     shown = {
