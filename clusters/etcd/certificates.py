@@ -46,7 +46,11 @@ def build_ssl_context(trust: Trust, *, is_diagnostic: bool = False) -> ssl.SSLCo
     if is_diagnostic:
         context.set_ciphers(_DIAGNOSTIC_CIPHERS)
     if trust.cert:
-        _load_client_certificate(context, f"{trust.cert}\n{trust.key}")
+        # Unlike gRPC, OpenSSL completes a lone certificate's chain from the roots. A
+        # second copy prevents that, so a diagnosis is refused whenever gRPC is.
+        is_repeated = is_diagnostic and trust.cert.count("BEGIN CERTIFICATE") == 1
+        chain = f"{trust.cert}\n{trust.cert}" if is_repeated else trust.cert
+        _load_client_certificate(context, f"{chain}\n{trust.key}")
     return context
 
 

@@ -210,6 +210,7 @@ def client_refused_error(url: str, issuer: str) -> BackendError:
         code="endpoint_client_refused",
         advice=say(
             "Give a certificate that is from the CA in etcd's --trusted-ca-file, "
-            "allows client authentication and is not revoked."
+            "allows client authentication and is not revoked. If an intermediate CA "
+            "issued it, append that CA's certificate to it."
         ),
     )

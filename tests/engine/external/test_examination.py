@@ -206,6 +206,16 @@ def test_faults_are_named_although_the_two_tls_libraries_differ(tmp_path):
         files = {"certificate": client.pem + old.pem, "key": client.key}
         assert "whose CA CN=old is valid only" in problem(leaf(issuing, ip), **files)
 
+        (tmp_path / "root.crt").write_text(etcd.settings.ca + root.pem)
+        restart(etcd.members[0], f"--trusted-ca-file={tmp_path}/root.crt")
+        client, server = leaf(issuing), leaf(issuing, ip)
+        files = {"ca": issuing.chain, "key": client.key}
+        chain = client.pem + issuing.pem
+        until(lambda: problem(server, certificate=chain, **files) is None)
+        refusal = problem(server, certificate=client.pem, **files)
+        assert refusal.startswith("endpoint_client_refused")
+        assert "append that CA's certificate" in refusal
+
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_a_plain_port_for_http_only_is_named(tmp_path, line):
