@@ -246,7 +246,6 @@ def test_tutorial_compose_file_is_imported_exported_and_deleted(tab, names, tmp_
     page.fill("#id_version", dependencies.etcd_dir(ETCD_MINOR_VERSION).name)
     page.select_option("#id_host", "docker")
     expect(page.locator("#plan")).to_contain_text(f"127.0.0.1:{published[0]}")
-    expect(page.locator("#plan")).to_contain_text("ade526d28b1f92f7")
     page.screenshot(path=tmp_path / "import.png", full_page=True)
     create(page, cluster)
     wait_for_success(page, f"Create {cluster}")

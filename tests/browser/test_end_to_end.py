@@ -91,8 +91,8 @@ def wait_for_success(page, title):
     expect(page.locator(".step.is-running, .step.is-queued")).to_have_count(0)
 
 
-def compare_members(page, predicted):
-    """Assert that the plan, the page and etcdctl agree on the members."""
+def compare_members(page):
+    """Assert that the page and etcdctl agree on the members."""
     expect(page.locator("#quorum")).to_contain_text(
         "3 of 3 serving", timeout=LONG_TIMEOUT_MS
     )
@@ -104,7 +104,7 @@ def compare_members(page, predicted):
     members = shown_members(page)
     endpoint = page.locator("#endpoints").text_content().split(",")[0]
     listed = etcdctl(ETCD_MINOR_VERSION, endpoint)
-    assert set(members) == set(listed) == predicted
+    assert set(members) == set(listed)
     for identity, row in members.items():
         expect(row.locator("th")).to_contain_text(listed[identity])
 
@@ -114,7 +114,8 @@ def put_and_get(page, host):
     page.get_by_role("button", name="Connect").click()
     commands = page.locator("#inside" if host == "docker" else "#put-get").inner_text()
     page.get_by_role("button", name="Close").click()
-    environment = os.environ | {"DOCKER_HOST": dependencies.engine("old")}
+    path = f"{dependencies.etcd_dir(ETCD_MINOR_VERSION)}:{os.environ['PATH']}"
+    environment = os.environ | {"DOCKER_HOST": dependencies.engine("old"), "PATH": path}
     output = subprocess.check_output(["/bin/sh", "-c", commands], env=environment)
     assert output.split() == [b"OK", b"hello", b"world"]
 
@@ -132,15 +133,13 @@ def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     log_in(tab)
     wait_for_host_checks(tab)
     page = fill_in(tab, name, host)
-    planned = page.locator(".plan-members li").all()
-    predicted = {row.locator("code").first.inner_text() for row in planned}
     page.screenshot(path=tmp_path / "form.png", full_page=True)
     create(page, name)
     wait_for_success(page, f"Create {name}")
     created = page.url.removeprefix(tab.web.url)
     page.screenshot(path=tmp_path / "created.png", full_page=True)
     page.get_by_role("link", name="Open the cluster").click()
-    compare_members(page, predicted)
+    compare_members(page)
     put_and_get(page, host)
     page.screenshot(path=tmp_path / "cluster.png", full_page=True)
     delete(page, name)

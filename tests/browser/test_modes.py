@@ -72,11 +72,9 @@ def test_v2_store_plan_follows_the_token(page):
     discovery_builders.managed()
     choose(page, "Own discovery store, v2")
     expect(plan(page)).to_contain_text("Get a token from etcd-discovery")
-    expect(plan(page)).to_contain_text("once the token exists")
     page.get_by_text("Use your own token or URL").click()
     page.fill("#id_discovery\\.token", "my-token")
     expect(plan(page)).to_contain_text("/v2/keys/_etcd/registry/my-token")
-    expect(plan(page)).not_to_contain_text("once the token exists")
 
 
 def test_v3_store_plan(page):

@@ -1,6 +1,5 @@
 """The cluster page's tabs, heading, banner, Actions menu and Connect drawer."""
 
-import subprocess
 from datetime import timedelta
 
 import pytest
@@ -221,14 +220,11 @@ def test_the_commands_log_in_if_authentication_is_enabled(cluster):
     assert commands.etcdctl.count("--user=root") == 2
 
 
-def test_the_commands_for_processes_need_no_etcdctl_on_the_path(db):
+def test_the_commands_for_processes_have_no_path_of_the_server(db):
     builders.cluster_row("demo", host=builders.host_row("local", "process"))
     commands = client_commands(queries.cluster_page("demo"))
-    executable = commands.etcdctl.partition(" --endpoints")[0]
-    version = subprocess.check_output(
-        ["/bin/sh", "-c", f"{executable} version"], env={"PATH": ""}, text=True
-    )
-    assert version.startswith("etcdctl version")
+    assert commands.etcdctl.startswith("etcdctl --endpoints")
+    assert commands.member_list.startswith("etcdctl --endpoints")
     assert commands.docker == ""
 
 

@@ -74,10 +74,10 @@ class Manifest:
     """The metadata of a snapshot.
 
     `taken_at` is UTC, as in 2026-12-18T14:00:00Z. `hash_kv` is etcd's HashKV at
-    `revision`, and `members` has each member's DataComparison at that revision. Without
-    a quorum, the newest writes may be missing. `create` is a `POST /clusters/` body for
-    a similar cluster, and `operation` is the one that took the snapshot. `proof` is the
-    result of the last test restore, if any.
+    `revision`, and `members` has each member's DataComparison at that revision, or one
+    just before it. Without a quorum, the newest writes may be missing. `create` is a
+    `POST /clusters/` body for a similar cluster, and `operation` is the one that took
+    the snapshot. `proof` is the result of the last test restore, if any.
 
     An `uploaded` snapshot belongs to no cluster of this panel; its values come from the
     file and its time is that of the upload. `sequence` numbers a cluster's snapshots
@@ -287,7 +287,7 @@ def reason_label(manifest: Manifest) -> Text:
         SnapshotReason.BEFORE_RESTORE: say("before a restore"),
         SnapshotReason.AFTER_RESTORE: say("after a restore"),
         SnapshotReason.RECOVERY: say("for a recovery"),
-        SnapshotReason.BEFORE_REWIND: say("source for rewinding"),
+        SnapshotReason.BEFORE_REWIND: say("source of a point-in-time snapshot"),
         SnapshotReason.POINT_IN_TIME: say("point in time"),
         SnapshotReason.BEFORE_DELETE: say("before disconnecting")
         if manifest.external
@@ -329,10 +329,10 @@ def _describe_rewind(manifest: Manifest) -> Text:
         return say("from an earlier snapshot and the change log")
     if seconds := manifest.rewind.get("uncertain_seconds"):
         return say(
-            "rewound; may lack the last {seconds} s before the requested time",
+            "may lack the last {seconds} s before the requested time",
             seconds=seconds,
         )
-    return say("rewound from a later snapshot")
+    return say("from the history in a later snapshot")
 
 
 def _describe_equal_members(manifest: Manifest) -> Text:

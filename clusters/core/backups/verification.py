@@ -75,7 +75,7 @@ def describe_verification(manifest: Manifest) -> Text:
     if not manifest.is_verified:
         return say("verification failed: the data differs from the cluster's")
     if manifest.proof["same"] and manifest.rewind:
-        return say("verified: etcd reads the rewound keys and values")
+        return say("verified: etcd reads the keys and values of that time")
     if manifest.proof["same"]:
         return say("verified: keys and values match the cluster")
     return say("verified: the key count matches")

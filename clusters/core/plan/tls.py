@@ -161,6 +161,4 @@ def _describe(state: TlsState) -> Text:
         return say("serving http and https")
     if state.is_rotating:
         return say("trusting the old and the new CAs")
-    return say(
-        "serving https only, with the CAs of generation {number}", number=state.issuer
-    )
+    return say("serving https only, with CA {number}", number=state.issuer)

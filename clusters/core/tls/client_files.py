@@ -18,7 +18,6 @@ def etcdctl_command(
     endpoints: Iterable[Endpoint],
     *,
     wants_login: bool = False,
-    program: str = "etcdctl",
 ) -> str:
     """Return etcdctl with its connection flags, for a folder with a client's files.
 
@@ -27,7 +26,7 @@ def etcdctl_command(
     given = tuple(endpoints)
     # While TLS is being enabled, only some members may have it; etcdctl cannot mix.
     secure = tuple(one for one in given if one.scheme == "https")
-    command = f"{program} --endpoints={format_endpoints(secure or given)}"
+    command = f"etcdctl --endpoints={format_endpoints(secure or given)}"
     if secure:
         return (
             f"{command} --cacert={CA_FILE} --cert={CERTIFICATE_FILE} --key={KEY_FILE}"

@@ -128,7 +128,7 @@ def _test_clients(job: Job) -> Iterator[tuple[Text, TlsState, bool]]:
     yield say("clients that use http"), NO_TLS, state.mode == TlsMode.MIXED
     rows = CertificateAuthority.objects.filter(cluster__name=job.spec.name)
     for number in rows.values_list("generation", flat=True):
-        client = say("certificates of CA generation {number}", number=number)
+        client = say("certificates of CA {number}", number=number)
         yield client, replace(state, issuer=number), number in state.trusted
 
 

@@ -152,15 +152,15 @@ def list_histories(cluster_uuid: str) -> list[tuple[str, str]]:
 
 def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
     source = say(
-        "A new snapshot is taken and rewound, unless etcd has compacted that revision. "
-        "Users and roles are the current ones."
+        "The data comes from the history in a new snapshot, unless etcd has compacted "
+        "that revision. Users and roles are the current ones."
     )
     leases = describe_leases(preview_unknown_leases(point))
     if point.source:
         when = format_time(point.source.timestamp)
         source = say(
-            "The snapshot of {when} UTC is rewound. Users and roles are those of that "
-            "snapshot.",
+            "The data comes from the history in the snapshot of {when} UTC. Users and "
+            "roles are those of that snapshot.",
             when=when,
         )
         if point.uses_log:

@@ -9,7 +9,6 @@ from pathlib import Path
 from clusters.core.auth.example_user import example_user
 from clusters.core.auth.state import AuthState
 from clusters.core.health.status import MemberStatus
-from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.core.tls.client_files import etcdctl_command, format_endpoints
 from clusters.core.tls.snippets import Target, client_snippets
@@ -58,9 +57,7 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
         return _external_commands(cluster, cluster.external)
     endpoints, wants_login = cluster.client_endpoints, _wants_login(cluster)
     user = " --user=root" if wants_login else ""
-    etcdctl = etcdctl_command(
-        endpoints, wants_login=wants_login, program=_executable(cluster)
-    )
+    etcdctl = etcdctl_command(endpoints, wants_login=wants_login)
     docker, host = "", ""
     if cluster.from_containers.etcdctl:
         container, host = _running_container(cluster)
@@ -183,12 +180,6 @@ def _describe_loopback(cluster: ClusterPage) -> str:
         hosts=", ".join(cluster.loopback_hosts),
     )
     return translate(text)
-
-
-def _executable(cluster: ClusterPage) -> str:
-    """Return the bundled etcdctl for members that run on the panel's machine."""
-    is_local = HostKind(cluster.host_kind).capabilities.local
-    return _bundled_etcdctl() if is_local else "etcdctl"
 
 
 def _bundled_etcdctl() -> str:

@@ -196,19 +196,17 @@ def test_store_of_another_protocol_stays_selected_with_an_error(visitor):
     )
 
 
-def test_token_dependent_ids_are_marked_as_not_known_yet(visitor):
+def test_the_plan_gets_a_token_from_the_store(visitor):
     discovery_builders.managed()
     page = visitor.preview(bootstrap="discovery_v2")
-    assert "once the token exists" in plan(page)
     assert "Get a token from etcd-discovery" in plan(page)
     assert "Wait until all members have registered in etcd-discovery" in plan(page)
 
 
-def test_user_supplied_token_predicts_the_ids(visitor):
+def test_a_user_supplied_token_is_used(visitor):
     discovery_builders.managed()
     page = visitor.preview(**{"bootstrap": "discovery_v2", "discovery.url": URL})
     assert URL in plan(page)
-    assert "once the token exists" not in plan(page)
     created = visitor.create(
         **{"name": "demo", "bootstrap": "discovery_v2", "discovery.url": URL}
     )

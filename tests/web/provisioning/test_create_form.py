@@ -25,15 +25,11 @@ def test_form_is_prefilled_and_shows_its_plan(visitor, docker):
     assert "quay.io/coreos/etcd:v3.7.4" in plan
 
 
-def test_plan_predicts_the_member_ids_of_the_tutorials(visitor, docker):
-    page = visitor.preview(name="demo", cluster_token="etcd-cluster")
-    plan = page.root.id("plan").text
-    for name, identity in (
-        ("etcd1", "ade526d28b1f92f7"),
-        ("etcd2", "d282ac2ce600c1ce"),
-        ("etcd3", "bd388e7810915853"),
-    ):
-        assert f"{name} {identity}" in plan
+def test_plan_omits_ids_and_the_token_and_folds_its_steps(visitor, docker):
+    plan = visitor.preview(name="demo", cluster_token="etcd-cluster").root.id("plan")
+    for words in ("ade526d28b1f92f7", "Cluster ID", "etcd-cluster"):
+        assert words not in plan.text
+    assert not plan.id("plan-steps").has("open")
 
 
 def test_each_step_of_the_plan_has_its_cause(visitor, docker):
