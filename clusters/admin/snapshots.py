@@ -111,7 +111,7 @@ class SnapshotAdmin(ReadOnlyAdmin):
     @admin.display(description=_("expires"))
     def expires(self, row: Snapshot) -> str:
         listed = getattr(row, "listed", None) or queries.snapshot_row(row.pk)
-        return (
+        return listed.expiry_note or (
             format_time(listed.expires_at)
             if listed.expires_at
             else gettext("no expiry")

@@ -48,7 +48,8 @@ def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
         filesizeformat(row.size).replace("\xa0", " "),
         _("yes") if row.pinned else "-",
         row.reason_label,
-        f"{row.expires_at:%Y-%m-%d %H:%M}" if row.expires_at else "-",
+        row.expiry_note
+        or (f"{row.expires_at:%Y-%m-%d %H:%M}" if row.expires_at else "-"),
         row.agreement,
         _(", ").join(_notes(row)),
     )

@@ -41,6 +41,7 @@ class SnapshotAnswer(Answer):
         "When retention deletes it, if the schedule keeps running. Null: it does not "
         "expire. The disk cap may delete a scheduled snapshot earlier."
     )
+    expiry_note = described("Why it is kept although `expires_at` has come.")
     before_key_drop = described(
         "The next snapshot had lost a third of the keys or more."
     )

@@ -1,13 +1,15 @@
 """Predict when retention deletes snapshots."""
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 
 from django.utils import timezone
 
 from clusters.core.backups.retention import RetentionEntry, predict_expiry
+from clusters.core.text import Text, say
 from clusters.models import Snapshot, SnapshotSchedule
+from clusters.models.change_log import load_window
 
 
 def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
@@ -29,4 +31,20 @@ def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
             taken[str(one.pk)], one.rule, one.hours, now
         ).items()
         if key not in permanent
+    }
+
+
+def explain_overdue(
+    rows: Collection[Snapshot], expiry: Mapping[str, datetime]
+) -> dict[str, Text]:
+    """Return by key why retention keeps the snapshots whose time is up."""
+    now = timezone.now()
+    overdue = [row for row in rows if row.key in expiry and expiry[row.key] <= now]
+    recorded = {row.cluster_uuid for row in overdue if row.manifest.get("change_log")}
+    bases = {key for cluster in recorded for key in load_window(cluster).base_keys}
+    return {
+        row.key: say("kept for continuous backup")
+        if row.key in bases
+        else say("expires once it is no longer needed")
+        for row in overdue
     }

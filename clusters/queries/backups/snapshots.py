@@ -31,7 +31,7 @@ from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, OperationKind
 from clusters.models.snapshot import ORDER
-from clusters.queries.backups.expiry import expiry_times
+from clusters.queries.backups.expiry import expiry_times, explain_overdue
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate, translate_stored
 
@@ -48,7 +48,8 @@ class SnapshotRow:
     cluster had a quorum and no member differed. `proof` describes the last test
     restore. `is_there` means that its cluster still exists; an `uploaded` one has no
     cluster. `places` are the destinations with a copy. Unless `is_here`, it must be
-    fetched before it can be downloaded.
+    fetched before it can be downloaded. `expiry_note` says why it is kept although
+    `expires_at` has come.
     """
 
     id: str
@@ -66,6 +67,7 @@ class SnapshotRow:
     reason: str
     reason_label: str
     expires_at: datetime | None
+    expiry_note: str
     before_key_drop: bool
     proof: str
     proof_failed: bool
@@ -252,7 +254,11 @@ def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
         cluster_name__in={row.cluster_name for row in rows}
     )
     failed = {test.request.get("snapshot"): test for test in tests}
-    return tuple(_row(r, existing, expiry.get(r.key), failed.get(r.key)) for r in rows)
+    notes = explain_overdue(rows, expiry)
+    return tuple(
+        _row(r, existing, expiry.get(r.key), notes.get(r.key), failed.get(r.key))
+        for r in rows
+    )
 
 
 def _find_own_expiry(row: Snapshot) -> datetime | None:
@@ -264,6 +270,7 @@ def _row(
     row: Snapshot,
     existing: frozenset[str],
     expires_at: datetime | None,
+    expiry_note: Text | None,
     failed: Operation | None,
 ) -> SnapshotRow:
     manifest = Manifest.from_json(row.manifest)
@@ -287,6 +294,7 @@ def _row(
         reason=str(manifest.reason),
         reason_label=translate(reason_label(manifest)),
         expires_at=expires_at or _find_own_expiry(row),
+        expiry_note=translate(expiry_note) if expiry_note else "",
         before_key_drop=bool(manifest.keys_dropped_at),
         proof=translate(verification),
         proof_failed=bool(failed or manifest.proof) and not manifest.is_verified,

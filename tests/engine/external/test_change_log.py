@@ -70,6 +70,21 @@ def log(keys, finish):
     return Log(finish, keys.cluster)
 
 
+def test_an_expired_base_is_kept_for_continuous_backup(log, etcd):
+    with log.recording():
+        log.take_base()
+        etcd.etcdctl("put", "a", "1")
+        log.keep_up()
+    base = Snapshot.objects.get()
+    Snapshot.objects.update(
+        taken_at=base.taken_at - timedelta(days=9),
+        manifest=base.manifest | {"reason": "before_change"},
+    )
+    assert queries.snapshot_row(base.pk).expiry_note == "kept for continuous backup"
+    ChangeSegment.objects.all().delete()
+    assert "no longer needed" in queries.snapshot_row(base.pk).expiry_note
+
+
 def put(keys, **values):
     """Return the revision after the puts."""
     keys.put({name: value.encode() for name, value in values.items()})
