@@ -97,9 +97,7 @@ HELPERS = {
     "LogBatch",
     "LogNotice",
     "MemberLine",
-    "Moment",
     # These only read, after a preview or a policy has checked the role.
-    *("check_as_new", "check_in_place", "check_keys", "past_key_problems"),
     "preview_listed_recovery",
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
