@@ -115,6 +115,8 @@ class ChannelAlert(models.Model):
     is sent after the others.
     """
 
+    RISEN = "+"
+
     channel = models.ForeignKey(
         Channel, on_delete=models.CASCADE, related_name="alerts"
     )
@@ -130,6 +132,7 @@ class ChannelAlert(models.Model):
         Delivery, null=True, on_delete=models.SET_NULL, related_name="alerts"
     )
     # The service's deduplication key, which several alerts of one rule may share.
+    # After a rise to critical, `RISEN` and the key of a second incident follow it.
     incident_key = models.CharField(max_length=64, blank=True)
 
     class Meta:
@@ -141,6 +144,11 @@ class ChannelAlert(models.Model):
 
     def __str__(self) -> str:
         return f"{self.alert_id} {self.kind}"
+
+    @property
+    def incident_keys(self) -> list[str]:
+        """Return the keys, the current one last; it is empty until it is assigned."""
+        return self.incident_key.split(self.RISEN)
 
 
 class Heartbeat(models.Model):

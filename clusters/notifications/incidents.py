@@ -22,6 +22,12 @@ _ALERT_APIS: dict[str, dict[str, str]] = {
     "Jira": JIRA_API_LOOKUP,
 }
 _KEY_OPTIONS = {"SIGNL4": "external_id", "PagerTree": "thirdparty"}
+# Apprise sends these services the same priority for every type of message.
+_CRITICAL_OPTIONS = {
+    **{name: {"priority": "P1"} for name in (*_ALERT_APIS, "Squadcast")},
+    **{name: {"priority": "high"} for name in ("FireHydrant", "ilert")},
+    "PagerTree": {"urgency": "critical"},
+}
 
 
 def closes_incident(message: ServiceMessage) -> bool:
@@ -38,6 +44,8 @@ def load_for_incident(url: str, message: ServiceMessage) -> NotifyBase:
     """Return the plugin, set up for the message's incident."""
     service = service_of(url)
     defaults = {"click": message.link}
+    if message.type == NotifyType.FAILURE:
+        defaults |= _CRITICAL_OPTIONS.get(service, {})
     if service == PAGERDUTY:
         defaults |= {"source": message.subject or "etcdpanel", "component": "etcd"}
     plugin = load_plugin(url, defaults, **_options(service, message))

@@ -7,6 +7,7 @@ from apprise.plugins import N_MGR
 
 from clusters import actions
 from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.core.alerts.rules import Severity
 from clusters.core.notifications.incident_services import CLOSABLE, OPEN_ONLY
 from clusters.core.notifications.message import SendResult, ServiceMessage
 from clusters.models import ChannelAlert
@@ -44,6 +45,45 @@ def test_a_resolution_closes_only_the_incident_of_its_alert(db, transport, name)
     assert open_after(backup("resolved")) == ["shop"]
     assert open_after(alert_event("shop", "resolved")) == []
     assert service.opened == 3
+
+
+PAGING = {
+    **dict.fromkeys(("Opsgenie", "Jira", "Squadcast"), '"priority": "P1"'),
+    "FireHydrant": 'notification-priority": "HIGH"',
+    "ilert": '"priority": "HIGH"',
+    "OpsiMate": '"severity": "critical"',
+    "PagerDuty": '"severity": "critical"',
+    "PagerTree": '"urgency": "critical"',
+    "Splunk On-Call": '"message_type": "CRITICAL"',
+}
+
+
+@pytest.mark.parametrize("name", sorted(CLOSABLE))
+def test_a_warning_that_becomes_critical_pages_someone(db, transport, name):
+    service = IncidentService(APIS[name])
+    store_channel(url=service.api.url)
+
+    def open_after(kind, severity):
+        event = alert_event("a", kind, "backup_overdue", severity=Severity(severity))
+        messages = queued_messages(event)
+        assert transport(service.api.url, messages, service.respond)[0] == SendResult()
+        return [json.dumps(each) for each in service.open.values()]
+
+    paging = PAGING.get(name, "[Critical]")
+    open_after("firing", "warning")
+    warning, critical = open_after("firing", "critical")
+    assert (paging in warning, paging in critical) == (False, True)
+    assert len(open_after("repeated", "critical")) == 2
+    assert open_after("resolved", "warning") == []
+    assert not ChannelAlert.objects.exists()
+
+
+def test_a_priority_in_the_url_is_kept(transport):
+    message = TEST._replace(type="failure")
+
+    _, (request,) = transport("opsgenie://key?priority=P2", [message])
+
+    assert json.loads(request.body)["priority"] == "P2"
 
 
 def test_every_plugin_that_can_close_an_incident_is_known():

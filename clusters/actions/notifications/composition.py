@@ -23,6 +23,8 @@ from clusters.queries.notifications.wording import title_of
 _MAX_NEW_INCIDENTS = 3
 # Each is a request of its own, and all share the attempt's deadline.
 _MAX_INCIDENTS_PER_DELIVERY = 10
+# Of a second incident's key, which must fit into the column beside the first.
+_SECOND_KEY_LENGTH = 24
 
 
 def create_test_delivery(channel: Channel, now: datetime) -> Delivery:
@@ -54,7 +56,7 @@ def create_delivery(channel: Channel, now: datetime) -> Delivery | None:
     with translation.override(channel.language):
         if channel.service in CLOSABLE:
             incidents = _group_by_incident(channel, rows)
-            rows = [row for each in incidents.values() for row in each]
+            rows = list({row: None for each in incidents.values() for row in each})
             delivery.body = bodies.service_body(
                 [_incident_message(key, each) for key, each in incidents.items()]
             )
@@ -100,30 +102,43 @@ def _group_by_incident(
 ) -> dict[str, list[ChannelAlert]]:
     """Group the rows by incident, which resolves with its last alert."""
     _assign_incident_keys(
-        [row for row in rows if not row.incident_key and row.kind != EventKind.RESOLVED]
+        [r for r in rows if not r.incident_keys[-1] and r.kind != EventKind.RESOLVED]
     )
     firing = channel.alerts.exclude(kind=EventKind.RESOLVED)
-    open_keys = set(firing.values_list("incident_key", flat=True))
+    open_keys = {
+        key
+        for keys in firing.values_list("incident_key", flat=True)
+        for key in keys.split(ChannelAlert.RISEN)
+    }
     incidents: dict[str, list[ChannelAlert]] = {}
     needless = []
     for row in sorted(rows, key=lambda row: row.is_announced):
-        ends_incident = row.incident_key and row.incident_key not in open_keys
-        if row.kind == EventKind.RESOLVED and not ends_incident:
+        keys = row.incident_keys[-1:]
+        if row.kind == EventKind.RESOLVED:
+            keys = [key for key in row.incident_keys if key and key not in open_keys]
+        if not keys:
             needless.append(row.pk)
-        else:
-            incidents.setdefault(row.incident_key, []).append(row)
+        elif len({*incidents, *keys}) <= _MAX_INCIDENTS_PER_DELIVERY:
+            for key in keys:
+                incidents.setdefault(key, []).append(row)
     channel.alerts.filter(pk__in=needless).delete()
-    return dict(list(incidents.items())[:_MAX_INCIDENTS_PER_DELIVERY])
+    return incidents
 
 
 def _assign_incident_keys(rows: Sequence[ChannelAlert]) -> None:
-    groups: dict[tuple[str, str], list[ChannelAlert]] = {}
+    groups: dict[tuple[str, str, bool], list[ChannelAlert]] = {}
     for row in rows:
-        groups.setdefault((row.event["rule"], row.severity), []).append(row)
+        has_risen = bool(row.incident_key)
+        groups.setdefault((row.event["rule"], row.severity, has_risen), []).append(row)
     for group in groups.values():
-        shared_key = str(uuid.uuid4()) if len(group) > _MAX_NEW_INCIDENTS else None
+        shared_key = uuid.uuid4() if len(group) > _MAX_NEW_INCIDENTS else None
         for row in group:
-            row.incident_key = shared_key or row.alert_id
+            if row.incident_key:
+                row.incident_key += (shared_key or uuid.uuid4()).hex[
+                    :_SECOND_KEY_LENGTH
+                ]
+            else:
+                row.incident_key = str(shared_key or row.alert_id)
     ChannelAlert.objects.bulk_update(rows, ["incident_key"])
 
 

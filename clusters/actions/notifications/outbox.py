@@ -3,10 +3,11 @@
 Every transaction that changes a channel's outbox first locks the channel's row.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 
 from django.db import transaction
-from django.db.models.functions import Now
+from django.db.models import Value
+from django.db.models.functions import Concat, Now
 
 from clusters.core.alerts.notification import AlertEvent, EventKind
 from clusters.core.alerts.rules import RuleName, Severity
@@ -64,7 +65,21 @@ def _receives(channel: Channel, event: AlertEvent, *, is_known: bool) -> bool:
     return channel.is_enabled and event.severity in severities
 
 
-def _store(channel: Channel, events: Iterable[AlertEvent]) -> None:
+def _mark_rises(channel: Channel, events: Collection[AlertEvent]) -> None:
+    """Give each warning that becomes critical a second incident.
+
+    Services only count a message under the key of an open incident, and page nobody.
+    """
+    critical = [each.alert_id for each in events if each.severity == Severity.CRITICAL]
+    rows = channel.alerts.filter(alert_id__in=critical, severity=Severity.WARNING)
+    opened = rows.exclude(incident_key="")
+    opened.exclude(incident_key__contains=ChannelAlert.RISEN).update(
+        incident_key=Concat("incident_key", Value(ChannelAlert.RISEN))
+    )
+
+
+def _store(channel: Channel, events: Collection[AlertEvent]) -> None:
+    _mark_rises(channel, events)
     ChannelAlert.objects.bulk_create(
         [
             ChannelAlert(

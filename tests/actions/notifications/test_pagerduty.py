@@ -4,6 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.core.alerts.rules import Severity
 from clusters.core.notifications.message import ServiceMessage
 from clusters.models import ChannelAlert
 from tests.actions.notifications.conftest import drain, pass_time, tick
@@ -40,6 +41,30 @@ def test_a_digest_is_one_incident_that_resolves_with_its_last_alert():
     assert incidents(NAMES[1:], "resolved") == []
     assert incidents(NAMES[:1], "resolved") == [("success", key)]
     assert not ChannelAlert.objects.exists()
+
+
+def warn(names):
+    enqueue_notifications([alert_event(n, severity=Severity.WARNING) for n in names])
+    return [key for _, key in incidents()]
+
+
+def test_alerts_that_rise_out_of_a_digest_page_and_all_incidents_close():
+    (digest,) = warn(NAMES)
+
+    ((_, first),), ((_, second),) = incidents(NAMES[:1]), incidents(NAMES[1:100])
+
+    assert len({digest, first, second}) == 3
+    assert incidents(NAMES[1:], "resolved") == [("success", second)]
+    assert incidents(NAMES[:1], "resolved") == [("success", digest), ("success", first)]
+
+
+def test_both_incidents_of_each_alert_close_over_several_deliveries():
+    opened = [key for name in NAMES[:9] for key in warn([name])]
+    opened += [key for name in NAMES[1:9] for _, key in incidents([name])]
+
+    closed = [key for _, key in incidents(NAMES[:9], "resolved")]
+
+    assert sorted(closed) == sorted(set(opened))
 
 
 def test_many_incidents_are_resolved_over_several_deliveries():
