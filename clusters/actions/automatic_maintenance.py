@@ -105,28 +105,39 @@ def set_auto_defragmentation(
 
 
 def start_due_defragmentation() -> Operation | None:
-    """Start at most one at a time, since clusters share the disks of their hosts."""
+    """Start at most one at a time, since clusters share the disks of their hosts.
+
+    etcd keeps NOSPACE after a defragmentation, so clearing it follows.
+    """
     rules = AutoDefragmentation.objects.select_related("cluster__observation")
+    for rule in rules:
+        if maintenance.has_leftover_alarm(rule.cluster) and (
+            operation := _start(rule.cluster, OperationKind.CLEAR_ALARMS)
+        ):
+            return operation
     due = [r.cluster for r in rules if r.is_exceeded(*maintenance.get_sizes(r.cluster))]
     running = Operation.objects.filter(
         kind=OperationKind.DEFRAGMENT, via=Via.PANEL, state__in=ACTIVE_STATES
     )
-    if not due or running.exists() or not may_make_changes():
+    if not due or running.exists():
         return None
-    actor, request = (
-        Actor(user=None, via=Via.PANEL),
-        ChangeRequest(kind=OperationKind.DEFRAGMENT),
-    )
     for cluster in due:
-        try:
+        if operation := _start(cluster, OperationKind.DEFRAGMENT):
+            return operation
+    return None
+
+
+def _start(cluster: Cluster, kind: OperationKind) -> Operation | None:
+    """Start the operation, unless something holds it back."""
+    try:
+        if kind == OperationKind.DEFRAGMENT:
             starts_at = maintenance.auto_defragmentation(cluster.name).starts_at
-            is_now = starts_at is not None and starts_at <= timezone.now()
-            if (
-                is_now
-                and not cluster.taken_over_by
-                and get_active_operation(cluster.name) is None
-            ):
-                return change_members(actor, cluster.name, request)
-        except PanelError as error:
-            log.info("%s is not defragmented: %s", cluster.name, error)
+            if starts_at is None or starts_at > timezone.now():
+                return None
+        is_ours = may_make_changes() and not cluster.taken_over_by
+        if is_ours and get_active_operation(cluster.name) is None:
+            actor = Actor(user=None, via=Via.PANEL)
+            return change_members(actor, cluster.name, ChangeRequest(kind=kind))
+    except PanelError as error:
+        log.info("%s of %s did not start: %s", kind, cluster.name, error)
     return None

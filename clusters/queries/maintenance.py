@@ -10,11 +10,14 @@ from django.utils.dates import WEEKDAYS_ABBR
 
 from clusters.core.errors import Problem
 from clusters.core.etcd.defragmentation import DISK_FACTOR, describe_risk
+from clusters.core.health.alarms import SPACE_CODES
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.maintenance import DAYS
+from clusters.core.maintenance import DAYS, describe_zone
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow
-from clusters.models.operation import OperationKind
+from clusters.models.maintenance import NEVER
+from clusters.models.operation import OperationKind, OperationState, Via
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.rows import member_rows
@@ -23,11 +26,22 @@ from clusters.queries.texts import translate
 # Also after a failure or a run that freed too little, so that neither repeats at once.
 COOLDOWN = timedelta(hours=6)
 _DEFRAGMENTING = (OperationKind.DEFRAGMENT, OperationKind.FREE_SPACE)
+# An alarm that is seen later than this after a defragmentation may be a new one.
+_CLEAR_ALARM_WITHIN = timedelta(minutes=10)
+# The issues that defragmentation cures, and those that leave a cluster healthy.
+_NO_OBSTACLES = SPACE_CODES | {
+    IssueCode.AUTH_ON,
+    IssueCode.LOGGED_IN,
+    IssueCode.ENDPOINT_FAILING,
+}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class WindowView:
-    """A weekly window, and its current or next opening."""
+    """A weekly window, and its current or next opening.
+
+    With a `warning` it stays closed, and both times are in the year 9999.
+    """
 
     days: tuple[str, ...]
     start: str
@@ -36,10 +50,11 @@ class WindowView:
     is_default: bool
     opens_at: datetime
     closes_at: datetime
+    warning: str = ""
 
     def __str__(self) -> str:
         days = ", ".join(str(WEEKDAYS_ABBR[DAYS.index(day)]) for day in self.days)
-        times = f"{self.start}–{self.end} {self.time_zone}"
+        times = f"{self.start}–{self.end} {describe_zone(self.time_zone)}"
         return times if len(self.days) == len(DAYS) else f"{days} {times}"
 
 
@@ -56,16 +71,21 @@ class DefragmentationView:
     starts_at: datetime | None
 
     @property
-    def summary(self) -> str:
+    def threshold(self) -> str:
         text = say(
             "It starts once a database of at least {size} is {percent} percent unused, "
             "and no sooner than 6 hours after the last defragmentation.",
             percent=self.percent,
             size=filesizeformat(self.min_bytes),
         )
-        return translate(
-            text if self.enabled else say("Automatic defragmentation is off.")
-        )
+        return translate(text)
+
+    @property
+    def summary(self) -> str:
+        if not self.enabled:
+            return translate(say("Automatic defragmentation is off."))
+        state = translate(say("Automatic defragmentation is on."))
+        return f"{state} {self.threshold}"
 
 
 def maintenance_window(name: str = "") -> WindowView | None:
@@ -82,6 +102,7 @@ def maintenance_window(name: str = "") -> WindowView | None:
         is_default=bool(row.is_default),
         opens_at=opens_at,
         closes_at=closes_at,
+        warning=translate(_describe_unknown_zone(row)),
     )
 
 
@@ -91,7 +112,10 @@ def auto_defragmentation(name: str) -> DefragmentationView:
     rule = stored or AutoDefragmentation()
     size, in_use = get_sizes(cluster)
     is_due = stored is not None and rule.is_exceeded(size, in_use)
-    held_by = next(_find_obstacles(cluster, rule), NOTHING) if stored else NOTHING
+    held_by = NOTHING
+    if stored:
+        unknown_zone = _describe_unknown_zone(MaintenanceWindow.find(cluster.pk))
+        held_by = next(_find_obstacles(cluster, rule), unknown_zone)
     return DefragmentationView(
         enabled=stored is not None,
         percent=rule.percent,
@@ -109,7 +133,22 @@ def next_scheduled_run(name: str) -> datetime | None:
     if cluster.free_space_days is None or cluster.hands_off:
         return None
     last = _find_last_run(cluster, OperationKind.FREE_SPACE) or cluster.created_at
-    return _in_window(cluster, last + timedelta(days=cluster.free_space_days))
+    starts_at = _in_window(cluster, last + timedelta(days=cluster.free_space_days))
+    return None if starts_at == NEVER else starts_at
+
+
+def has_leftover_alarm(cluster: Cluster) -> bool:
+    """Return whether NOSPACE has outlasted an automatic defragmentation just now."""
+    if observed_facts(cluster).get("code") != IssueCode.NO_SPACE or cluster.hands_off:
+        return False
+    kinds = (*_DEFRAGMENTING, OperationKind.CLEAR_ALARMS)
+    last = cluster.operations.filter(kind__in=kinds).first()
+    return (
+        last is not None
+        and (last.kind, last.via) == (OperationKind.DEFRAGMENT, Via.PANEL)
+        and last.state == OperationState.SUCCEEDED
+        and timezone.now() - (last.finished_at or last.created_at) < _CLEAR_ALARM_WITHIN
+    )
 
 
 def get_sizes(cluster: Cluster) -> tuple[int, int]:
@@ -137,17 +176,37 @@ def _find_obstacles(cluster: Cluster, rule: AutoDefragmentation) -> Iterator[Tex
         yield say("A cluster of one member is skipped: it would not serve meanwhile.")
     if (risk := describe_risk((row.version for row in rows), len(rows))) != NOTHING:
         yield risk
-    is_healthy = (
-        hasattr(cluster, "observation")
-        and cluster.observation.status == ClusterState.HEALTHY
-    )
-    if not is_healthy or any(row.condition != MemberStatus.STARTED for row in rows):
+    if not _lacks_only_space(cluster) or any(
+        row.condition != MemberStatus.STARTED for row in rows
+    ):
         yield say("The cluster must be healthy, and the panel must reach every member.")
     free = find_free_disk_space(cluster)
     if free is None and not rule.accepts_unknown_disk:
         yield say("The free disk space is unknown. Turn it on again, and accept that.")
     if free is not None and free < get_sizes(cluster)[1] * DISK_FACTOR:
         yield say("A host has too little free disk space for a copy of the database.")
+
+
+def _lacks_only_space(cluster: Cluster) -> bool:
+    """Return whether the cluster is healthy, or would be with a smaller database."""
+    if not hasattr(cluster, "observation"):
+        return False
+    status, facts = cluster.observation.status, observed_facts(cluster)
+    return status == ClusterState.HEALTHY or (
+        status == ClusterState.DEGRADED
+        and facts.get("code") in SPACE_CODES
+        and all(note["code"] in _NO_OBSTACLES for note in facts.get("notes", ()))
+    )
+
+
+def _describe_unknown_zone(window: MaintenanceWindow | None) -> Text:
+    if window is None or window.find_zone():
+        return NOTHING
+    return say(
+        "The maintenance window stays closed, because this machine does not know the "
+        "time zone {zone}. Set the window again with another zone.",
+        zone=window.time_zone,
+    )
 
 
 def _find_start(cluster: Cluster) -> datetime:

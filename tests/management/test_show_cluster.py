@@ -135,3 +135,32 @@ def test_database_size_is_shown(manage, running):
     space = manage("show_cluster", "a", "--json").json()["space"]
     assert (space["size"], space["free"]) == (300 * 1024**2, 299 * 1024**2)
     assert "day" not in space
+
+
+def test_the_window_and_what_is_due_are_shown(manage, running):
+    flags = (
+        "--time",
+        "1 – 2",
+        "--days",
+        "sat",
+        "--days",
+        "sun",
+        "--time-zone",
+        "UTC+8",
+    )
+    saved = manage("set_maintenance_window", "a", *flags).out
+    assert saved.startswith("Sat, Sun 01:00–02:00 UTC+8")
+    for wrong in (("--remove", "--days", "sat"), ("--time", "1-2", "--time", "3-4")):
+        assert manage("set_maintenance_window", "a", *wrong).code == 2
+    assert manage("set_maintenance_window", "a", "--time", "").code == 2
+    assert manage("set_maintenance_window", "a").out == saved
+    manage("set_auto_defragment", "a", "on")
+    row = Observation.objects.get(cluster__name="a")
+    row.facts["space"] = {"size": 2**28, "in_use": 2**20, "quota": None}
+    row.save()
+
+    out = manage("show_cluster", "a").out
+
+    assert f"Maintenance window: {saved}" in out
+    assert "can be reclaimed.\nStarts at: " in out
+    assert manage("show_cluster", "a", "--json").json()["auto_defragment"]["is_due"]

@@ -209,6 +209,7 @@ def test_the_definition_shows_options_as_flags(visitor, docker):
     assert "--heartbeat-interval=150" in text
     assert "--pre-vote=true" in text
     assert "Cluster token t-1" in text
+    assert "Auto-compaction is off" in text
 
 
 def test_non_loopback_bind_address_shows_a_warning(visitor, docker):

@@ -27,7 +27,9 @@ class WindowBody(StrictSerializer):
     days = optional_list("The days on which it opens, such as sat. Default: all.")
     start = StrictCharField(help_text="Such as 22:00.")
     end = StrictCharField(help_text="Such as 22:00.")
-    time_zone = StrictCharField(default="UTC", help_text="Such as Europe/Berlin.")
+    time_zone = StrictCharField(
+        default="UTC", help_text="Such as Europe/Berlin or UTC+8."
+    )
 
 
 class AutoDefragmentBody(StrictSerializer):
@@ -46,6 +48,10 @@ class AutoDefragmentBody(StrictSerializer):
 @derived_from(queries.WindowView)
 class WindowAnswer(Answer):
     """A weekly window, and its present or next opening."""
+
+    warning = described(
+        "Why it stays closed, or empty. It then opens in the year 9999."
+    )
 
 
 class AppliedWindowAnswer(Answer):

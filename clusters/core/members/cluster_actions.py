@@ -482,10 +482,10 @@ CLUSTER_ACTIONS = (
         page=PageText(
             title=say("Compact and defragment {name}?"),
             description=say(
-                "Compacts old revisions, defragments one member at a time, then clears "
-                "the alarm. Current values are kept, but the history of all keys ends: "
-                "earlier values and deleted keys can then be put back only from a "
-                "snapshot."
+                "Compacts old revisions and defragments one member at a time. If the "
+                "database was full, writes resume. Current values are kept, but the "
+                "history of all keys ends: earlier values and deleted keys can then be "
+                "put back only from a snapshot."
             ),
             button=say("Compact and defragment"),
             icon="disk",
@@ -523,7 +523,7 @@ CLUSTER_ACTIONS = (
             title=say("Defragment {name}?"),
             description=say(
                 "Members are defragmented one at a time, the leader last. Each pauses "
-                "while its database file is rewritten."
+                "while its database file is rewritten, so the leader hands over first."
             ),
             button=say("Defragment"),
             icon="rows",

@@ -173,7 +173,9 @@ def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
         yield RecommendedAction(
             offer=ActionKind.RAISE_QUOTA,
             words=say("Raise quota"),
-            does=say("Restarts the members one at a time, then clears the alarm."),
+            does=say("Restarts the members one at a time, then clears the alarm.")
+            if situation.code == IssueCode.NO_SPACE
+            else say("Restarts the members one at a time."),
             quota=situation.proposed_quota,
         )
     elif code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and situation.can_accept:
@@ -225,7 +227,9 @@ def _for_commands(situation: ClusterSituation) -> RecommendedAction:
         return replace(manual, offer=ActionKind.CLEAR_ALARMS)
     if situation.code not in SPACE_CODES:
         return manual
-    does = say("Compacts and defragments the database, then clears the alarm.")
+    does = say("Compacts and defragments the database.")
+    if situation.code == IssueCode.NO_SPACE:
+        does = say("Compacts and defragments the database, then clears the alarm.")
     return replace(manual, offer=ActionKind.FREE_SPACE, does=does)
 
 

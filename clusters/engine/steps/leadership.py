@@ -44,17 +44,17 @@ class HandOverLeadership(StepHandler):
         name = job.member.name
         if observed is None or observed.leader != observed.by_name.get(name, 0):
             return Done(message=say("{name} is not the leader", name=name))
-        if _choose_successor(job, observed) is None:
+        if choose_successor(job, observed) is None:
             return Done(message=say("no other member can become the leader"))
         return None
 
     def apply(self, job: Job, observed: MembershipState | None) -> None:
-        successor = _choose_successor(job, observed) if observed else None
+        successor = choose_successor(job, observed) if observed else None
         if observed and successor is not None:
             observed.calls.move_leader(successor)
 
 
-def _choose_successor(job: Job, observed: MembershipState) -> int | None:
+def choose_successor(job: Job, observed: MembershipState) -> int | None:
     """Return the ID of a serving voter, preferring one that stays."""
     others = {
         name: member_id

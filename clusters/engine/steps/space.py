@@ -2,17 +2,19 @@
 
 from dataclasses import dataclass
 
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.defragmentation import DISK_FACTOR
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.quantities import format_in_unit, get_unit_name
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
+from clusters.engine.steps.leadership import choose_successor
+from clusters.engine.steps.membership import fetch_membership
 from clusters.etcd.maintenance import Maintenance
 from clusters.models.operation import Operation, OperationKind, Via
 
@@ -20,6 +22,8 @@ from clusters.models.operation import Operation, OperationKind, Via
 SETTLE_SECONDS = 3.0
 # A busy disk delays the answer, and a missing answer fails the operation.
 PROBE_SECONDS = 5.0
+# For this long, a transfer of leadership that fails is tried again.
+HAND_OVER_SECONDS = 15.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -68,7 +72,8 @@ class DatabaseState:
 class Defragment(StepHandler):
     """Rewrite a member's database file without its free pages.
 
-    It is never skipped: the reported size in use lags behind a compaction.
+    It is never skipped: the reported size in use lags behind a compaction. A leader
+    hands over first, in the same attempt, so that no pause or election comes between.
     """
 
     def observe(self, job: Job) -> DatabaseState:
@@ -88,18 +93,15 @@ class Defragment(StepHandler):
             )
         if "size_before" not in job.scratch:
             return _check_other_members(job) or _check_disk_space(job, observed)
-        before, size = int(job.scratch["size_before"]), observed.report.db_size
-        sizes = {"size": format_in_unit(size, before), "unit": get_unit_name(before)}
-        if size >= before:
-            return Done(message=say("database size: {size} {unit}", **sizes))
-        text = say(
-            "{before} → {size} {unit}",
-            before=format_in_unit(before, before),
-            **sizes,
-        )
+        text = _describe_sizes(int(job.scratch["size_before"]), observed.report.db_size)
+        if "handed_over" in job.scratch:
+            text = say("{result}; leadership was transferred first", result=text)
         return Done(message=text)
 
     def apply(self, job: Job, observed: DatabaseState) -> None:
+        if observed.report.leader_id == observed.report.member_id:
+            _hand_over(job, observed.report)
+            job.guard()
         try:
             job.etcd.maintenance(job.member.name).defragment()
         except BackendError as error:
@@ -107,6 +109,31 @@ class Defragment(StepHandler):
                 raise _disk_full_error(job) from error
             raise
         job.scratch["size_before"] = str(observed.report.db_size)
+
+
+def _hand_over(job: Job, report: MemberReport) -> None:
+    """Move leadership away: a blocked leader renews no leases.
+
+    If no other member can lead, go on, because the cluster may need the space.
+    """
+    try:
+        found = fetch_membership(job, PROBE_SECONDS)
+        successor = choose_successor(job, found)
+        if found.leader == report.member_id and successor is not None:
+            found.calls.move_leader(successor)
+            job.scratch["handed_over"] = "yes"
+    except BackendError as error:
+        if isinstance(error, Unavailable) and job.waited < HAND_OVER_SECONDS:
+            raise
+
+
+def _describe_sizes(before: int, size: int) -> Text:
+    sizes = {"size": format_in_unit(size, before), "unit": get_unit_name(before)}
+    if size >= before:
+        return say("database size: {size} {unit}", **sizes)
+    return say(
+        "{before} → {size} {unit}", before=format_in_unit(before, before), **sizes
+    )
 
 
 def _check_other_members(job: Job) -> Outcome | None:

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.automatic_maintenance import set_auto_defragmentation
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.maintenance_lines import defragmentation_lines
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.queries.maintenance import auto_defragmentation
 
@@ -57,9 +58,6 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(found))
         else:
-            self.print_line(f"{found.summary} {found.held_by}".strip())
-            if found.starts_at:
-                self.print_line(
-                    f"{_('Starts at:')} {found.starts_at:%Y-%m-%d %H:%M} UTC"
-                )
+            for line in defragmentation_lines(found):
+                self.print_line(line)
         return ExitCode.DONE

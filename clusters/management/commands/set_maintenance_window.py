@@ -14,18 +14,23 @@ from clusters.actions.automatic_maintenance import (
 )
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
+from clusters.core.errors import field_error
+from clusters.core.maintenance import split_range
+from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.maintenance_lines import window_lines
 from clusters.queries.maintenance import maintenance_window
 
 
 class Command(PanelCommand):
     """Automatic maintenance starts only inside the window."""
 
-    help = gettext_noop("Set when automatic maintenance may start.")
+    help = gettext_noop("Set or show when automatic maintenance may start.")
     examples = (
         "shop --time 22:00-04:00 --days sat,sun",
         "--default --time 1-5 --time-zone Asia/Tokyo",
         "shop --remove",
+        "--default",
     )
     access = AccessLevel.CHANGE
     token_scope = TokenScope.FILTERED  # by the two actions
@@ -38,38 +43,55 @@ class Command(PanelCommand):
             action="store_true",
             help=_("for all clusters without their own"),
         )
-        what = parser.add_mutually_exclusive_group(required=True)
-        what.add_argument("--time", metavar="START-END", help=_("such as 22:00-04:00"))
+        what = parser.add_mutually_exclusive_group()
+        what.add_argument(
+            "--time",
+            action="append",
+            metavar="START-END",
+            help=_("such as 22:00-04:00; without it, the window is shown"),
+        )
         what.add_argument("--remove", action="store_true", help=_("remove the window"))
         parser.add_argument(
             "--days",
-            default="",
+            action="append",
             help=_("such as sat,sun or mon-fri (default: every day)"),
         )
         parser.add_argument(
             "--time-zone",
-            default="UTC",
+            action="append",
             metavar="ZONE",
-            help=_("such as Europe/Berlin (default: UTC)"),
+            help=_("such as Europe/Berlin or UTC+8 (default: UTC)"),
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        start, _dash, end = (args.time or "").replace("–", "-").partition("-")
-        wanted = WindowRequest(
-            start=start, end=end, days=[args.days], time_zone=args.time_zone
-        )
-        if args.default:
-            set_default_window(self.actor, None if args.remove else wanted)
-        else:
-            set_window(self.actor, args.name, None if args.remove else wanted)
+        wanted = _read_window(args)
+        if wanted or args.remove:
+            if args.default:
+                set_default_window(self.actor, wanted)
+            else:
+                set_window(self.actor, args.name, wanted)
         found = maintenance_window(args.name or "")
         if args.json:
             self.print_json({"window": found and asdict(found)})
         elif found:
-            self.print_line(str(found))
-            self.print_line(
-                _("Current or next window: %s UTC") % f"{found.opens_at:%Y-%m-%d %H:%M}"
-            )
+            for line in window_lines(found):
+                self.print_line(line)
         else:
             self.print_line(_("No window: maintenance may start at any time."))
         return ExitCode.DONE
+
+
+def _read_window(args: Namespace) -> WindowRequest | None:
+    """Return the window of the flags; refuse a flag that would be ignored."""
+    times, zones = set(args.time or ()), set(args.time_zone or ())
+    if len(times) > 1 or len(zones) > 1:
+        text = say("A window has one --time and one --time-zone for all its days.")
+        raise field_error("time" if len(times) > 1 else "time_zone", "invalid", text)
+    if not times:
+        if zones or args.days:
+            text = say("--days and --time-zone need --time, such as 22:00-04:00.")
+            raise field_error("time", "invalid", text)
+        return None
+    start, end = split_range(times.pop())
+    zone = zones.pop() if zones else "UTC"
+    return WindowRequest(start=start, end=end, days=args.days or (), time_zone=zone)

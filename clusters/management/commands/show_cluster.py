@@ -17,9 +17,10 @@ from clusters.core.health.issue import IssueCode
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import get_state_word
+from clusters.management.maintenance_lines import defragmentation_lines, window_lines
 from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
-from clusters.queries import ClusterPage, DatabaseSpace
+from clusters.queries import ClusterPage, DatabaseSpace, maintenance
 from clusters.queries.clusters.client_commands import member_list_for_terminal
 from clusters.queries.codes import format_kind, translate_code
 from clusters.queries.external.details import ExternalView
@@ -41,7 +42,9 @@ class Command(PanelCommand):
         page = queries.cluster_page(args.name, scope=self.actor.scope)
         space = queries.database_space(args.name)
         if args.json:
-            self.print_json(asdict(page) | {"space": _as_json(space)})
+            self.print_json(
+                asdict(page) | {"space": _as_json(space)} | _maintenance_json(args.name)
+            )
         else:
             for line in _lines(page, space):
                 self.print_line(line)
@@ -51,6 +54,26 @@ class Command(PanelCommand):
 def _as_json(space: DatabaseSpace) -> dict[str, Any]:
     """Serialize the usage without its chart samples, which the REST API provides."""
     return {k: v for k, v in asdict(space).items() if k not in {"day", "month"}}
+
+
+def _maintenance_json(name: str) -> dict[str, Any]:
+    window = maintenance.maintenance_window(name)
+    return {
+        "maintenance_window": window and asdict(window),
+        "auto_defragment": asdict(maintenance.auto_defragmentation(name)),
+        "next_free_space_at": maintenance.next_scheduled_run(name),
+    }
+
+
+def _maintenance_lines(name: str) -> Iterator[str]:
+    if (found := maintenance.auto_defragmentation(name)).enabled:
+        yield from defragmentation_lines(found)
+    if at := maintenance.next_scheduled_run(name):
+        title = _("Next compaction and defragmentation:")
+        yield f"{title} {at:%Y-%m-%d %H:%M} UTC"
+    if window := maintenance.maintenance_window(name):
+        times, opening = window_lines(window)
+        yield from (_("Maintenance window: %s") % times, opening)
 
 
 def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
@@ -80,6 +103,7 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     if len(page.hosts) > 1:
         yield from (loss.text for loss in page.host_losses)
     yield from _database_lines(space)
+    yield from _maintenance_lines(page.name)
     yield ""
     yield from _connection_lines(page)
     for operation in page.operations[:1]:

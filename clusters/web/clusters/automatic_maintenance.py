@@ -12,6 +12,7 @@ from clusters.actions import automatic_maintenance as maintenance
 from clusters.core.errors import SpecError
 from clusters.core.maintenance import DAYS
 from clusters.core.quantities import format_size
+from clusters.queries import cluster_row
 from clusters.queries import maintenance as queries
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -25,6 +26,8 @@ def window(request: HttpRequest, name: str = "") -> HttpResponse:
     found, data = queries.maintenance_window(name), request.POST
     context: dict[str, Any] = {
         "form": found or {"days": DAYS, "time_zone": "UTC"},
+        "uses_browser_zone": found is None and request.method != "POST",
+        "warning": found and found.warning,
         "can_remove": found is not None and found.is_default != bool(name),
         "days": list(zip(DAYS, WEEKDAYS.values(), strict=True)),
     }
@@ -48,7 +51,11 @@ def window(request: HttpRequest, name: str = "") -> HttpResponse:
 def auto_defragment(request: HttpRequest, name: str) -> HttpResponse:
     found, data = queries.auto_defragmentation(name), request.POST
     form = {"percent": found.percent, "min_size": format_size(found.min_bytes)}
-    context = {"form": form, "enabled": found.enabled}
+    context = {
+        "form": form,
+        "enabled": found.enabled,
+        "has_one_member": cluster_row(name).size == 1,
+    }
     if request.method != "POST":
         return _render(request, "defragment", name, context)
     try:

@@ -12,6 +12,7 @@ from django.utils.translation import gettext_lazy as _
 from django.views.decorators.http import require_safe
 
 from clusters import queries
+from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress, maintenance
@@ -182,8 +183,11 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
 
 
 def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    retention = str(cluster.options.get("auto_compaction_retention", ""))
     return {
+        "retention": f"{retention}h" if retention.isdigit() else retention,
         "formats": FORMATS,
+        "auto_compacts": auto_compacts(cluster.options),
         "defragmentation": maintenance.auto_defragmentation(cluster.name),
         "window": maintenance.maintenance_window(cluster.name),
         "scheduled_run": cluster.free_space_days

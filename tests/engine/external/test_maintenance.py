@@ -6,6 +6,10 @@ from dataclasses import replace
 import pytest
 
 from clusters import actions, queries
+from clusters.actions.automatic_maintenance import (
+    set_auto_defragmentation,
+    start_due_defragmentation,
+)
 from clusters.actions.external.maintenance import set_maintenance_allowed
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.plan import StepKind
@@ -97,6 +101,7 @@ def test_members_are_maintained_one_at_a_time_and_only_with_permission(
         assert_succeeded(finish(operation))
         assert sorted(defragmented(operation)) == sorted(NAMES)
         assert defragmented(operation)[-1] == chosen
+        assert leader_of(etcd) != chosen
         assert not operation.steps.filter(kind=StepKind.VERIFY_WRITES).exists()
 
         check_withdrawal(finish, monkeypatch)
@@ -170,6 +175,32 @@ def test_full_database_is_freed_only_on_request(tmp_path, finish, line):
         assert statuses(etcd)["node-1"]["header"]["revision"] == revision
         assert not etcd.etcdctl("alarm", "list").strip()
         etcd.etcdctl("put", "key", "small")
+
+
+def test_automatic_defragmentation_ends_nospace(tmp_path, finish):
+    flags = (*PATIENT, "--quota-backend-bytes=2000000")
+    with running_etcd(tmp_path, names=NAMES, flags=flags) as etcd:
+        fill(etcd)
+        revision = max(each["header"]["revision"] for each in statuses(etcd).values())
+        etcd.etcdctl("compact", "--physical", str(revision))
+        connect(etcd.settings)
+        accept = ["disk_space_unknown"]
+        set_auto_defragmentation(
+            ACTOR, "prod", enabled=True, min_size="1MB", accept=accept
+        )
+        leader = leader_of(etcd)
+
+        def start():
+            etcd.etcdctl("del", "absent")
+            full_check.observe_cluster(Cluster.objects.get())
+            return start_due_defragmentation()
+
+        operation = until(start)
+        assert_succeeded(finish(operation))
+        assert defragmented(operation)[-1] == leader != leader_of(etcd)
+        assert_succeeded(finish(start()))
+        etcd.etcdctl("put", "key", "small")
+        assert start() is None
 
 
 def test_alarm_is_disarmed_if_the_quota_is_unknown(tmp_path, finish, monkeypatch):

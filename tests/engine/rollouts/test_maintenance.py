@@ -55,7 +55,49 @@ def test_a_window_follows_its_time_zone(db, time, now, opening):
 
 
 @pytest.mark.parametrize(
-    "wrong", [{"days": ["s"]}, {"start": "24:30"}, {"end": ""}, {"time_zone": "../x"}]
+    ("typed", "saved"),
+    [
+        ({"days": ["mon- wed"]}, "Mon, Tue, Wed 01:00–02:00 UTC"),
+        ({"days": ["sat – sun", "tue"]}, "Tue, Sat, Sun 01:00–02:00 UTC"),
+        ({"days": ["sat"], "start": "24:00"}, "Sun 00:00–02:00 UTC"),
+        ({"time_zone": "gmt +08:00"}, "01:00–02:00 UTC+8"),
+        ({"time_zone": "-0330"}, "01:00–02:00 UTC-3:30"),
+        ({"time_zone": "Etc/GMT+8"}, "01:00–02:00 Etc/GMT+8 (UTC-8)"),
+    ],
+)
+def test_a_window_is_saved_as_it_was_meant(db, typed, saved):
+    wanted = WindowRequest(**{"start": "1", "end": "2"} | typed)
+    maintenance.set_default_window(ACTOR, wanted)
+    assert str(maintenance_window()) == saved
+
+
+def test_a_window_with_an_offset_opens_by_that_clock(db):
+    wanted = WindowRequest(start="9", end="10", time_zone="UTC+5:30")
+    maintenance.set_default_window(ACTOR, wanted)
+    assert f"{maintenance_window().opens_at:%H:%M}" == "03:30"
+
+
+def test_a_window_with_an_unknown_zone_is_closed(create, finish, client, ann):
+    finish(create(auto_defragment=True))
+    observe()
+    maintenance.set_window(ACTOR, "a", WindowRequest(start="0", end="0"))
+    MaintenanceWindow.objects.update(time_zone="US/Gone")
+    assert start_due_defragmentation() is None
+    assert "time zone US/Gone" in auto_defragmentation("a").held_by
+    client.force_login(ann)
+    for page in ("settings", "maintenance-window"):
+        text = client.get(f"/clusters/a/{page}/").text
+        assert ("time zone US/Gone" in text, "9999-" in text) == (True, False)
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        *({"days": [days]} for days in ("s", "mon-", ",", "mon-wed-fri")),
+        *({"time_zone": zone} for zone in ("../x", "UTC+15", "8")),
+        {"start": "24:30"},
+        {"end": ""},
+    ],
 )
 def test_a_faulty_window_is_refused(db, wrong):
     with pytest.raises(SpecError) as refusal:
@@ -89,8 +131,28 @@ def test_defragmentation_starts_when_needed_inside_the_window(
     operation = start_due_defragmentation()
     assert finish(operation).state == "succeeded"
     assert [step.kind for step in operation.steps.all()] == ["defragment"] * 3
+    assert "leadership was transferred" in str(operation.steps.last().message)
     observe()
     assert start_due_defragmentation() is None
+
+
+@pytest.mark.parametrize(
+    ("code", "note", "starts"),
+    [
+        ("no_space", "logged_in", True),
+        ("quota_near", "logged_in", True),
+        ("no_space", "partition", False),
+        ("corrupt", "no_space", False),
+    ],
+)
+def test_only_a_lack_of_space_is_no_obstacle(create, finish, code, note, starts):
+    finish(create(auto_defragment=True))
+    observe()
+    row = Observation.objects.get(cluster__name="a")
+    row.status = "degraded"
+    row.facts |= {"code": code, "notes": [{"code": note}]}
+    row.save()
+    assert bool(auto_defragmentation("a").starts_at) == starts
 
 
 @pytest.mark.parametrize(("size", "reason"), [(1, "one member"), (3, "corrupts")])

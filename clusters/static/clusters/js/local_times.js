@@ -51,6 +51,9 @@ export function showLocalTimes(root) {
 }
 
 export function enterLocalTimes() {
+  for (const input of document.querySelectorAll("[data-browser-zone]")) {
+    input.defaultValue = Intl.DateTimeFormat().resolvedOptions().timeZone ?? zoneAt(new Date());
+  }
   for (const input of document.querySelectorAll("[data-zone-input]")) {
     input.form.addEventListener("formdata", ({ formData }) => {
       const typed = new Date((formData.get("at") ?? formData.get("since")).trim().replace(" ", "T"));
