@@ -74,6 +74,18 @@ def test_every_part_follows_a_change_and_keeps_its_state(tab, cluster):
     expect(page.get_by_text("Automatic repair of demo is paused.")).to_be_visible()
 
 
+def test_a_new_window_has_the_zone_of_the_browser(tab_with, cluster):
+    path = "/clusters/demo/maintenance-window/"
+    page = tab_with(timezone_id="Asia/Tokyo").open(path)
+    page.fill("#id_start", "22")
+    page.fill("#id_end", "4")
+    page.get_by_role("button", name="Save").click()
+    expect(page.locator("#maintenance-times")).to_contain_text("22:00–04:00 Asia/Tokyo")
+
+    elsewhere = tab_with(timezone_id="Europe/Paris").open(path)
+    expect(elsewhere.locator("#id_time_zone")).to_have_value("Asia/Tokyo")
+
+
 def test_no_word_is_broken_on_a_phone(tab_with, lost):
     tab = tab_with(viewport=PHONE)
     for path in (PATH, "/clusters/a/", "/clusters/a/members/", "/clusters/a/settings/"):

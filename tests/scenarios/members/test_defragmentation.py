@@ -2,10 +2,9 @@
 
 import pytest
 
-from clusters.etcd.compat import etcdrpc
+from clusters.etcd.compat import etcdrpc, open_client
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import ports
-from tests.sequences.etcd import Connection, call
 from tests.up.panels import until
 
 pytestmark = pytest.mark.extended
@@ -20,21 +19,21 @@ def test_a_full_cluster_accepts_writes_again_under_another_leader(api):
     body = {"name": "full", "hosts": ["local"], "size": 3, "version": "3.6", **ports(3)}
     body["options"] = {"quota_backend_bytes": "16Mi"}
     api.succeeded(api.ask("POST", "/clusters/", body)[1]["operation"])
-    endpoint = f"127.0.0.1:{body['client_ports'][0]}"
     request = etcdrpc.PutRequest(key=b"large", value=bytes(500_000))
+    with open_client("127.0.0.1", body["client_ports"][0], 30) as client:
 
-    def put():
-        return call(
-            endpoint, lambda e: e.kv.Put.future(request, **e.options).code().name
-        )
+        def put():
+            return client.kvstub.Put.future(request, timeout=30).code().name
 
-    until(put, holds=lambda code: code == "RESOURCE_EXHAUSTED")
-    before = call(endpoint, Connection.status)
-    compact = etcdrpc.CompactionRequest(revision=before.header.revision, physical=True)
-    call(endpoint, lambda e: e.kv.Compact(compact, **e.options))
-    setting = {"enabled": True, "min_size": "5MB"}
-    assert api.ask("PUT", "/clusters/full/auto-defragment/", setting)[0] == 200
+        def status():
+            return client.maintenancestub.Status(etcdrpc.StatusRequest(), timeout=30)
 
-    until(put, 120, holds=lambda code: code == "OK")
+        until(put, holds=lambda code: code == "RESOURCE_EXHAUSTED")
+        before = status()
+        client.compact(before.header.revision, physical=True)
+        setting = {"enabled": True, "min_size": "5MB"}
+        assert api.ask("PUT", "/clusters/full/auto-defragment/", setting)[0] == 200
 
-    assert call(endpoint, Connection.status).leader != before.leader
+        until(put, 90, holds=lambda code: code == "OK")
+
+        assert status().leader != before.leader
