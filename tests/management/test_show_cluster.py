@@ -138,19 +138,10 @@ def test_database_size_is_shown(manage, running):
 
 
 def test_the_window_and_what_is_due_are_shown(manage, running):
-    flags = (
-        "--time",
-        "1 – 2",
-        "--days",
-        "sat",
-        "--days",
-        "sun",
-        "--time-zone",
-        "UTC+8",
-    )
+    flags = ("--time", "1 – 2", "--days", "sat- sun", "--time-zone", "UTC+8")
     saved = manage("set_maintenance_window", "a", *flags).out
     assert saved.startswith("Sat, Sun 01:00–02:00 UTC+8")
-    for wrong in (("--remove", "--days", "sat"), ("--time", "1-2", "--time", "3-4")):
+    for wrong in (("--remove", "--days", "sat"), (*flags, "--days", "mon")):
         assert manage("set_maintenance_window", "a", *wrong).code == 2
     assert manage("set_maintenance_window", "a", "--time", "").code == 2
     assert manage("set_maintenance_window", "a").out == saved

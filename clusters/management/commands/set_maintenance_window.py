@@ -1,7 +1,8 @@
 """Set a maintenance window from the command line."""
 
-from argparse import Namespace
+from argparse import Action, ArgumentParser, Namespace
 from dataclasses import asdict
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -20,6 +21,22 @@ from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.maintenance_lines import window_lines
 from clusters.queries.maintenance import maintenance_window
+
+
+class StoreAction(Action):
+    """Stores a flag's value as argparse does, but lets no second value replace it."""
+
+    def __call__(
+        self,
+        parser: ArgumentParser,
+        namespace: Namespace,
+        values: Any,
+        option_string: str | None = None,
+    ) -> None:
+        if vars(namespace).setdefault(f"first_{self.dest}", values) != values:
+            text = _("Give %s only once. For several days, write --days sat,sun.")
+            parser.error(text % option_string)
+        setattr(namespace, self.dest, values)
 
 
 class Command(PanelCommand):
@@ -46,19 +63,21 @@ class Command(PanelCommand):
         what = parser.add_mutually_exclusive_group()
         what.add_argument(
             "--time",
-            action="append",
+            action=StoreAction,
             metavar="START-END",
             help=_("such as 22:00-04:00; without it, the window is shown"),
         )
         what.add_argument("--remove", action="store_true", help=_("remove the window"))
         parser.add_argument(
             "--days",
-            action="append",
+            action=StoreAction,
+            default="",
             help=_("such as sat,sun or mon-fri (default: every day)"),
         )
         parser.add_argument(
             "--time-zone",
-            action="append",
+            action=StoreAction,
+            default="UTC",
             metavar="ZONE",
             help=_("such as Europe/Berlin or UTC+8 (default: UTC)"),
         )
@@ -83,15 +102,12 @@ class Command(PanelCommand):
 
 def _read_window(args: Namespace) -> WindowRequest | None:
     """Return the window of the flags; refuse a flag that would be ignored."""
-    times, zones = set(args.time or ()), set(args.time_zone or ())
-    if len(times) > 1 or len(zones) > 1:
-        text = say("A window has one --time and one --time-zone for all its days.")
-        raise field_error("time" if len(times) > 1 else "time_zone", "invalid", text)
-    if not times:
-        if zones or args.days:
+    if args.time is None:
+        if args.days or args.time_zone != "UTC":
             text = say("--days and --time-zone need --time, such as 22:00-04:00.")
             raise field_error("time", "invalid", text)
         return None
-    start, end = split_range(times.pop())
-    zone = zones.pop() if zones else "UTC"
-    return WindowRequest(start=start, end=end, days=args.days or (), time_zone=zone)
+    start, end = split_range(args.time)
+    return WindowRequest(
+        start=start, end=end, days=[args.days], time_zone=args.time_zone
+    )
