@@ -3,6 +3,7 @@
 import subprocess
 
 import pytest
+from django.core.management import CommandError
 
 from clusters.core.text import say
 from clusters.management.tables import display_width, format_table, truncate
@@ -141,8 +142,9 @@ def test_the_window_and_what_is_due_are_shown(manage, running):
     flags = ("--time", "1 – 2", "--days", "sat- sun", "--time-zone", "UTC+8")
     saved = manage("set_maintenance_window", "a", *flags).out
     assert saved.startswith("Sat, Sun 01:00–02:00 UTC+8")
-    for wrong in (("--remove", "--days", "sat"), (*flags, "--days", "mon")):
-        assert manage("set_maintenance_window", "a", *wrong).code == 2
+    with pytest.raises(CommandError, match="--days only once"):
+        manage("set_maintenance_window", "a", *flags, "--days", "mon")
+    assert manage("set_maintenance_window", "a", "--remove", "--days", "sat").code == 2
     assert manage("set_maintenance_window", "a", "--time", "").code == 2
     assert manage("set_maintenance_window", "a").out == saved
     manage("set_auto_defragment", "a", "on")
