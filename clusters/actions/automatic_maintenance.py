@@ -94,10 +94,12 @@ def set_auto_defragmentation(
     rule.percent = rule.percent if percent is None else parse_percent(percent)
     rule.min_bytes = parse_min_size(min_size) if min_size else rule.min_bytes
     if not rule.accepts_unknown_disk and (
-        warnings := maintenance.disk_warnings(cluster)
+        warnings := maintenance.disk_warnings(
+            cluster.to_spec(), is_advisory=rows.exists()
+        )
     ):
         require_accepted(actor, warnings, accept)
-        rule.accepts_unknown_disk = True
+        rule.accepts_unknown_disk = rule.DISK_UNKNOWN in accept
     with transaction.atomic():
         rule.save()
         new = {"enabled": True, "percent": rule.percent, "min_bytes": rule.min_bytes}

@@ -11,7 +11,12 @@ from django.db import models
 from django.db.models import Q
 from django.utils import timezone
 
-from clusters.core.maintenance import DAYS, parse_offset
+from clusters.core.maintenance import (
+    DAYS,
+    DEFAULT_MIN_BYTES,
+    DEFAULT_PERCENT,
+    parse_offset,
+)
 from clusters.models.cluster import Cluster
 
 # When a window opens whose time zone is unknown. It can be shown in every zone.
@@ -92,7 +97,7 @@ class AutoDefragmentation(models.Model):
     A cluster without a row is not defragmented automatically.
     """
 
-    DEFAULT_PERCENT, DEFAULT_MIN_BYTES = 45, 100 * 1024**2
+    DEFAULT_PERCENT, DEFAULT_MIN_BYTES = DEFAULT_PERCENT, DEFAULT_MIN_BYTES
     DISK_UNKNOWN = "disk_space_unknown"
 
     cluster = models.OneToOneField(

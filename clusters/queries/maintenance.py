@@ -14,6 +14,7 @@ from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.maintenance import DAYS, describe_zone
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow
 from clusters.models.maintenance import NEVER
@@ -157,10 +158,10 @@ def get_sizes(cluster: Cluster) -> tuple[int, int]:
     return space.get("size") or 0, space.get("in_use") or 0
 
 
-def find_free_disk_space(cluster: Cluster) -> int | None:
+def find_free_disk_space(spec: ClusterSpec) -> int | None:
     """Return the fewest free bytes on the cluster's hosts; None if one is unknown."""
     candidates = host_candidates()
-    facts = [candidates[host].facts for host in cluster.to_spec().hosts]
+    facts = [candidates[host].facts for host in spec.hosts]
     free = [each.disk_free for each in facts if each and each.disk_free is not None]
     return min(free) if free and len(free) == len(facts) else None
 
@@ -180,7 +181,7 @@ def _find_obstacles(cluster: Cluster, rule: AutoDefragmentation) -> Iterator[Tex
         row.condition != MemberStatus.STARTED for row in rows
     ):
         yield say("The cluster must be healthy, and the panel must reach every member.")
-    free = find_free_disk_space(cluster)
+    free = find_free_disk_space(spec)
     if free is None and not rule.accepts_unknown_disk:
         yield say("The free disk space is unknown. Turn it on again, and accept that.")
     if free is not None and free < get_sizes(cluster)[1] * DISK_FACTOR:
@@ -224,13 +225,24 @@ def _in_window(cluster: Cluster, due_at: datetime) -> datetime:
     return max(due_at, window.find_next(due_at)[0]) if window else due_at
 
 
-def disk_warnings(cluster: Cluster) -> tuple[Problem, ...]:
-    """Return the warning that turning automatic defragmentation on must accept."""
-    if find_free_disk_space(cluster) is not None:
+def disk_warnings(spec: ClusterSpec, *, is_advisory: bool) -> tuple[Problem, ...]:
+    """Return the warning without whose acceptance automatic defragmentation waits.
+
+    It is advisory unless the request turns it on for an existing cluster.
+    """
+    if find_free_disk_space(spec) is not None:
         return ()
     text = say(
         "The panel cannot see the free disk space of these members. Defragmenting "
         "writes a copy of the database, and a full disk stops the member."
     )
     code = AutoDefragmentation.DISK_UNKNOWN
-    return (Problem(field="accept", code=code, text=text, can_accept=True),)
+    return (
+        Problem(
+            field="accept",
+            code=code,
+            text=text,
+            can_accept=True,
+            is_advisory=is_advisory,
+        ),
+    )

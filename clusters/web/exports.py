@@ -6,7 +6,7 @@ from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.actions.tls.key_export import export_keys
-from clusters.queries.exports import FORMATS, export_cluster
+from clusters.queries.exports import DEFINITION, FORMATS, export_cluster
 from clusters.web.responses import get_actor, handle_panel_errors
 
 
@@ -17,7 +17,7 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
     context = {
         "cluster": queries.cluster_row(name),
         "export": export_cluster(name, form),
-        "formats": FORMATS,
+        "formats": (*FORMATS, DEFINITION),
     }
     return render(request, "exports/detail.html", context)
 

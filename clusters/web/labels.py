@@ -297,10 +297,15 @@ EXPORT_TITLES: Mapping[str, LazyText] = {
     "commands": _("Commands"),
     "systemd": _("systemd units"),
     "zone": _("DNS zone"),
+    "definition": _("Definition"),
 }
 
+_FOR_APPLY = _(
+    "For etcdpanel apply: it creates the cluster, or changes it back to these settings."
+)
 # The description of each export format: for containers, and for processes.
 EXPORT_SENTENCES: Mapping[str, tuple[LazyText, LazyText]] = {
+    "definition": (_FOR_APPLY, _FOR_APPLY),
     "compose": (
         _("Runs with docker compose up: the same members on the same volumes."),
         _(

@@ -125,6 +125,8 @@ def _plan_create(
     plan.problems += warnings
     found = preview_cluster(create.to_request([each.code for each in warnings]))
     plan.differences = _describe_new(found.spec, wanted)
+    if wanted.get("auto_defragment"):
+        plan.problems += disk_warnings(found.spec, is_advisory=True)
     if not auto_compacts(found.spec.options):
         text = say(
             "Auto-compaction is off: old revisions fill the database unless a client "
@@ -214,8 +216,9 @@ class _Planner:
         if differing & {"auto_defragment", THRESHOLDS}:
             is_on = wanted.get("auto_defragment", True)
             plan.changes.append(AutoDefragment(is_on, **wanted.get(THRESHOLDS, {})))
-            if is_on and not current["auto_defragment"]:
-                plan.problems += disk_warnings(self._stored.cluster)
+            rule = getattr(self._stored.cluster, "auto_defragmentation", None)
+            if is_on and not (rule and rule.accepts_unknown_disk):
+                plan.problems += disk_warnings(self._spec, is_advisory=bool(rule))
         if WINDOW in differing:
             plan.changes.append(Window(wanted[WINDOW]))
 

@@ -18,13 +18,14 @@ from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress, maintenance
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands, panel_commands
-from clusters.queries.exports import FORMATS
+from clusters.queries.exports import DEFINITION, FORMATS
 from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.health.links import broken_links
 from clusters.queries.health.transitions import recent_transitions
 from clusters.queries.key_access import key_writes_view
 from clusters.queries.members.tls_status import tls_status
+from clusters.queries.rollouts.views import find_waiting
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.alerts import cluster_cards
 from clusters.web.backups import recorded_changes, snapshots
@@ -95,6 +96,7 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "tab": tab,
         "tabs": [each for each in TABS if each.is_offered(request, cluster)],
         "active_operation": _active_operation(cluster),
+        "waiting_rollout": find_waiting([name]).get(name),
         "commands": commands,
         "panel_commands": panel_commands(cluster, commands),
         **tab.context(request, cluster),
@@ -186,7 +188,7 @@ def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
     retention = str(cluster.options.get("auto_compaction_retention", ""))
     return {
         "retention": f"{retention}h" if retention.isdigit() else retention,
-        "formats": FORMATS,
+        "formats": (*FORMATS, DEFINITION),
         "auto_compacts": auto_compacts(cluster.options),
         "defragmentation": maintenance.auto_defragmentation(cluster.name),
         "window": maintenance.maintenance_window(cluster.name),

@@ -8,6 +8,7 @@ from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.template.defaultfilters import filesizeformat
+from django.utils.http import MAX_URL_REDIRECT_LENGTH
 from django.utils.translation import gettext, gettext_lazy
 from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
 from django.views.decorators.http import require_http_methods
@@ -143,7 +144,8 @@ def _save(
         messages.success(request, gettext("The key has this value already."))
     else:
         messages.success(request, gettext("The key is saved."))
-    return redirect(key_url(name, form.key))
+    url = key_url(name, form.key)
+    return redirect(url if len(url) <= MAX_URL_REDIRECT_LENGTH else prefix_url(name))
 
 
 def _parse_ttl(text: str) -> int:
