@@ -78,8 +78,7 @@ class SnapshotFolder:
         change the revision, and so the key.
         """
         data = self.data(manifest.key)
-        data_part = _part_path(data)
-        manifest_part = _part_path(self._path(manifest.key, _MANIFEST_SUFFIX))
+        parts = [data_part := _part_path(data)]
         with translate_os_errors(data.parent):
             data.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             try:
@@ -91,13 +90,16 @@ class SnapshotFolder:
                     mark := read_compaction_mark(data_part)
                 ) > manifest.compact_revision:
                     manifest = replace(manifest, compaction_mark=mark)
+                # Under its final key, `clean_up` finds it after a crash.
+                path = self._path(manifest.key, _MANIFEST_SUFFIX)
+                parts.append(manifest_part := _part_path(path))
                 _write_manifest(manifest_part, manifest)
                 guard()
                 data_part.rename(self.data(manifest.key))
-                manifest_part.rename(self._path(manifest.key, _MANIFEST_SUFFIX))
+                manifest_part.rename(path)
             finally:
-                data_part.unlink(missing_ok=True)
-                manifest_part.unlink(missing_ok=True)
+                for part in parts:
+                    part.unlink(missing_ok=True)
             sync_folder(data.parent)
         return manifest
 

@@ -28,7 +28,8 @@ from clusters.queries.texts import translate
 COOLDOWN = timedelta(hours=6)
 _DEFRAGMENTING = (OperationKind.DEFRAGMENT, OperationKind.FREE_SPACE)
 # An alarm that is seen later than this after a defragmentation may be a new one.
-_CLEAR_ALARM_WITHIN = timedelta(minutes=10)
+# A state that began this soon after a defragmentation shows the alarm from before it.
+_SAME_ALARM_WITHIN = timedelta(minutes=10)
 # The issues that defragmentation cures, and those that leave a cluster healthy.
 _NO_OBSTACLES = SPACE_CODES | {
     IssueCode.AUTH_ON,
@@ -139,17 +140,16 @@ def next_scheduled_run(name: str) -> datetime | None:
 
 
 def has_leftover_alarm(cluster: Cluster) -> bool:
-    """Return whether NOSPACE has outlasted an automatic defragmentation just now."""
+    """Return whether NOSPACE has outlasted an automatic defragmentation."""
     if observed_facts(cluster).get("code") != IssueCode.NO_SPACE or cluster.hands_off:
         return False
     kinds = (*_DEFRAGMENTING, OperationKind.CLEAR_ALARMS)
     last = cluster.operations.filter(kind__in=kinds).first()
-    return (
-        last is not None
-        and (last.kind, last.via) == (OperationKind.DEFRAGMENT, Via.PANEL)
-        and last.state == OperationState.SUCCEEDED
-        and timezone.now() - (last.finished_at or last.created_at) < _CLEAR_ALARM_WITHIN
-    )
+    if last is None or last.finished_at is None:
+        return False
+    is_old_alarm = cluster.observation.since <= last.finished_at + _SAME_ALARM_WITHIN
+    automatic = (OperationKind.DEFRAGMENT, Via.PANEL, OperationState.SUCCEEDED)
+    return is_old_alarm and (last.kind, last.via, last.state) == automatic
 
 
 def get_sizes(cluster: Cluster) -> tuple[int, int]:

@@ -33,6 +33,19 @@ def file_warnings(
             new=_quote_key(after),
         )
         yield warning("separator_differs", text)
+    following = before.removeprefix(old)[:1]
+    is_sibling = old and not had_separator and following not in (b"", *_SEPARATORS)
+    if (
+        old != new
+        and is_sibling
+        and any(keys.has_old_prefix(old + x) for x in _SEPARATORS)
+    ):
+        text = say(
+            "The prefix also selects keys outside its folder: {old} becomes {new}.",
+            old=_quote_key(before),
+            new=_quote_key(after),
+        )
+        yield warning("separator_differs", text)
     limit = cluster.options.get("max_request_bytes") or _DEFAULT_REQUEST_BYTES
     count, first = keys.find_larger(limit - _REQUEST_OVERHEAD)
     if count:

@@ -59,7 +59,8 @@ class ImportOptions:
         """Return the equivalent options of a restore of keys."""
         return KeySelection(
             changed=not self.keep_existing,
-            without_lease=self.include_leased,
+            # A renamed lock whose lease has ended must not return as a permanent key.
+            without_lease=self.include_leased and not self.rename,
         )
 
 

@@ -1,6 +1,7 @@
 """The formats of an export, written piece by piece from etcd's `KeyValue`s."""
 
 import json
+import re
 from base64 import b64encode
 from binascii import b2a_base64
 from collections.abc import Callable, Sequence
@@ -85,6 +86,13 @@ def _join_yaml(kvs: Sequence[Any]) -> str:
     return str(yaml.dump(_to_map(kvs), Dumper=_get_dumper(), **options))
 
 
+# What an import would doubt without quotes
+_AMBIGUOUS = re.compile(
+    rf"{SPLIT_LINE.pattern}|[,;=]|^(?:/[/*] |[“\N{{LEFT SINGLE QUOTATION MARK}}])"
+    r"|^(?i:none|error|warn|warning|fatal|panic)$|(?:denied|directory|found)$"
+)
+
+
 @cache
 def _get_dumper() -> Any:
     import yaml
@@ -98,7 +106,7 @@ def _represent_text(dumper: Any, text: str) -> Any:
     """Only double quotes keep every character, and a blank line at the end of a block
     would end the document.
     """
-    style = "|" if "\n" in text else "'" if SPLIT_LINE.search(text) else None
+    style = "|" if "\n" in text else "'" if _AMBIGUOUS.search(text) else None
     if not text.replace("\n", "").isprintable() or f"\n{text}".endswith("\n\n"):
         style = '"'
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, style=style)

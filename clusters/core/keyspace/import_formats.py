@@ -31,12 +31,16 @@ _HEAD_BYTES = 65536
 _HEX_LINE = re.compile(r"(?:[0-9A-Fa-f]{2})+[ \t]*[\r\n]")
 _JSON = re.compile(r'\s*(/[/*] |\{\s*(["}]|/[/*] )|\[\s*[{\]"])')
 _SEPARATOR = re.compile(r"[/:.]")
-# What remains of "C:\new" if its backslash is read as an escape
-_WINDOWS_PATH = re.compile(r"[A-Z]:[\a\b\t\n\v\f\r\x1b]\w")
+# What remains of "C:\new" or "\\host\new" if its backslash is read as an escape
+_WINDOWS_PATH = re.compile(r"(?:[A-Za-z]:|\\[\w.-]+)[\a\b\t\n\v\f\r\x1b]\w")
 # Longer text is unlikely to be valid Base64 by chance.
 _MAX_WORD_LENGTH = 64
 _VALUE_FIELDS = frozenset({"value", "value_base64"})
 _INT64 = range(-(2**63), 2**63)
+_EXPORT_AS_TEXT = say(
+    "This object is stored as JSON text, although the panel's exports mean a binary "
+    "value or a lease by it. Import those without nested_json."
+)
 _NESTED = say(
     "A value must be text. Put a nested structure in quotes, or store it as JSON text "
     "(nested_json)."
@@ -74,6 +78,15 @@ class FileKey(NamedTuple):
     mod_revision: int = 0
 
 
+class _Response(NamedTuple):
+    """One output of etcdctl, which lists some of the `total` keys that it counts."""
+
+    line: int = 0
+    listed: int = 0
+    total: int = 0
+    revision: str = ""
+
+
 class KeyFile:
     """Iterates over a file's keys and closes it. A fault raises SpecError.
 
@@ -95,8 +108,10 @@ class KeyFile:
         self._has_folders = self._has_list = False
         # Of etcdctl's fields `key` and `value`: whether any is evidently Base64
         self._is_encoded: dict[str, bool] = {}
-        # The line of the latest response, and its numbers of listed and of all keys
-        self._page = (0, 0, 0)
+        self._latest: _Response | None = None
+        # The lines of responses that have keys but no value, and the number of values
+        self._without_values: list[int] = []
+        self._values = 0
 
     @property
     def cluster_id(self) -> str:
@@ -158,11 +173,14 @@ class KeyFile:
         members = JsonMembers(self._file)
         while following := members.peek():
             is_response = self.format == FileFormat.ETCDCTL and following in "{["
-            if self._page[0] and not is_response:
+            if self._latest and not is_response:
                 why = say("There is text after the end of the JSON.")
                 raise file_error(members.line, why)
             yield from self._read_members(members, is_list=following == "[")
         self._check_count()
+        if self._values and self._without_values:
+            why = say("Every value of this dump is empty, as after --keys-only.")
+            self.doubts.add(self._without_values[0], why)
         if not all(self._is_encoded.values()):
             why = say(
                 "Decoded from Base64, all keys or all values are binary. The file may "
@@ -176,12 +194,13 @@ class KeyFile:
         """Read one map, or one response of etcdctl."""
         # In etcdctl's format these describe the response, and in a map they are keys.
         ambiguous: dict[str, FileKey] = {}
-        line, map_line, listed = 1, 0, 0
+        line, map_line, listed, revision = 1, 0, 0, ""
         for line, name, value in members:
             with _translating_faults(partial(getattr, members, "line", line)):
                 if name == "header" and isinstance(value, dict) and "revision" in value:
                     given = value.get("cluster_id", value.get("clusterId"))
                     self._cluster_ids.add(_to_integer(given))
+                    revision = value["revision"]
                     self.format = FileFormat.ETCDCTL
                 elif name == "kvs" and isinstance(value, Iterator):
                     listed += yield from self._read_entries(
@@ -195,39 +214,49 @@ class KeyFile:
                     yield self._from_map(members, line, name, value)
         if self.format != FileFormat.ETCDCTL:
             other_files.check_names(self._names, has_list=self._has_list)
-            self._page = (line, 0, 0)
+            self._latest = _Response()
             yield from ambiguous.values()
         elif map_line:
             raise file_error(map_line, say("etcdctl's format has no such field."))
         else:
             self._names.clear()
-            self._end_response(line, listed, {n: k.value for n, k in ambiguous.items()})
+            self._end_response(
+                _Response(line, listed, revision=revision),
+                {n: k.value for n, k in ambiguous.items()},
+            )
 
     def _read_entries(
         self, members: Any, entries: Iterator[Any], *, is_list: bool
     ) -> Generator[FileKey, None, int]:
         """Yield the keys of the list `kvs`, and return their number."""
-        count = 0
+        count, before = 0, self._values
         for entry in entries:
             # Without a response around it, only a revision shows that it is in Base64.
             if is_list and not (isinstance(entry, dict) and "mod_revision" in entry):
                 raise other_files.list_error(entry)
             count += 1
-            yield self._from_etcdctl(members, entry)
+            found = self._from_etcdctl(members, entry)
+            self._values += bool(found.value)
+            yield found
+        if count and self._values == before:
+            self._without_values.append(members.line)
         return count
 
-    def _end_response(self, line: int, listed: int, given: dict[str, bytes]) -> None:
+    def _end_response(self, response: _Response, given: dict[str, bytes]) -> None:
+        line, listed, _, revision = response
         with _translating_faults(partial(int, line)):
             total = _to_integer(given.get("count", b"%d" % listed).decode())
-        if total != self._page[2] - self._page[1]:  # not the next page of the same dump
+        last = self._latest or _Response()
+        is_next_page = (total, revision) == (last.total - last.listed, last.revision)
+        if not is_next_page:
             self._check_count()
         if given.get("more") == b"true" and total == listed:
             why = say("The dump says that more keys follow.")
             self.doubts.add(line, why, INCOMPLETE)
-        self._page = (line, listed, total)
+        self._latest = response._replace(total=total)
 
     def _check_count(self) -> None:
-        line, listed, total = self._page
+        line, listed, total, _ = self._latest or _Response()
         if listed != total:
             why = say(
                 "The dump has {listed} of the {total} keys that it counts, as after "
@@ -272,10 +301,13 @@ class KeyFile:
         key, lease = self._read_key(line, name), None
         if isinstance(value, dict | list):
             self._has_list |= isinstance(value, list)
-            if self._options.nested_json and self.format == FileFormat.JSON:
-                return FileKey(key, members.source.encode())
             names = value.keys() - {"lease"} if isinstance(value, dict) else set()
-            if len(names) != 1 or not names <= _VALUE_FIELDS:
+            is_export = len(names) == 1 and names <= _VALUE_FIELDS
+            if self._options.nested_json and self.format == FileFormat.JSON:
+                if is_export:
+                    self.doubts.add(line, _EXPORT_AS_TEXT)
+                return FileKey(key, members.source.encode())
+            if not is_export:
                 other_files.check_names(self._names, has_list=self._has_list)
                 is_json = self.format == FileFormat.JSON
                 raise file_error(line, _NESTED if is_json else NOT_TEXT)

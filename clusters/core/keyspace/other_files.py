@@ -16,9 +16,13 @@ ENTRY_FIELDS = frozenset(
 SPLIT_LINE = re.compile(r"""[,;=\t ]["'{\[]""")
 PLAIN_TEXT = say("CSV, a script, or etcdctl's output without -w json")
 _FAILURE = say("the error message of a failed command")
+_SHELL_ERRORS = (
+    "Permission denied|No such file or directory|command not found|etcdctl:? not found"
+)
 _STARTS = (
     (re.compile(r"\Z"), say("an empty file")),
     (re.compile(r'\{"level":"\w+","ts":'), _FAILURE),
+    (re.compile(rf"\S+: .*\b(?:{_SHELL_ERRORS})\s*\Z"), _FAILURE),
     (re.compile(r'"ClusterID" : '), say("the output of etcdctl -w fields")),
     (re.compile(r"/(?![/*] )(?:[^:\n]|:\S)*$", re.MULTILINE), PLAIN_TEXT),
 )
@@ -47,7 +51,9 @@ def check_start(head: str) -> None:
 def check_names(names: set[str], *, has_list: bool) -> None:
     """Refuse a map whose names are all those of a known shape."""
     for required, optional, kind in _SHAPES:
-        if required <= names <= required | optional and has_list >= ("list" in names):
+        if required <= names <= required | optional and (
+            has_list or "list" not in names
+        ):
             raise other_file_error(kind)
 
 

@@ -20,7 +20,8 @@ _BINARY = "tag:yaml.org,2002:binary"
 _TAGS = frozenset({None, _BINARY, "tag:yaml.org,2002:str", "tag:yaml.org,2002:map"})
 _NULLS = frozenset({"~", "null", "Null", "NULL", "None"})
 _COMMENT = re.compile(r"[ \t]*#(\S?)|\n[ \t]+#")
-_DELIMITER = re.compile(r"[,;\t]")
+_DELIMITER = re.compile(r"[,;=\t]")
+_MESSAGES = frozenset({"error", "warning", "warn", "fatal", "panic"})
 _NO_MAPPING = say(
     "This is not a file of keys. Use an export of the panel, of etcd-workbench or of "
     "etcdctl get -w json, or a JSON or YAML map from keys to values."
@@ -99,8 +100,7 @@ class YamlMembers:
             if isinstance(value, yaml.ScalarEvent) and value.tag == _BINARY:
                 yield line, name.value, {"value_base64": value.value}
             elif isinstance(value, yaml.ScalarEvent):
-                if not value.style:
-                    self._check_unquoted(line, name, value)
+                self._check_scalar(line, name, value)
                 yield line, name.value, value.value
             elif isinstance(value, yaml.MappingStartEvent) and not is_nested:
                 yield line, name.value, self._read_fields()
@@ -124,18 +124,28 @@ class YamlMembers:
                 raise file_error(_line_of(node), _SYNTAX)
             self._doubts.add(_line_of(node), _SYNTAX)
 
+    def _check_scalar(self, line: int, name: Any, value: Any) -> None:
+        if not value.style:
+            self._check_unquoted(line, name, value)
+        is_block = value.style in {"|", ">"}
+        if not is_block and value.end_mark.line > value.start_mark.line:
+            why = say("The lines of this value are joined with spaces.")
+            self._doubts.add(line, why)
+
     def _check_unquoted(self, line: int, name: Any, value: Any) -> None:
         text, key = value.value, "" if name.style else name.value
         is_open = key.count('"') % 2 or key.count("{") > key.count("}")
         if is_open and SPLIT_LINE.search(key) and text.endswith((*"\"'}]",)):
             raise other_file_error(PLAIN_TEXT)
-        if _DELIMITER.search(key) or key == "Error":
+        if _DELIMITER.search(key) or key.lower() in _MESSAGES:
             why = say("This may be a line of CSV or an error message, and not a key.")
             self._doubts.add(line, why)
         if comment := _COMMENT.match(*self._source.seek_mark(value.end_mark)):
             if comment[1] and not text:
                 raise file_error(line, _HAS_COMMENT)
             self._doubts.add(line, _HAS_COMMENT)
+        if not text:
+            self._doubts.add(line, say("A blank is written as an empty value."))
         if text in _NULLS:
             why = say("An unquoted null, ~ or None is written as that text.")
             self._doubts.add(line, why)
@@ -143,9 +153,6 @@ class YamlMembers:
             self._doubts.add(
                 line, say("Curly quotes are written as part of the value.")
             )
-        if value.end_mark.line > value.start_mark.line:
-            why = say("The lines of this value are joined with spaces.")
-            self._doubts.add(line, why)
 
 
 def _line_of(event: Any) -> int:

@@ -217,7 +217,7 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
     ):
         # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")
-        # Only now has the member chosen the data, which must not be newer than this.
+        # The stream has fixed the data, so no write in it is later than this time.
         initial = replace(initial, taken_at=_format_now())
         hashes_future = executor.submit(
             fetch_hashes, job.etcd, reachable, initial.revision

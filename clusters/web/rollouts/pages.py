@@ -131,11 +131,15 @@ def _plan_or_start(
     try:
         if run is not None:
             context |= _describe_plan(run((), is_dry_run=True), choices)
-            if request.method == "POST" and sent.get("intent") != "plan":
-                context["is_stale"] = sent.get("shown") not in (None, context["shown"])
-                if not context["is_stale"]:
-                    pk = run(sent.getlist("accept"), is_dry_run=False).rollout
-                    return redirect("rollout", pk) if pk else redirect("rollouts")
+        if (
+            run is not None
+            and request.method == "POST"
+            and sent.get("intent") != "plan"
+        ):
+            context["is_stale"] = sent.get("shown") not in (None, context["shown"])
+            if not context["is_stale"]:
+                pk = run(sent.getlist("accept"), is_dry_run=False).rollout
+                return redirect("rollout", pk) if pk else redirect("rollouts")
     except SpecError as error:
         # The plan already lists the problems of a refused start.
         if "plan" not in context:

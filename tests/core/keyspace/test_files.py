@@ -175,12 +175,29 @@ def read_doubts(content):
         ("/a,Note: x\n", "CSV"),
         ("/a: 1\nError: context deadline exceeded\n", "error message"),
         ("00ff\n61\n", "every key is binary"),
+        ("Warning: Permanently added host\n/a: 1\n", "error message"),
+        ("/a=foo: bar\n", "CSV"),
+        ('/a: "x\n  y"\n', "joined"),
+        ("/a:\n/b: 1\n", "A blank"),
+        ('{"/a": "c:\\temp"}', "backslash in this path"),
+        (dump("YQ==") + dump("Yg==").replace('"value": "YQ==", ', ""), "--keys-only"),
+        (
+            dump("YQ==", more=True, count=2) + dump("Yg==", count=1).replace("9", "10"),
+            "1 of the 2 keys",
+        ),
     ],
 )
 def test_a_doubt_is_named_and_advisory(content, message):
     (problem,) = read_doubts(content)
     assert message in str(problem.text)
     assert problem.is_advisory
+
+
+def test_a_shell_s_error_is_refused_but_an_export_of_such_values_has_no_doubt():
+    with pytest.raises(SpecError, match="failed command"):
+        read("./dump.sh: Permission denied\n")
+    for value in ("Permission denied", "None", "“x”", "a\nb\n\n"):
+        assert read_doubts(export("yaml", {b"/* a=": value.encode()})) == []
 
 
 def test_decimal_lines_are_not_taken_for_binary_keys_without_acceptance():

@@ -296,6 +296,18 @@ def test_a_rename_says_what_remains_and_the_page_keeps_leases(keys, client, ann)
     assert "include_leased" not in client.post(url, {"new_prefix": new}).url
 
 
+def test_a_rename_does_not_revive_a_lock_and_names_keys_outside_its_folder(keys):
+    lease = keys.client.lease(900)
+    keys.put({"app/a": b"1", "apple": b"1"})
+    keys.put({"app/lock": b"1"}, lease.id)
+    options = {"prefix": f"{keys.prefix}app", "new_prefix": f"{keys.prefix}shop"}
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", options["prefix"])
+    assert "shople" in warnings(file_id, **options)["separator_differs"]
+    lease.revoke()
+    run(keys, file_id, rename=True, include_leased=True, **options)
+    assert set(keys.values()) == {"shop/a", "shople"}
+
+
 def test_a_rename_that_makes_secrets_unreadable_warns_and_can_be_reversed(keys):
     old, new = f"/registry{keys.prefix}", keys.prefix
     keys.client.put(f"{old}secret", b"k8s:enc:kms:v2:name:\xff")
