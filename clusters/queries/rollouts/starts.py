@@ -37,7 +37,7 @@ def describe_start(
         closed = say("{turn}, although its maintenance window is closed", turn=turn)
         return closed if opens_at > now else turn
     if opens_at <= now:
-        unlimited = say("{turn}, since it has no maintenance window", turn=turn)
+        unlimited = say("{turn} (no maintenance window)", turn=turn)
         return (
             say("{turn}, while its window is open", turn=turn) if window else unlimited
         )

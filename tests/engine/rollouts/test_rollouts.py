@@ -465,7 +465,7 @@ def test_a_file_sets_its_window_at_once_and_restarts_only_inside_it(fleet, run):
     ignoring = requests.preview_apply(ACTOR, content).clusters[1].starts
     assert ignoring == "after b, although its maintenance window is closed"
     plan = requests.apply_file(ACTOR, content, in_window=True)
-    assert plan.clusters[0].starts == "at once, since it has no maintenance window"
+    assert plan.clusters[0].starts == "at once (no maintenance window)"
     assert f"{window['start']:02}:00 UTC" in plan.clusters[1].starts
     assert "maintenance window of a opens" in run(plan).message
     assert [bool(cluster.options) for cluster in Cluster.objects.all()] == [False, True]
