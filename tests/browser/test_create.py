@@ -225,10 +225,10 @@ def test_enter_submits_the_latest_input(page):
 
 
 def test_changed_plan_is_reported_and_input_is_kept(page, ann):
-    page.fill("#id_name", "orders")
     open_settings(page)
     page.fill("#id_cluster_token", "keep-me")
-    expect(plan(page)).to_contain_text("keep-me")
+    page.fill("#id_name", "orders")
+    expect(plan(page)).to_contain_text("orders-net")
     builders.cluster_row("neighbour", first_port=23_791)
     create(page, "orders")
     alert = page.locator("#refused")

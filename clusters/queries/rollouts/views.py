@@ -9,7 +9,7 @@ from typing import Any
 
 from django.db.models import QuerySet
 
-from clusters.core.errors import NotFoundError, Problem, field_error
+from clusters.core.errors import NotFoundError, Problem
 from clusters.core.reconfiguration.upgrades import is_behind
 from clusters.core.text import NOTHING, say
 from clusters.models import Cluster, Operation, Rollout, RolloutTurn
@@ -180,25 +180,9 @@ def find_waiting(names: Collection[str]) -> dict[str, uuid.UUID]:
     return {name: pk for name, pk, done, changes in rows if done < len(changes)}
 
 
-def resolve_rollout_id(text: str, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
-    """Return the ID of the only rollout that begins with this text."""
-    ids = _visible(scope).values_list("pk", flat=True)
-    start = text.lower().replace("-", "")
-    found = [pk for pk in ids if start and pk.hex.startswith(start)]
-    if len(found) > 1:
-        raise field_error("rollout", "invalid", say("Several IDs begin like this."))
-    if not found:
-        raise _not_found_error()
-    return found[0]
-
-
-def _not_found_error() -> NotFoundError:
-    return NotFoundError(say("There is no such rollout."), code="no_such_rollout")
-
-
 def find_rollout(rollout_id: uuid.UUID, scope: ClusterScope = ALL_CLUSTERS) -> Rollout:
     if (row := _visible(scope).filter(pk=rollout_id).first()) is None:
-        raise _not_found_error()
+        raise NotFoundError(say("There is no such rollout."), code="no_such_rollout")
     return row
 
 

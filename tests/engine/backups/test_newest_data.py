@@ -9,12 +9,13 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.actions.backups.restore_past import restore_past_as_new
 from clusters.core.clock import SUSPENSION_SECONDS
-from clusters.core.rollouts.differences import describe_spec, find_differences
+from clusters.core.rollouts.differences import find_differences
 from clusters.engine.health import automation, full_check
 from clusters.models import Cluster, Installation, Operation
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.past_checks import Moment
+from clusters.queries.rollouts.definitions import load_definitions
 from tests.engine.backups import test_restore as restores
 from tests.engine.backups.test_restore import get_revision, lose_members, write_keys
 from tests.engine.conftest import ACTOR
@@ -97,7 +98,7 @@ def test_a_restore_invalidates_no_exported_file_and_a_clock_jump_keeps_its_volum
     cluster = Cluster.objects.get()
     full_check.observe_cluster(cluster)
     spec = cluster.to_spec()
-    current = describe_spec(spec) | {"auto_defragment": False, "snapshots": {}}
+    current = load_definitions(["a"])["a"].definition
     assert find_differences(spec, current, exported) == {}
 
     later = timezone.now() + timedelta(days=8)
