@@ -133,7 +133,11 @@ class RolloutCommand(PanelCommand):
 
 
 def _progress_lines(found: RolloutView, *, with_queued: bool) -> Iterator[str]:
+    untouched = {turn.name for turn in found.untouched}
     for turn in found.clusters:
+        if turn.name in untouched:
+            yield f"{turn.name}: " + _("untouched")
+            continue
         if with_queued and turn.starts:
             yield f"{turn.name}: " + _("starts %s") % turn.starts
         for change in turn.changes:

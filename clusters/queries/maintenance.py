@@ -177,7 +177,7 @@ def _find_obstacles(cluster: Cluster, rule: AutoDefragmentation) -> Iterator[Tex
         yield say("A cluster of one member is skipped: it would not serve meanwhile.")
     if (risk := describe_risk((row.version for row in rows), len(rows))) != NOTHING:
         yield risk
-    if not _lacks_only_space(cluster) or any(
+    if not is_healthy_except_for_space(cluster) or any(
         row.condition != MemberStatus.STARTED for row in rows
     ):
         yield say("The cluster must be healthy, and the panel must reach every member.")
@@ -188,7 +188,7 @@ def _find_obstacles(cluster: Cluster, rule: AutoDefragmentation) -> Iterator[Tex
         yield say("A host has too little free disk space for a copy of the database.")
 
 
-def _lacks_only_space(cluster: Cluster) -> bool:
+def is_healthy_except_for_space(cluster: Cluster) -> bool:
     """Return whether the cluster is healthy, or would be with a smaller database."""
     if not hasattr(cluster, "observation"):
         return False

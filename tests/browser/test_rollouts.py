@@ -2,7 +2,7 @@
 
 from playwright.sync_api import expect
 
-from clusters.models import Rollout
+from clusters.models import Rollout, SnapshotSchedule
 from tests import builders
 
 
@@ -25,13 +25,16 @@ def test_enter_previews_the_chosen_order_and_starts_nothing(tab):
 
 
 def test_a_chosen_file_is_shown_planned_and_started(tab):
-    builders.cluster_row("shop")
+    SnapshotSchedule.objects.create(cluster=builders.cluster_row("shop"))
     page = tab.open("/rollouts/apply/")
     text = "clusters:\n- {name: shop, snapshots: {hours: 5}}\n"
     file = {"name": "a.yaml", "mimeType": "text/yaml", "buffer": text.encode("utf-16")}
     page.get_by_label("A YAML or JSON file").set_input_files(file)
     expect(page.get_by_label("Definitions")).to_have_value(text)
+    page.get_by_label("I accept").check()
     page.get_by_label("Definitions").fill(text.replace("5", "6"))
-    expect(page.locator("#rollout-plan")).to_contain_text("snapshots.hours: null → 6")
+    expect(page.locator("#rollout-plan")).to_contain_text("snapshots.hours: 1 → 6")
+    expect(page.get_by_label("I accept")).not_to_be_checked()
+    page.get_by_label("I accept").check()
     page.get_by_role("button", name="Start this plan").click()
     expect(page.locator("#rollout")).to_contain_text("Change the snapshot schedule")

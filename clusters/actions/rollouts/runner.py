@@ -41,7 +41,9 @@ from clusters.models import (
 from clusters.models.operation import OperationState, Via
 from clusters.models.panel_state import get_panel_state
 from clusters.models.rollout import OPEN_STATES, RolloutState
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.health.summaries import with_state
+from clusters.queries.maintenance import is_healthy_except_for_space
 from clusters.queries.rollouts import changes
 from clusters.queries.rollouts.definitions import (
     Stored,
@@ -58,6 +60,10 @@ TICK_SECONDS = 2.0
 LEASE = timedelta(seconds=45)
 # After an operation, health checks need a moment to find the cluster healthy.
 GRACE = timedelta(seconds=30)
+_WOULD_OVERWRITE = say(
+    "The rollout does not overwrite that. Continue without this cluster, or request "
+    "the changes again."
+)
 _BUSY_CODES = ("operation_running", "changed_meanwhile")
 
 
@@ -261,7 +267,8 @@ class _Turn:
                 if is_shrink and SHRINKS not in self._rollout.accept:
                     raise _stop_error(SHRINKING)
                 self._await_window(stored.cluster.pk)
-                self._await_health()
+                # A larger quota is the remedy for a full database.
+                self._await_health(may_be_full="quota_backend_bytes" in change.options)
         # A user may have paused or canceled it while this waited for a health check.
         if not Rollout.objects.filter(
             pk=self._rollout.pk, state=RolloutState.RUNNING
@@ -304,6 +311,12 @@ class _Turn:
                 "Someone has changed it since the plan was made: {names}.",
                 names=", ".join(changed),
             )
+            left = map(changes.load_change, turn.changes[turn.done :])
+            if any(
+                changes.find_overwritten(c, turn.expected, stored.definition)
+                for c in left
+            ):
+                text = join_sentences(text, _WOULD_OVERWRITE)
             raise _stop_error(text)
         return stored
 
@@ -321,7 +334,7 @@ class _Turn:
                 say("“{title}” did not succeed. {why}", title=title, why=why)
             )
 
-    def _await_health(self) -> None:
+    def _await_health(self, *, may_be_full: bool = False) -> None:
         running = get_active_operation(self._name)
         if running is not None and not (
             running.via == Via.PANEL and running.rules.is_preemptible
@@ -334,7 +347,9 @@ class _Turn:
                 )
             )
         refresh_observation(self._name)
-        if self._read_health()[0] == ClusterState.HEALTHY:
+        if self._read_health()[0] == ClusterState.HEALTHY or (
+            may_be_full and is_healthy_except_for_space(find_cluster(self._name))
+        ):
             return
         since = self._turn.since or timezone.now()
         self._save(since=since)

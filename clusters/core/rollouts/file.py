@@ -34,6 +34,7 @@ _Read = Callable[[Any], Any]
 
 _MAX_DEPTH, _MAX_ITEMS, _MAX_MERGES, _MAX_TEXT = 12, 200, 20, 2000
 _MAX_MERGED_ITEMS = 2 * _MAX_ITEMS
+_NO_VALUE = say("Give this a value, or leave it out.")
 _NOT_A_MAPPING = say("Use a mapping of at most 200 names and values.")
 _MAX_EXPANDED = 4 * MAX_FILE_BYTES
 _FAULT_SIZE = _MAX_EXPANDED // 200
@@ -299,6 +300,10 @@ def _require_value(node: Any, name: str, place: Any) -> Any:
             "YAML reads {tag} as a tag. Put the value in quotes.", tag=node.tag[:60]
         )
         raise _FaultError(place, why)
+    if node.id == "mapping" and any(key.id == "mapping" for key, _ in node.value):
+        raise _FaultError(
+            place, say("This is a template's placeholder. Render it first.")
+        )
     if _is_blank(node):
         why = say("{name} is blank. Give it a value, or leave it out.", name=name[:60])
         raise _FaultError(place, why, "value_blank")
@@ -348,19 +353,21 @@ def _option(name: str, node: Any) -> Any:
 def _list(read: _Read, node: Any, most: int = 50) -> list[Any]:
     if node.id != "sequence" or len(node.value) > most:
         raise _FaultError(node, say("Use a list of at most {most} items.", most=most))
-    return [read(_require_value(item, "-", item)) for item in node.value]
+    if blank := next(filter(_is_blank, node.value), None):
+        raise _FaultError(blank, _NO_VALUE, "value_blank")
+    return [read(_require_value(item, "", item)) for item in node.value]
 
 
 def _texts(node: Any) -> list[str]:
+    if node.id == "sequence" and not node.value:
+        raise _FaultError(node, _NO_VALUE, "value_blank")
     return _list(_word, node) if node.id == "sequence" else [_word(node)]
 
 
 def _word(node: Any) -> str:
     """Read a text that would mean a default if it were empty."""
     if not (text := _text(node)).strip():
-        raise _FaultError(
-            node, say("Give this a value, or leave it out."), "value_blank"
-        )
+        raise _FaultError(node, _NO_VALUE, "value_blank")
     return text
 
 

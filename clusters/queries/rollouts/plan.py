@@ -68,6 +68,14 @@ from clusters.queries.texts import translate
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 SHRINKING = say("Shrinking removes members, and the cluster survives fewer failures.")
+_NO_COMPACTION = advisory_problem(
+    "options",
+    "no_auto_compaction",
+    say(
+        "Auto-compaction is off: old revisions fill the database unless a client such "
+        "as Kubernetes compacts them. Set auto_compaction_retention, for example to 1h."
+    ),
+)
 _NEW_SETTINGS = {"snapshots": DEFAULT_SCHEDULE, THRESHOLDS: {}, WINDOW: None}
 
 
@@ -128,12 +136,7 @@ def _plan_create(
     if wanted.get("auto_defragment"):
         plan.problems += disk_warnings(found.spec, is_advisory=True)
     if not auto_compacts(found.spec.options):
-        text = say(
-            "Auto-compaction is off: old revisions fill the database unless a client "
-            "such as Kubernetes compacts them. Set auto_compaction_retention, for "
-            "example to 1h."
-        )
-        plan.problems.append(advisory_problem("options", "no_auto_compaction", text))
+        plan.problems.append(_NO_COMPACTION)
     chosen = {*fields.get("client_ports", ()), *fields.get("peer_ports", ())}
     for member in found.spec.members:
         for port in chosen & {member.client_port, member.peer_port}:
@@ -141,7 +144,10 @@ def _plan_create(
                 text = say(
                     "The file gives port {port} to {name} too.", port=port, name=other
                 )
-                plan.problems.append(field_problem("client_ports", "port_in_use", text))
+                field_name = (
+                    "peer_ports" if port == member.peer_port else "client_ports"
+                )
+                plan.problems.append(field_problem(field_name, "port_in_use", text))
 
 
 def _plan_new_settings(plan: ClusterPlan, wanted: Definition) -> None:
@@ -233,6 +239,8 @@ class _Planner:
         }
         configure = MemberOperation(OperationKind.CONFIGURE, options, container)
         target = apply_option_changes(self._spec.options, options)
+        if auto_compacts(self._spec.options) and not auto_compacts(target):
+            self._plan.problems.append(_NO_COMPACTION)
         is_late = hops and any(
             option_problems(target, Version.parse(self._spec.version))
         )

@@ -10,7 +10,10 @@ from typing import Any
 from django.db.models import QuerySet
 
 from clusters.core.errors import NotFoundError, Problem
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.quantities import format_size
 from clusters.core.reconfiguration.upgrades import is_behind
+from clusters.core.rollouts.fields import WINDOW
 from clusters.core.text import NOTHING, say
 from clusters.models import Cluster, Operation, Rollout, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
@@ -35,10 +38,21 @@ class DifferenceView:
     wanted: Any
 
     def __str__(self) -> str:
-        old, new = (
-            json.dumps(x, ensure_ascii=False) for x in (self.current, self.wanted)
+        return (
+            f"{self.field}: {self._format(self.current)} → {self._format(self.wanted)}"
         )
-        return f"{self.field}: {old} → {new}"
+
+    def _format(self, value: Any) -> str:
+        name = self.field.rpartition(".")[2]
+        if self.field == WINDOW and value:
+            days = ",".join(value["days"])
+            return f"{days} {value['start']}–{value['end']} {value['time_zone']}"
+        is_size = name == "min_size" or (
+            name in OPTIONS and OPTIONS[name].unit == "bytes"
+        )
+        if is_size and isinstance(value, int):
+            return format_size(value) if value and value % 1024 == 0 else f"{value} B"
+        return json.dumps(value, ensure_ascii=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

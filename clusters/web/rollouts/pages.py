@@ -38,25 +38,29 @@ def rollouts(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def rollout(request: HttpRequest, rollout_id: uuid.UUID) -> HttpResponse:
+    failure = None
     if request.method == "POST":
         command = choice_param(request.POST, "command", requests.COMMANDS) or "pause"
         seen = text_param(request.POST, "cluster")
-        requests.control_rollout(get_actor(request), rollout_id, command, seen)
-        return redirect(request.path)
+        try:
+            requests.control_rollout(get_actor(request), rollout_id, command, seen)
+            return redirect(request.path)
+        except ConflictError as error:
+            failure = error
     template = (
         "rollouts/_progress.html"
         if is_partial_request(request)
         else "rollouts/detail.html"
     )
     found = views.rollout_view(rollout_id)
+    context = {
+        "rollout": found,
+        "existing": views.find_existing(found),
+        "untouched": {turn.name for turn in found.untouched},
+        "failure": failure and error_context(failure),
+    }
     return render(
-        request,
-        template,
-        {
-            "rollout": found,
-            "existing": views.find_existing(found),
-            "untouched": {turn.name for turn in found.untouched},
-        },
+        request, template, context, status=error_status(failure) if failure else 200
     )
 
 

@@ -224,7 +224,7 @@ def test_templates_and_other_programs_write_files_that_are_read():
             "clusters:\n- name: a\n  options:\n    log_level:",
             "Line 4: log_level is blank",
         ),
-        ("clusters:\n- name: a\n  hosts:\n  -\n  - b", "Line 4: - is blank"),
+        ("clusters:\n- name: a\n  hosts:\n  -\n  - b", "Line 4: Give this a value"),
         ("clusters:\n- {name: !secret a}", "reads !secret as a tag"),
         (
             "clusters:\n- {name: a, options: {max_wals: 1, max-wals: 2}}",
@@ -243,6 +243,8 @@ def test_templates_and_other_programs_write_files_that_are_read():
         ),
         ("clusters:\n- {name: a, maintenance_window: {days: ''}}", "Give this a value"),
         ("clusters:\n- {name: a, snapshots: null}", "single fields"),
+        ("clusters:\n- {name: a, maintenance_window: {days: []}}", "Give this a value"),
+        ("clusters:\n- name: a\n  version: {{ ver }}", "Line 3: This is a template"),
         ("clusters: [", "not valid YAML"),
         pytest.param("[" * 100_000, "needs a list", id="deep"),
         ("{}", "needs a list"),
@@ -376,6 +378,8 @@ def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, request)
     for path in ("/", "/clusters/a/"):
         assert f'href="{page}"' in client.get(path).text
     assert "Cancel the rollout" in client.get(page).text
+    refused = client.post(page, {"command": "continue"})
+    assert (refused.status_code, "Cancel the rollout" in refused.text) == (409, True)
     client.post(page, {"command": "cancel"})
     runner.advance_rollouts()
     assert (Rollout.objects.get().state, Operation.objects.count()) == ("cancelled", 1)
@@ -489,7 +493,7 @@ def test_continuing_undoes_nobody_s_change(fleet, run, finish):
     plan = requests.apply_file(ACTOR, file_of(*wanted))
     actions.change_schedule(ACTOR, "a", {"daily": 30})
     finish(actions.change_members(ACTOR, "b", ChangeRequest(kind="resize", size=7)))
-    assert run(plan).stopped.name == "a"
+    assert "Continue without this cluster" in run(plan).message
     with pytest.raises(ConflictError, match="changed it since"):
         requests.control_rollout(ACTOR, plan.rollout, "continue")
     for command, why in (("skip", "changed it since"), ("continue", "Shrinking")):

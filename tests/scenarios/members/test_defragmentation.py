@@ -1,4 +1,4 @@
-"""Automatic defragmentation of a full managed cluster, on real etcd."""
+"""A full cluster on real etcd: automatic defragmentation, and a file's larger quota."""
 
 import pytest
 
@@ -37,3 +37,11 @@ def test_a_full_cluster_accepts_writes_again_under_another_leader(api):
         until(put, 90, holds=lambda code: code == "OK")
 
         assert status().leader != before.leader
+
+        until(put, holds=lambda code: code == "RESOURCE_EXHAUSTED")
+        until(lambda: api.get("/clusters/full/")["state"] == "degraded")
+        file = {
+            "clusters": [{"name": "full", "options": {"quota_backend_bytes": "1GB"}}]
+        }
+        assert api.ask("POST", "/apply/", file)[0] == 202
+        until(put, 90, holds=lambda code: code == "OK")
