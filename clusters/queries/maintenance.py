@@ -28,7 +28,6 @@ from clusters.queries.texts import translate
 COOLDOWN = timedelta(hours=6)
 _DEFRAGMENTING = (OperationKind.DEFRAGMENT, OperationKind.FREE_SPACE)
 # An alarm that is seen later than this after a defragmentation may be a new one.
-# A state that began this soon after a defragmentation shows the alarm from before it.
 _SAME_ALARM_WITHIN = timedelta(minutes=10)
 # The issues that defragmentation cures, and those that leave a cluster healthy.
 _NO_OBSTACLES = SPACE_CODES | {

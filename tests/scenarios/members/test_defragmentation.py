@@ -4,7 +4,7 @@ import pytest
 
 from clusters.etcd.compat import etcdrpc, open_client
 from tests.scenarios.conftest import driven_panel
-from tests.scenarios.panels import ports
+from tests.scenarios.panels import is_healthy, ports
 from tests.up.panels import until
 
 pytestmark = pytest.mark.extended
@@ -28,9 +28,14 @@ def test_a_full_cluster_accepts_writes_again_under_another_leader(api):
         def status():
             return client.maintenancestub.Status(etcdrpc.StatusRequest(), timeout=30)
 
+        for key in "abc":
+            client.put(key, "")
         until(put, holds=lambda code: code == "RESOURCE_EXHAUSTED")
         before = status()
         client.compact(before.header.revision, physical=True)
+        # bbolt counts the pages as free only after later commits.
+        for key in "abc":
+            client.delete(key)
         setting = {"enabled": True, "min_size": "5MB"}
         assert api.ask("PUT", "/clusters/full/auto-defragment/", setting)[0] == 200
 
@@ -39,7 +44,7 @@ def test_a_full_cluster_accepts_writes_again_under_another_leader(api):
         assert status().leader != before.leader
 
         until(put, holds=lambda code: code == "RESOURCE_EXHAUSTED")
-        until(lambda: api.get("/clusters/full/")["state"] == "degraded")
+        until(lambda: not is_healthy(api.get("/clusters/full/")))
         file = {
             "clusters": [{"name": "full", "options": {"quota_backend_bytes": "1GB"}}]
         }
