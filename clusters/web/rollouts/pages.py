@@ -131,7 +131,8 @@ def _plan_or_start(
     run: Callable[..., requests.RolloutPlan] | None,
 ) -> HttpResponse:
     """Show the plan, or start it if it is still the one that the page showed."""
-    context, status, sent = dict(choices), 200, request.POST
+    context = {"shown": "", "warnings": {}, **choices}
+    status, sent = 200, request.POST
     try:
         if run is not None:
             context |= _describe_plan(run((), is_dry_run=True), choices)

@@ -488,6 +488,7 @@ def test_the_window_keeps_its_base_and_shortens_at_the_cap(
 
     actions.change_schedule(ACTOR, "prod", {"continuous": False})
     ChangeSegment.objects.update(until=0)
+    SnapshotSchedule.objects.update(keeps_log_until=0)  # as a day later
     for _ in range(3):
         log.catalog.maintain()
     assert (log.folder.list_names(), ChangeSegment.objects.count()) == (set(), 0)

@@ -7,6 +7,7 @@ from http import HTTPStatus
 from unittest.mock import patch
 
 from django.core.exceptions import PermissionDenied, SuspiciousOperation
+from django.core.files.uploadedfile import SimpleUploadedFile
 from django.db import OperationalError
 from django.test import override_settings
 from django.utils import timezone
@@ -203,7 +204,8 @@ def backups(browser, values):
     browser.post(f"{SHOP}snapshots/point-in-time/", {"revision": 999}, status=None)
     keep_one = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
     browser.post(f"{SHOP}snapshots/schedule/", keep_one, status=None)
-    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2})
+    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2}, status=INVALID)
+    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 1})
     browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
 
 
@@ -225,10 +227,13 @@ def operations_and_rollouts(browser, values):
         browser.get(f"/rollouts/{rollout.pk}/")
     browser.get("/rollouts/upgrade/?cluster=plain-1&cluster=old-release&in_window=on")
     browser.get("/rollouts/apply/")
-    text = "clusters: [{name: fresh}, {name: plain-1, snapshots: {hours: null}}]"
-    browser.post(
-        "/rollouts/apply/", {"definitions": text, "intent": "plan"}, status=200
+    # dns-1 is part of another rollout, and cannot have this size.
+    text = (
+        "clusters: [{name: new-1}, {name: dns-1, size: 99, snapshots: {hours: null}}]"
     )
+    file = SimpleUploadedFile("a.yaml", text.encode())
+    sent = {"file": file, "intent": "plan"}
+    browser.post("/rollouts/apply/?part=live", sent, status=200)
 
 
 @visit

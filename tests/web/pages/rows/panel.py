@@ -43,7 +43,7 @@ def store_rows(world):
         cluster=shop, text=TRY_AGAIN.as_json(), actor_name="root", via="form"
     )
     with staging.receive_keys(actor, "shop-eu") as incoming:
-        file_id = incoming.stage([b"/app/a: ''"])
+        file_id = incoming.stage([b"/app/changed.json: ''\n/app/missing.json: ''"])
     lines = [
         Finding(code="c", level=level, text=NO_ENGINE, advice=TRY_AGAIN).as_json()
         for level in FindingLevel
