@@ -9,7 +9,12 @@ from clusters.api.fields import (
     StrictSerializer,
     UnitDurationField,
 )
-from clusters.api.requests.base import optional_flag, optional_list, optional_text
+from clusters.api.requests.base import (
+    flag_parameter,
+    optional_flag,
+    optional_list,
+    optional_text,
+)
 from clusters.api.requests.members import DryRunQuery
 from clusters.core.quantities import SECOND
 from clusters.core.rollouts.fields import MAX_CLUSTERS
@@ -19,7 +24,7 @@ class ApplyQuery(DryRunQuery):
     """How to apply the file in the body."""
 
     accept = optional_text("Codes of warnings to accept, joined by commas.")
-    in_window = optional_flag("Start operations only inside maintenance windows.")
+    in_window = flag_parameter("Start operations only inside maintenance windows.")
 
 
 class UpgradesBody(StrictSerializer):
