@@ -93,9 +93,10 @@ def set_auto_defragmentation(
     rule = rows.first() or AutoDefragmentation(cluster=cluster)
     rule.percent = rule.percent if percent is None else parse_percent(percent)
     rule.min_bytes = parse_min_size(min_size) if min_size else rule.min_bytes
+    moves_thresholds = (percent is not None or bool(min_size)) and rows.exists()
     if not rule.accepts_unknown_disk and (
         warnings := maintenance.disk_warnings(
-            cluster.to_spec(), is_advisory=rows.exists()
+            cluster.to_spec(), is_advisory=moves_thresholds
         )
     ):
         require_accepted(actor, warnings, accept)

@@ -227,7 +227,7 @@ def _in_window(cluster: Cluster, due_at: datetime) -> datetime:
 def disk_warnings(spec: ClusterSpec, *, is_advisory: bool) -> tuple[Problem, ...]:
     """Return the warning without whose acceptance automatic defragmentation waits.
 
-    It is advisory unless the request turns it on for an existing cluster.
+    It is advisory for a create, and for a change of thresholds that are in use.
     """
     if find_free_disk_space(spec) is not None:
         return ()
