@@ -18,7 +18,8 @@ def demo(docker):
 def test_cluster_page_links_to_every_format(visitor):
     menu = visitor.get("/clusters/demo/settings/").root.id("export")
     links = [a["href"] for a in menu.all("a")]
-    assert links == [f"/clusters/demo/export/{form}/" for form in FORMATS]
+    forms = (*FORMATS, "definition")
+    assert links == [f"/clusters/demo/export/{form}/" for form in forms]
 
 
 @pytest.mark.parametrize("form", FORMATS)
