@@ -180,9 +180,14 @@ def test_full_database_is_freed_only_on_request(tmp_path, finish, line):
 def test_automatic_defragmentation_ends_nospace(tmp_path, finish):
     flags = (*PATIENT, "--quota-backend-bytes=2000000")
     with running_etcd(tmp_path, names=NAMES, flags=flags) as etcd:
+        for key in "abc":
+            etcd.etcdctl("put", key, "1")
         fill(etcd)
         revision = max(each["header"]["revision"] for each in statuses(etcd).values())
         etcd.etcdctl("compact", "--physical", str(revision))
+        # bbolt counts the pages as free only after later commits.
+        for key in "abc":
+            etcd.etcdctl("del", key)
         connect(etcd.settings)
         accept = ["disk_space_unknown"]
         set_auto_defragmentation(
@@ -191,14 +196,13 @@ def test_automatic_defragmentation_ends_nospace(tmp_path, finish):
         leader = leader_of(etcd)
 
         def start():
-            etcd.etcdctl("del", "absent")
             full_check.observe_cluster(Cluster.objects.get())
             return start_due_defragmentation()
 
         operation = until(start)
         assert_succeeded(finish(operation))
         assert defragmented(operation)[-1] == leader != leader_of(etcd)
-        assert_succeeded(finish(start()))
+        assert_succeeded(finish(until(start)))
         etcd.etcdctl("put", "key", "small")
         assert start() is None
 
