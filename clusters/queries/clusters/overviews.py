@@ -8,6 +8,7 @@ from typing import Any
 from django.db.models import (
     Case,
     Count,
+    Exists,
     Expression,
     F,
     IntegerField,
@@ -25,8 +26,9 @@ from clusters.core.etcd.releases import Version
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState
-from clusters.models import Cluster, Member, Observation, Operation
+from clusters.models import Cluster, Member, Observation, Operation, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.rollout import OPEN_STATES
 from clusters.queries.backups.snapshots import is_old, newest_verified
 from clusters.queries.cluster_rows import (
     PAGE_SIZE,
@@ -104,6 +106,7 @@ class Overview:
 
     `counts` covers the search results; `total` and `ill` cover all clusters.
     `out_of_date` is one notice for all rows whose health check is stale.
+    `in_rollouts` names the rows that have an open turn in a rollout.
     """
 
     rows: tuple[OverviewRow, ...]
@@ -113,6 +116,7 @@ class Overview:
     ill: int
     page: int
     pages: int
+    in_rollouts: tuple[str, ...] = ()
 
     @property
     def found(self) -> int:
@@ -171,7 +175,13 @@ def overview(
     if sort == "state":
         rows = rows.filter(pk__in=_most_severe(name_filter, page * limit))
     first = (page - 1) * limit
-    overview_rows = _overview_rows(rows.order_by(*_order(sort))[first : first + limit])
+    turns = RolloutTurn.objects.filter(
+        cluster_name=OuterRef("name"), state__in=OPEN_STATES
+    )
+    shown = rows.annotate(has_turn=Exists(turns)).order_by(*_order(sort))[
+        first : first + limit
+    ]
+    overview_rows = _overview_rows(shown)
     stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
     return Overview(
         rows=overview_rows,
@@ -181,6 +191,7 @@ def overview(
         ill=sum(totals[state.value][0] for state in UNHEALTHY_STATES),
         page=page,
         pages=pages,
+        in_rollouts=tuple(cluster.name for cluster in shown if cluster.has_turn),
     )
 
 

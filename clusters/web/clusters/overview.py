@@ -62,7 +62,7 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
         "found": found,
         "alert_counts": counts,
         "rows": [(row, alerts.get(row.name)) for row in found.rows],
-        "waiting": find_waiting([row.name for row in found.rows]),
+        "waiting": find_waiting(found.in_rollouts),
         "can_upgrade": any(row.can_upgrade for row in found.rows),
         "search": search,
         "state": state,
