@@ -46,11 +46,12 @@ def test_every_state_has_a_label(table, states):
 
 
 def test_every_export_format_has_a_title_and_description():
-    assert set(labels.EXPORT_TITLES) == set(labels.EXPORT_SENTENCES) == set(FORMATS)
+    formats = {*FORMATS, "definition"}
+    assert set(labels.EXPORT_TITLES) == set(labels.EXPORT_SENTENCES) == formats
 
 
 def test_every_operation_state_including_paused_has_a_label():
-    assert set(labels.OPERATION) == {*OperationState.values, PAUSED}
+    assert set(labels.OPERATION) == {*OperationState.values, PAUSED, "incomplete"}
 
 
 def test_every_token_state_including_expired_has_a_label():
