@@ -45,15 +45,22 @@ def _await_recorded(world: World) -> int:
 def step_clock(world: World, seconds: str) -> None:
     """Move the panel's clock until it has recorded a write, and then correct it."""
     for offset in (int(seconds), 0):
-        steps = sum(gap["reason"] == "clock" for gap in _window(world)["gaps"])
+        before = _count_time_gaps(_window(world))
         with (world.folder / CLOCK_FILE).open("r+b") as file:
             file.write(offset.to_bytes(8, sys.byteorder, signed=True))
         until(
-            lambda steps=steps: (
-                sum(gap["reason"] == "clock" for gap in _window(world)["gaps"]) > steps
-            )
+            lambda: _window(world),
+            holds=lambda window, before=before: _count_time_gaps(window) > before,
         )
         _await_recorded(world)
+
+
+def _count_time_gaps(window: Any) -> int:
+    """A step forward ends the recorder's lease, so a new recorder may take over.
+
+    That one has not seen the step, and reports changes with unknown times instead.
+    """
+    return sum(gap["reason"] in {"clock", "untimed"} for gap in window["gaps"])
 
 
 def restore_revision(world: World, _: str) -> None:
