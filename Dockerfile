@@ -36,6 +36,7 @@ COPY etcdpanel etcdpanel
 COPY clusters clusters
 # As in an installed package, so that the panel prints commands that exist.
 COPY templates etcdpanel/templates
+COPY docs etcdpanel/docs
 RUN python3 -m compileall -q etcdpanel clusters \
  && chmod 0755 manage.py \
  && ln -s /srv/etcdpanel/manage.py /opt/etcdpanel/bin/etcdpanel

@@ -10,9 +10,10 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parent
 ROOT = PACKAGE.parent
-# A built package contains the templates; a checkout has them at the top level.
+# A built package contains the templates and docs; a checkout has them at the top level.
 IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
+MANUAL = (PACKAGE if IS_PACKAGE else ROOT) / "docs"
 DEPLOY_FILES = PACKAGE / "deploy"  # `deploy` in a checkout links to it
 
 LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")

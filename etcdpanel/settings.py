@@ -98,6 +98,7 @@ SECRET_KEY_FALLBACKS = env.secret("ETCDPANEL_SECRET_KEY_FALLBACKS").split()
 PANEL_PREVIOUS_KEYS_FILE = HOME.previous_keys
 PANEL_PREVIOUS_KEYS = home.read_lines(HOME.previous_keys)
 PANEL_LOCK_FILE = HOME.lock
+PANEL_MANUAL = installation.MANUAL
 
 # Django
 

@@ -55,10 +55,16 @@ def headings(page):
 # Completeness
 
 
-def test_each_page_is_in_the_table_of_the_readme():
-    table = README[README.index("\n## Documentation\n") :]
-    links = set(re.findall(r"\]\((docs/[^)]+)\)", table))
-    assert links == {named(page) for page in {*DOCS.rglob("*.md")} - {*DECISIONS}}
+def test_each_page_is_in_the_index():
+    index = DOCS / "README.md"
+    tables = "\n".join(re.findall(r"^\|.*", index.read_text(), re.MULTILINE))
+    links = {DOCS / link for link, _ in LINK.findall(tables)}
+    assert links == {*DOCS.rglob("*.md")} - {*DECISIONS, index}
+
+
+def test_readme_is_short_and_links_to_the_index():
+    assert len(README.splitlines()) <= 100
+    assert "](docs/README.md)" in README
 
 
 def test_each_decision_is_in_the_table_of_decisions():
@@ -116,15 +122,6 @@ def test_links_resolve(page):
         found = page.parent / target if target else page
         assert found.exists(), target
         assert not anchor or anchor in anchors(found), (target, anchor)
-
-
-@pytest.mark.parametrize("page", sorted(DOCS.rglob("*.md")), ids=named)
-def test_each_page_links_back_to_the_index(page):
-    links = {(page.parent / link).resolve() for link, _ in LINK.findall(prose(page))}
-    assert (
-        ROOT / "README.md" in links
-        or ROOT / "docs/internals/decisions/README.md" in links
-    )
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)

@@ -23,6 +23,7 @@ REVIEWED = {
     r"\.extra\(|\bRawSQL\b|objects\.raw\(": set(),
     r"\bmark_safe\b|autoescape off": set(),
     r"\|safe\b": {
+        "templates/manual/page.html",  # rendered from the docs, with their HTML escaped
         "templates/registration/_fields.html",  # Django's help for passwords
         "templates/snapshots/_upload.html",  # a literal
     },

@@ -28,12 +28,14 @@ from clusters.queries.texts import translate
 from clusters.web import labels
 from clusters.web.accounts.preferences import THEMES, get_theme
 from clusters.web.audit.pages import cluster_card
+from clusters.web.manual import get_help_url
 from clusters.web.member_steps import PlanRow, plan_rows
 
 register = template.Library()
 register.inclusion_tag("audit/_card.html", takes_context=True, name="audit_card")(
     cluster_card
 )
+register.simple_tag(get_help_url, name="help_url")
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86400
 # Navigation entries by the first segment of a page's path.
@@ -42,6 +44,7 @@ _NAV_SECTIONS = {
     **dict.fromkeys(("hosts", "add-host", "stores", "tokens"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "alerts": "alerts",
+    "help": "help",
     **dict.fromkeys(
         ("operations", "rollouts", "maintenance-window", "audit"), "activity"
     ),
@@ -59,6 +62,17 @@ def icon(name: str) -> SafeString:
         name,
         sprite,
         name,
+    )
+
+
+@register.simple_tag
+def help_link(topic: str, code: str = "") -> SafeString:
+    """Render a question mark that links to a section of the manual."""
+    return format_html(
+        '<a class="help-link" href="{0}" title="{1}" aria-label="{1}">{2}</a>',
+        get_help_url(topic, code),
+        gettext("Help"),
+        icon("question"),
     )
 
 

@@ -3,7 +3,7 @@
 from django.urls import path
 
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.web import exports, operations, takeover
+from clusters.web import exports, manual, operations, takeover
 from clusters.web.accounts import account, preferences, users
 from clusters.web.alerts import urls as alerts
 from clusters.web.audit.pages import audit_log
@@ -49,6 +49,8 @@ from clusters.web.rollouts import pages as rollouts
 
 urlpatterns = [
     path("", overview.cluster_list, name="clusters"),
+    path("help/", manual.show, name="help"),
+    path("help/<path:path>", manual.show, name="help_page"),
     path("theme/", preferences.theme, name="theme"),
     path("account/", account.account, name="account"),
     path("account/tokens/new/", account.new_token, name="api_token_new"),

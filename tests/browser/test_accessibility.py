@@ -109,6 +109,7 @@ def samples(root, docker, tmp_path):
         "serial": ["1f"],
         "channel_id": [store_failing_channel().pk],
         "rule": ["slow_disk"],
+        "path": ["guides/keys/"],
         "silence_id": [store_silence(cluster=cluster).pk],
         "code": ["no_offsite_backup"],
         "form": list(FORMATS),

@@ -1,17 +1,22 @@
 """Sample hosts, clusters and health check results for the screenshots."""
 
+import math
+import time
 from datetime import timedelta
 from typing import NamedTuple
 
 from django.db.models.functions import Now
 from django.utils import timezone
 
+from clusters.core.backups.change_log import Segment
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
-from clusters.models import Check, Observation, Operation, SnapshotSchedule
+from clusters.models import ChangeRecorder, ChangeSegment, Check, Observation, Operation
+from clusters.models import SnapshotSchedule
 from tests import builders
+from tests.web.pages.rows.backups import store_snapshot_at
 
 MB = 1_000_000
 
@@ -55,11 +60,13 @@ def fill() -> None:
         )
         _add_history(cluster)
         _observe(cluster, sample)
+    _add_change_log(cluster)
 
 
 def refresh() -> None:
     """Mark all observations as current; stale ones are shown as unknown."""
     Observation.objects.update(seen_at=Now())
+    ChangeRecorder.objects.update(confirmed_at=time.time())
 
 
 def complete_check(name: str) -> bool:
@@ -87,6 +94,24 @@ def _add_history(cluster) -> None:
         Operation.objects.filter(pk=operation.pk).update(created_at=started)
     SnapshotSchedule.objects.create(cluster=cluster, hours=1)
     builders.snapshot_row(cluster.name, hours=0.4)
+
+
+def _add_change_log(cluster) -> None:
+    """Record six hours of puts, with a mass delete near their end."""
+    start = int(time.time()) - 6 * 3600
+    log = f"{start * 1000}.{cluster.etcd_id}.enabled"
+    store_snapshot_at(cluster, start, revision=1, change_log=f"{log}/0")
+    for number, since in enumerate(range(start, start + 6 * 3600, 600)):
+        activity = [
+            [at, int(60 + 30 * math.sin(at / 1500) + at * 7 % 23), int(at % 7 == 0)]
+            for at in range(since, since + 600, 60)
+        ]
+        activity[0][2] += 1840 * (number == 29)
+        first = 2 + 600 * number
+        segment = Segment(log, first, since, first + 599, since, since + 600)
+        ChangeSegment.add(str(cluster.pk), segment, size=90_000, activity=activity)
+    schedule = SnapshotSchedule.objects.get(cluster=cluster)
+    ChangeRecorder.objects.create(schedule=schedule, log=log, revision=segment.last)
 
 
 def _observe(cluster, sample) -> None:

@@ -12,7 +12,8 @@ from playwright.sync_api import Page, sync_playwright
 
 from tests.browser.chromium_launcher import write_launcher
 from tests.browser.web import WebServer
-from tests.pictures import sample_data
+from tests.pictures import real_keys, sample_data
+from tests.prepared import PASSWORD
 from tests.up.panels import until
 
 # Screenshot name -> (path, height in pixels).
@@ -20,7 +21,9 @@ PAGES = {
     "clusters": ("/", 480),
     "cluster": ("/clusters/metrics/", 740),
     "create": ("/clusters/new/", 740),
+    "timeline": ("/clusters/shop/backups/", 740),
 }
+KEYS_HEIGHT = 740
 TIMEOUT_MS = 90_000
 WIDTH = 1180
 SCHEMES = ("light", "dark")
@@ -40,7 +43,7 @@ def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]
     web.prepare()
     try:
         web.start()
-        with sync_playwright() as playwright:
+        with sync_playwright() as playwright, real_keys.running(home / "real") as real:
             browser = playwright.chromium.launch(
                 executable_path=write_launcher(chromium, home),
                 args=["--no-sandbox", "--disable-gpu"],
@@ -49,19 +52,35 @@ def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]
                 context = browser.new_context(color_scheme=scheme, **CONTEXT_OPTIONS)
                 context.set_default_timeout(TIMEOUT_MS)
                 context.add_cookies([_session(web)])
+                page = context.new_page()
                 for name, (path, height) in PAGES.items():
-                    file = folder / f"{name}-{scheme}.png"
-                    page = _open(context.new_page(), f"{web.url}{path}")
-                    part = {"x": 0, "y": 0, "width": WIDTH, "height": height}
-                    page.screenshot(path=file, clip=part)
-                    page.close()
-                    yield file
+                    _open(page, f"{web.url}{path}")
+                    yield _save(page, folder / f"{name}-{scheme}.png", height)
+                _open_keys(page, real)
+                yield _save(page, folder / f"keys-{scheme}.png", KEYS_HEIGHT)
+                context.close()
             browser.close()
     finally:
         web.stop()
 
 
-def _open(page: Page, address: str) -> Page:
+def _save(page: Page, file: Path, height: int) -> Path:
+    page.screenshot(path=file, clip={"x": 0, "y": 0, "width": WIDTH, "height": height})
+    return file
+
+
+def _open_keys(page: Page, url: str) -> None:
+    page.goto(f"{url}/clusters/shop/keys/?prefix=/shop/config/")
+    page.get_by_label("User name").fill("admin")
+    page.get_by_label("Password").fill(PASSWORD)
+    page.keyboard.press("Enter")
+    page.wait_for_selector("html.scripted #keys")
+    page.get_by_role("link", name="checkout.json").click()
+    page.get_by_text("pool_size").last.wait_for()
+    page.wait_for_selector("#history")
+
+
+def _open(page: Page, address: str) -> None:
     sample_data.refresh()
     response = page.goto(address)
     if response is None or not response.ok:
@@ -72,7 +91,6 @@ def _open(page: Page, address: str) -> Page:
         page.get_by_text("orders-net").first.wait_for()
         until(lambda: sample_data.complete_check("orders"))
         page.wait_for_selector("#check:not([data-poll]) summary")
-    return page
 
 
 def _session(web: WebServer) -> dict[str, str]:

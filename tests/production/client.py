@@ -62,7 +62,7 @@ class ProxiedPanel(PanelClient):
         )
 
     def assert_admin_can_log_in(self, password: str) -> None:
-        """Submit the login form, and load the next page with its static files."""
+        """Submit the login form, and load the next page, its files and the manual."""
         login = f"{self.url}/accounts/login/"
         with self.session() as session:
             form = session.get(login, timeout=RESPONSE_SECONDS).text
@@ -74,6 +74,11 @@ class ProxiedPanel(PanelClient):
                 headers={"Origin": self.url},
                 timeout=RESPONSE_SECONDS,
             )
+            help_url = f"{self.url}/help/"
+            found = session.get(f"{help_url}?q=database+full", timeout=RESPONSE_SECONDS)
+            picture = f"{help_url}images/keys-dark.png"
+            assert session.get(picture, timeout=RESPONSE_SECONDS).content[1:4] == b"PNG"
+        assert "/help/guides/operating/#a-full-database" in found.text
         assert (page.status_code, page.url) == (200, f"{self.url}/")
         files = re.findall(r'"(/static/[^"]+)"', page.text)
         assert {self.request("GET", file).status_code for file in files} == {200}

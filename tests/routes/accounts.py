@@ -29,6 +29,8 @@ row = section()
 # These two set a cookie of the browser.
 row("i18n/setlang/", form(ANONYMOUS, UNAUDITED))
 row("theme/", post(ANONYMOUS, UNAUDITED))
+row("help/", get(VIEWER))
+row("help/<path:path>", get(VIEWER))
 row("account/", get(VIEWER))
 row("account/tokens/new/", form(VIEWER, "api_token.create", {"name": "b", "days": 90}))
 row("account/tokens/<slug:key>/revoke/", form(VIEWER, "api_token.revoke"))

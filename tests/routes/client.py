@@ -26,6 +26,7 @@ SAMPLES = {
     "serial": "1f",
     "file_id": SAMPLE_UUID.hex,
     "code": "no_offsite_backup",
+    "path": "guides/keys/",
     "uidb64": "MQ",
     "token": "abc-def",
 }

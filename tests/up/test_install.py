@@ -57,7 +57,7 @@ def test_wheel_contains_all_assets_and_nothing_else(wheel):
     version = wheel.name.split("-")[1]
     own = {"clusters", "etcdpanel", f"etcdpanel-{version}.dist-info"}
     assert {name.split("/")[0] for name in names} == own
-    for path in (ROOT / "templates").rglob("*.html"):
+    for path in (*ROOT.glob("templates/**/*.html"), *ROOT.glob("docs/**/*.*")):
         assert f"etcdpanel/{path.relative_to(ROOT)}" in names
     for folder in ("clusters/static", "clusters/migrations", "clusters/prometheus"):
         for path in (ROOT / folder).rglob("*.*[!c]"):

@@ -82,6 +82,7 @@ def store_samples():
         f"/operations/{failed.pk}/",
         "/accounts/password/",
         "/account/",
+        "/help/",
         "/nothing/here/",
         "/clusters/nope/",
     ]

@@ -34,6 +34,7 @@ _VALUES = {
     "form": "compose",
     "file": "compose.yml",
     "rule": "slow_disk",
+    "path": "guides/incidents/",
     "code": "no_offsite_backup",
 }
 

@@ -260,6 +260,12 @@ def alerts_and_channels(browser, _values):
 
 
 @visit
+def manual(browser, _values):
+    get_all(browser, "/help/", "?q=zones", "?q=0x0")
+    browser.get("/help/no-such/", status=HTTPStatus.NOT_FOUND)
+
+
+@visit
 def pages_of_a_viewer(browser, _values):
     browser.log_in("viewer-1")
     get_all(browser, "/", "", "snapshots/", "tokens/")

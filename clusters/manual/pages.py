@@ -1,0 +1,199 @@
+"""Find the manual's pages and pictures, and render them."""
+
+import posixpath
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from html import escape
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from markdown_it import MarkdownIt
+from markdown_it.token import Token
+
+INDEX = "README"
+_OUTLINE_LEVEL = 2
+_CODES = re.compile(r"`\w+`(?:, `\w+`)*")
+_PICTURE = re.compile(r'<picture>.*src="([^"]+)-light\.png".*alt="([^"]*)"', re.DOTALL)
+# GitHub's dialect, so that a page looks the same in the repository.
+_MARKDOWN = MarkdownIt("commonmark").enable("table")
+
+
+@dataclass(slots=True)
+class Section:
+    """The text below a heading, or a table row that begins with codes (level 0)."""
+
+    anchor: str
+    title: str
+    level: int
+    text: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """One Markdown file. Its `name` is its path in the manual, without `.md`."""
+
+    name: str
+    url: str
+    html: str
+    sections: list[Section]
+
+    @property
+    def title(self) -> str:
+        return self.sections[0].title
+
+    @property
+    def outline(self) -> list[Section]:
+        return [one for one in self.sections if one.level == _OUTLINE_LEVEL]
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """A section of the index, with the titles of its pages by their URLs."""
+
+    title: str
+    urls: dict[str, str]
+
+
+class Manual:
+    """The files in `folder`, served below `url`.
+
+    They are listed once and looked up by name, so a request never becomes a path.
+    """
+
+    def __init__(self, folder: Path, url: str) -> None:
+        self._url = url
+        self._pages: dict[str, Page] = {}
+        files = {
+            path.relative_to(folder).as_posix(): path for path in folder.rglob("*")
+        }
+        self.pictures = {n: path for n, path in files.items() if n.endswith(".png")}
+        self.sources = {
+            name.removesuffix(".md"): path
+            for name, path in sorted(files.items())
+            if name.endswith(".md")
+        }
+
+    def get_url(self, name: str) -> str:
+        return self._url if name == INDEX else f"{self._url}{name}/"
+
+    def get_page(self, name: str) -> Page:
+        if name not in self._pages:
+            tokens = self._parse(name)
+            sections = _split_into_sections(tokens)
+            for token in tokens:
+                self._adapt(token, name)
+            html = _MARKDOWN.renderer.render(tokens, _MARKDOWN.options, {})
+            self._pages[name] = Page(name, self.get_url(name), _scroll(html), sections)
+        return self._pages[name]
+
+    @cached_property
+    def groups(self) -> list[Group]:
+        """Return the index's sections, with the link in each row's first cell."""
+        groups: list[Group] = []
+        tokens = self._parse(INDEX)
+        for position, token in enumerate(tokens):
+            if (token.type, token.tag) == ("heading_open", "h2"):
+                groups.append(Group(tokens[position + 1].content, {}))
+            elif (cell := _get_first_cell(tokens, position)) and cell.children:
+                target = str(cell.children[0].attrs.get("href", ""))
+                if groups and target and (url := self._resolve(target, INDEX)):
+                    groups[-1].urls[url] = _plain(cell)
+        return [group for group in groups if group.urls]
+
+    def _parse(self, name: str) -> list[Token]:
+        return _MARKDOWN.parse(self.sources[name].read_text(encoding="utf-8"))
+
+    def _adapt(self, token: Token, name: str) -> None:
+        """Point links and pictures at the panel, and show any other HTML as text."""
+        if token.type == "link_open":
+            url = self._resolve(str(token.attrs["href"]), name)
+            token.attrs = {"href": url} if url else {}
+        elif token.type in {"html_block", "html_inline"}:
+            is_comment = token.content.startswith("<!--")
+            token.content = "" if is_comment else escape(token.content)
+        elif picture := _PICTURE.match(token.content):
+            images = "".join(self._render_picture(name, *picture.groups()))
+            token.children = [Token("html_inline", "", 0, content=images)]
+            return
+        for child in token.children or ():
+            self._adapt(child, name)
+
+    def _render_picture(self, name: str, stem: str, alt: str) -> Iterator[str]:
+        """Yield both versions: <picture> would ignore the panel's theme switch."""
+        for theme in ("light", "dark"):
+            url = escape(self._resolve(f"{stem}-{theme}.png", name))
+            yield f'<img class="{theme}" src="{url}" alt="{escape(alt)}" loading="lazy">'
+
+    def _resolve(self, target: str, name: str) -> str:
+        """Return a link's URL, or "" for a file of the repository outside `docs/`."""
+        parts = urlsplit(target)
+        if parts.scheme or not parts.path:
+            return target
+        path = posixpath.normpath(posixpath.join(posixpath.dirname(name), parts.path))
+        if path in self.pictures:
+            return self._url + path
+        if (page := path.removesuffix(".md")) not in self.sources:
+            return ""
+        return self.get_url(page) + (f"#{parts.fragment}" if parts.fragment else "")
+
+
+def _split_into_sections(tokens: list[Token]) -> list[Section]:
+    """Return the page's sections, and give the tokens their anchors."""
+    sections: list[Section] = []
+    current = heading = Section("", "", 0)
+    for position, token in enumerate(tokens):
+        cell = _get_first_cell(tokens, position)
+        if token.type == "heading_open":
+            title = _plain(tokens[position + 1])
+            token.attrs["id"] = anchor = _to_anchor(title)
+            current = heading = Section(anchor, title, int(token.tag[1]))
+            sections.append(heading)
+        elif cell and _CODES.fullmatch(cell.content):
+            anchors = _mark_codes(cell, {section.anchor for section in sections})
+            if anchors:
+                sections.append(current := Section(anchors[0], _plain(cell), 0))
+        elif token.type == "tr_close":
+            current = heading
+        elif (text := _plain(token)) and (current.text or text != current.title):
+            current.text += f"{text} "
+    return sections
+
+
+def _get_first_cell(tokens: list[Token], position: int) -> Token | None:
+    """Return the content of the first cell, if a table row begins at `position`."""
+    return tokens[position + 2] if tokens[position].type == "tr_open" else None
+
+
+def _mark_codes(cell: Token, taken: set[str]) -> list[str]:
+    """Give each code the anchor `code-NAME`, unless an earlier row has it."""
+    anchors = []
+    for child in cell.children or ():
+        anchor = f"code-{child.content}"
+        if child.type == "code_inline" and anchor not in taken:
+            child.attrs["id"] = anchor
+            anchors.append(anchor)
+    return anchors
+
+
+def _to_anchor(title: str) -> str:
+    """Return the anchor that GitHub gives a heading."""
+    return re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
+
+
+def _plain(token: Token) -> str:
+    if token.children:
+        return "".join(map(_plain, token.children))
+    if token.type.startswith("html"):
+        return ""
+    return " " if token.type == "softbreak" else token.content
+
+
+def _scroll(html: str) -> str:
+    """Let wide tables and commands scroll, with the keyboard too."""
+    return (
+        html.replace("<table>", '<div class="table-box" tabindex="0"><table>')
+        .replace("</table>", "</table></div>")
+        .replace("<pre>", '<pre tabindex="0">')
+    )

@@ -1,0 +1,95 @@
+"""The manual at /help/, and the links from other pages to its sections."""
+
+from functools import cache
+from http import HTTPStatus
+from typing import TYPE_CHECKING
+
+from django.conf import settings  # noqa: TID251 (where the manual's files are)
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import reverse
+from django.views.decorators.http import require_safe
+
+if TYPE_CHECKING:
+    from clusters.manual.pages import Manual
+    from clusters.manual.search import SearchIndex
+
+# The section that explains each tab, and each page without tabs.
+TOPICS = {
+    "overview": "guides/monitoring/",
+    "members": "guides/operating/",
+    "keys": "guides/keys/",
+    "metrics": "guides/metrics/#charts",
+    "logs": "guides/metrics/#logs",
+    "backups": "guides/backups/",
+    "security": "guides/tls/",
+    "activity": "guides/monitoring/",
+    "settings": "guides/operating/#change-etcd-options",
+    "exports": "guides/compose/#export",
+    "hosts": "guides/hosts/",
+    "stores": "guides/discovery-stores/",
+    "tokens": "guides/discovery-stores/#tokens",
+    "snapshots": "guides/backups/",
+    "destinations": "guides/backups/#destinations",
+    "upload": "guides/restore/#upload-a-snapshot",
+    "current": "guides/alerts/",
+    "history": "guides/alerts/#history",
+    "rules": "guides/alerts/#change-a-rule",
+    "silences": "guides/alerts/#silences",
+    "operations": "guides/operating/#pause-a-change",
+    "rollouts": "guides/many-clusters/#rollouts",
+    "audit": "guides/audit/",
+    "channels": "guides/alerts/#notifications",
+    "api": "reference/api/",
+    "incidents": "guides/incidents/",
+}
+# The pages that have a table row for each code of a kind.
+CODE_PAGES = {
+    "error": "reference/error-codes/",
+    "alert": "reference/alert-rules/",
+    "checkup": "reference/checkup-rules/",
+}
+
+
+def get_help_url(topic: str, code: str = "") -> str:
+    """Return the URL of a topic or, if `topic` is a kind of code, of that code."""
+    path = f"{CODE_PAGES[topic]}#code-{code}" if topic in CODE_PAGES else TOPICS[topic]
+    return reverse("help") + path
+
+
+@require_safe
+def show(request: HttpRequest, path: str = "") -> HttpResponse:
+    """Serve the index, a page, a picture or the results of a search."""
+    from clusters.manual.pages import INDEX
+    from clusters.manual.search import MAX_QUERY_LENGTH
+
+    manual, name = _get_manual(), path.rstrip("/").removesuffix(".md") or INDEX
+    if picture := manual.pictures.get(path):
+        headers = {"Cache-Control": "private, max-age=3600"}
+        return HttpResponse(picture.read_bytes(), content_type="image/png", headers=headers)
+    query = " ".join(request.GET.get("q", "").split())[:MAX_QUERY_LENGTH]
+    context = {"groups": manual.groups, "query": query, "limit": MAX_QUERY_LENGTH}
+    if query:
+        results = _get_search_index().search(query)
+        return render(request, "manual/search.html", context | {"results": results})
+    if name not in manual.sources:
+        return render(request, "manual/missing.html", context, status=HTTPStatus.NOT_FOUND)
+    page = manual.get_page(name)
+    if request.path != page.url:  # such as the name of the file
+        return redirect(page.url)
+    return render(request, "manual/page.html", context | {"page": page})
+
+
+# Loaded on first use: most processes that load the URLs never show the manual.
+@cache
+def _get_manual() -> "Manual":
+    from clusters.manual.pages import Manual
+
+    return Manual(settings.PANEL_MANUAL, reverse("help"))
+
+
+@cache
+def _get_search_index() -> "SearchIndex":
+    from clusters.manual.search import SearchIndex
+
+    return SearchIndex(_get_manual())
