@@ -1,4 +1,4 @@
-"""The guide "A cluster on three machines", followed in Chromium on real machines."""
+"""The guide "Hosts", followed in Chromium on real machines."""
 
 import re
 import zipfile
@@ -18,7 +18,7 @@ from tests.scenarios.panels import PASSWORD, home_of
 from tests.tls_clients import ClientFiles, etcdctl
 from tests.up.panels import Panel, until
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/three-machines.md").read_text()
+GUIDE = (Path(__file__).parents[2] / "docs/guides/hosts.md").read_text()
 OPERATION_TIMEOUT_MS = 300_000
 
 
