@@ -4,7 +4,7 @@
         ...  # add a channel with receiver.url
         until(lambda: receiver.alerts(rule="no_quorum", status="firing"))
 
-docs/guides/notifications.md describes the JSON body.
+docs/guides/alerts.md describes the JSON body.
 """
 
 import json

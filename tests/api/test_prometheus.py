@@ -213,13 +213,13 @@ def test_promtool_accepts_every_metric(api, everything):
     promtool("check", "metrics", given=response.content)
 
 
-def test_guide_lists_every_metric_and_the_files_use_no_other(api):
+def test_reference_lists_every_metric_and_the_files_use_no_other(api):
     families = text_string_to_metric_families(api.client.get("/metrics").text)
     names = {one.name.removeprefix("etcdpanel_") for one in families}
-    guide = (ROOT / "docs/guides/prometheus.md").read_text()
+    page = (ROOT / "docs/reference/prometheus-metrics.md").read_text()
     files = " ".join(path.read_text() for path in SHIPPED.iterdir())
 
-    assert names <= set(re.findall(r"`(\w+)`", guide))
+    assert names <= set(re.findall(r"`(\w+)`", page))
     assert set(re.findall(r"\betcdpanel_(\w+)", files)) <= names
 
 

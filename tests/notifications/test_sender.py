@@ -16,7 +16,7 @@ from tests.notifications.mail_server import mail_server
 from tests.ports import free_port
 from tests.webhook_receiver import WebhookReceiver
 
-GUIDE = Path(__file__).parents[2] / "docs/guides/notifications.md"
+GUIDE = Path(__file__).parents[2] / "docs/guides/alerts.md"
 SECRET = format_secret(b"k" * 32)
 TOKEN = "s3cr3t"
 PATIENT = 120
