@@ -1,6 +1,6 @@
 """The TLS keys of one cluster, as they are stored at a destination.
 
-The format is described in docs/guides/destinations.md.
+The format is described in docs/reference/backup-formats.md.
 """
 
 import hashlib
