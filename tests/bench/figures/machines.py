@@ -1,6 +1,6 @@
 """Benchmarks of clusters that span machines: create by SSH, on engines, and drain.
 
-docs/reference/performance.md describes the method.
+docs/internals/benchmarks.md describes the method.
 """
 
 import statistics
