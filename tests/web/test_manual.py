@@ -94,7 +94,8 @@ def test_pages_link_to_the_manual(visitor):
     ("question", "section"),
     [
         ("two of three machines are gone", "restore/#recover-from-a-lost-quorum"),
-        ("a prefix was deleted at 14:05", "restore/#single-keys"),
+        (
+"a prefix was deleted at 14:05", "restore/#a-prefix-was-deleted-restore-keys-from-an-earlier-time"),
         ("the database is full", "operating/#a-full-database"),
         ("the panel's machine is lost", "panel-backup/#the-panels-machine-is-lost"),
         ("a client certificate expires tomorrow", "tls/#a-client-certificate-expires"),
