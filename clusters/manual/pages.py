@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from html import escape
+from itertools import chain, count
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -13,20 +14,22 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 INDEX = "README"
-_OUTLINE_LEVEL = 2
 _CODES = re.compile(r"`\w+`(?:, `\w+`)*")
-_PICTURE = re.compile(r'<picture>.*src="([^"]+)-light\.png".*alt="([^"]*)"', re.DOTALL)
-# GitHub's dialect, so that a page looks the same in the repository.
+_COMMENT = re.compile("<!--.*?-->", re.DOTALL)
+# A picture is one line, with a file for each theme.
+_PICTURE = re.compile(r'<picture>.*src="([^"]+)-light\.png".*alt="([^"]*)"')
 _MARKDOWN = MarkdownIt("commonmark").enable("table")
+# The first use builds the parser's rule lists, which two threads must not do at once.
+_MARKDOWN.parse("*a*")
 
 
 @dataclass(slots=True)
 class Section:
-    """The text below a heading, or a table row that begins with codes (level 0)."""
+    """The text below a heading, or a table row that begins with codes."""
 
     anchor: str
     title: str
-    level: int
+    tag: str
     text: str = ""
 
 
@@ -45,7 +48,7 @@ class Page:
 
     @property
     def outline(self) -> list[Section]:
-        return [one for one in self.sections if one.level == _OUTLINE_LEVEL]
+        return [one for one in self.sections if one.tag == "h2"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +56,7 @@ class Group:
     """A section of the index, with the titles of its pages by their URLs."""
 
     title: str
-    urls: dict[str, str]
+    titles: dict[str, str]
 
 
 class Manual:
@@ -83,9 +86,11 @@ class Manual:
             tokens = self._parse(name)
             sections = _split_into_sections(tokens)
             for token in tokens:
-                self._adapt(token, name)
+                self._rewrite(token, name)
             html = _MARKDOWN.renderer.render(tokens, _MARKDOWN.options, {})
-            self._pages[name] = Page(name, self.get_url(name), _scroll(html), sections)
+            self._pages[name] = Page(
+                name, self.get_url(name), _make_scrollable(html), sections
+            )
         return self._pages[name]
 
     @cached_property
@@ -99,26 +104,25 @@ class Manual:
             elif (cell := _get_first_cell(tokens, position)) and cell.children:
                 target = str(cell.children[0].attrs.get("href", ""))
                 if groups and target and (url := self._resolve(target, INDEX)):
-                    groups[-1].urls[url] = _plain(cell)
-        return [group for group in groups if group.urls]
+                    groups[-1].titles[url] = _get_text(cell)
+        return [group for group in groups if group.titles]
 
     def _parse(self, name: str) -> list[Token]:
         return _MARKDOWN.parse(self.sources[name].read_text(encoding="utf-8"))
 
-    def _adapt(self, token: Token, name: str) -> None:
+    def _rewrite(self, token: Token, name: str) -> None:
         """Point links and pictures at the panel, and show any other HTML as text."""
         if token.type == "link_open":
             url = self._resolve(str(token.attrs["href"]), name)
             token.attrs = {"href": url} if url else {}
         elif token.type in {"html_block", "html_inline"}:
-            is_comment = token.content.startswith("<!--")
-            token.content = "" if is_comment else escape(token.content)
+            token.content = escape(_COMMENT.sub("", token.content))
         elif picture := _PICTURE.match(token.content):
             images = "".join(self._render_picture(name, *picture.groups()))
             token.children = [Token("html_inline", "", 0, content=images)]
             return
         for child in token.children or ():
-            self._adapt(child, name)
+            self._rewrite(child, name)
 
     def _render_picture(self, name: str, stem: str, alt: str) -> Iterator[str]:
         """Yield both versions: <picture> would ignore the panel's theme switch."""
@@ -142,21 +146,24 @@ class Manual:
 def _split_into_sections(tokens: list[Token]) -> list[Section]:
     """Return the page's sections, and give the tokens their anchors."""
     sections: list[Section] = []
-    current = heading = Section("", "", 0)
+    taken: set[str] = set()
+    current = heading = Section("", "", "")
+    title_token = None
     for position, token in enumerate(tokens):
         cell = _get_first_cell(tokens, position)
         if token.type == "heading_open":
-            title = _plain(tokens[position + 1])
-            token.attrs["id"] = anchor = _to_anchor(title)
-            current = heading = Section(anchor, title, int(token.tag[1]))
+            title = _get_text(title_token := tokens[position + 1])
+            anchor = _set_anchor(token, _to_anchor(title), taken)
+            current = heading = Section(anchor, title, token.tag)
             sections.append(heading)
         elif cell and _CODES.fullmatch(cell.content):
-            anchors = _mark_codes(cell, {section.anchor for section in sections})
-            if anchors:
-                sections.append(current := Section(anchors[0], _plain(cell), 0))
+            codes = (one for one in cell.children or () if one.type == "code_inline")
+            anchors = [_set_anchor(one, f"code-{one.content}", taken) for one in codes]
+            current = Section(anchors[0], _get_text(title_token := cell), "tr")
+            sections.append(current)
         elif token.type == "tr_close":
             current = heading
-        elif (text := _plain(token)) and (current.text or text != current.title):
+        elif token is not title_token and (text := _get_text(token)):
             current.text += f"{text} "
     return sections
 
@@ -166,15 +173,12 @@ def _get_first_cell(tokens: list[Token], position: int) -> Token | None:
     return tokens[position + 2] if tokens[position].type == "tr_open" else None
 
 
-def _mark_codes(cell: Token, taken: set[str]) -> list[str]:
-    """Give each code the anchor `code-NAME`, unless an earlier row has it."""
-    anchors = []
-    for child in cell.children or ():
-        anchor = f"code-{child.content}"
-        if child.type == "code_inline" and anchor not in taken:
-            child.attrs["id"] = anchor
-            anchors.append(anchor)
-    return anchors
+def _set_anchor(token: Token, name: str, taken: set[str]) -> str:
+    """Give the token an ID, and number a repeated one as GitHub does."""
+    names = chain([name], (f"{name}-{number}" for number in count(1)))
+    token.attrs["id"] = anchor = next(one for one in names if one not in taken)
+    taken.add(anchor)
+    return anchor
 
 
 def _to_anchor(title: str) -> str:
@@ -182,15 +186,15 @@ def _to_anchor(title: str) -> str:
     return re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
 
 
-def _plain(token: Token) -> str:
+def _get_text(token: Token) -> str:
     if token.children:
-        return "".join(map(_plain, token.children))
+        return "".join(map(_get_text, token.children))
     if token.type.startswith("html"):
         return ""
     return " " if token.type == "softbreak" else token.content
 
 
-def _scroll(html: str) -> str:
+def _make_scrollable(html: str) -> str:
     """Let wide tables and commands scroll, with the keyboard too."""
     return (
         html.replace("<table>", '<div class="table-box" tabindex="0"><table>')

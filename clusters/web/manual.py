@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 # The section that explains each tab, and each page without tabs.
 TOPICS = {
+    # A cluster
     "overview": "guides/monitoring/",
     "members": "guides/operating/#add-and-remove-members",
     "keys": "guides/keys/",
@@ -23,22 +24,27 @@ TOPICS = {
     "logs": "guides/metrics/#logs",
     "backups": "guides/backups/",
     "security": "guides/tls/",
-    "activity": "guides/monitoring/#check-a-clusters-health",
+    "activity": "guides/monitoring/#operations-and-state-changes",
     "settings": "guides/operating/#change-etcd-options",
     "exports": "guides/compose/#export",
+    # Hosts and discovery
     "hosts": "guides/hosts/",
     "stores": "guides/discovery-stores/",
     "tokens": "guides/discovery-stores/#tokens",
+    # Backups
     "snapshots": "guides/backups/",
     "destinations": "guides/backups/#add-a-destination",
     "upload": "guides/restore/#upload-a-snapshot",
+    # Alerts
     "current": "guides/alerts/#current-and-past-alerts",
     "history": "guides/alerts/#current-and-past-alerts",
     "rules": "guides/alerts/#change-a-rule-or-threshold",
     "silences": "guides/alerts/#silences",
-    "operations": "guides/operating/#pause-a-change",
+    # Activity
+    "operations": "guides/monitoring/#operations-and-state-changes",
     "rollouts": "guides/many-clusters/#rollouts",
     "audit": "guides/audit/",
+    # Others
     "channels": "guides/alerts/#notifications",
     "api": "reference/api/",
     "incidents": "guides/incidents/",
@@ -66,14 +72,18 @@ def show(request: HttpRequest, path: str = "") -> HttpResponse:
     manual, name = _get_manual(), path.rstrip("/").removesuffix(".md") or INDEX
     if picture := manual.pictures.get(path):
         headers = {"Cache-Control": "private, max-age=3600"}
-        return HttpResponse(picture.read_bytes(), content_type="image/png", headers=headers)
+        return HttpResponse(
+            picture.read_bytes(), content_type="image/png", headers=headers
+        )
     query = " ".join(request.GET.get("q", "").split())[:MAX_QUERY_LENGTH]
-    context = {"groups": manual.groups, "query": query, "limit": MAX_QUERY_LENGTH}
+    context = {"groups": manual.groups, "query": query, "max_length": MAX_QUERY_LENGTH}
     if query:
         results = _get_search_index().search(query)
         return render(request, "manual/search.html", context | {"results": results})
     if name not in manual.sources:
-        return render(request, "manual/missing.html", context, status=HTTPStatus.NOT_FOUND)
+        return render(
+            request, "manual/missing.html", context, status=HTTPStatus.NOT_FOUND
+        )
     page = manual.get_page(name)
     if request.path != page.url:  # such as the name of the file
         return redirect(page.url)

@@ -17,6 +17,7 @@ from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
+from clusters.queries import HealthSummaryView
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
@@ -74,6 +75,14 @@ def help_link(topic: str, code: str = "") -> SafeString:
         gettext("Help"),
         icon("question"),
     )
+
+
+@register.simple_tag
+def verdict_help(verdict: HealthSummaryView) -> SafeString:
+    """Link to the verdict's cause. Without one, its code is that of its first note."""
+    if verdict.code in {"", *(note.code for note in verdict.notes)}:
+        return help_link("incidents")
+    return help_link("error", verdict.code)
 
 
 @register.simple_tag

@@ -13,8 +13,14 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
-from clusters.models import ChangeRecorder, ChangeSegment, Check, Observation, Operation
-from clusters.models import SnapshotSchedule
+from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
+    Check,
+    Observation,
+    Operation,
+    SnapshotSchedule,
+)
 from tests import builders
 from tests.web.pages.rows.backups import store_snapshot_at
 

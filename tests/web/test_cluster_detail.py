@@ -320,7 +320,7 @@ def test_health_issues_are_shown_with_their_remedies(visitor, docker):
     assert root.id("lines-next").text == "etcdctl defrag etcdctl alarm disarm"
     assert "etcdctl defrag\netcdctl alarm disarm" in page.html, "one a line"
     note = next(n for n in root.all("div", cls="notice") if n.get("data-key"))
-    assert (note.get("data-key"), note.one("a")["href"]) == (
+    assert (note.get("data-key"), note.one("a", cls="button")["href"]) == (
         "auth_on",
         "/clusters/demo/credentials/",
     )

@@ -64,7 +64,8 @@ def test_each_tab_has_the_heading_and_content(visitor, cluster, title, path):
     assert root.id("actions-menu")
     assert not root.all(cls="banner")
     tabs = root.id("cluster-tabs")
-    assert set(links(tabs)) == set(TABS.values())
+    help_url = root.one("a", cls="tab-help")["href"]
+    assert set(links(tabs)) == {*TABS.values(), help_url}
     assert {a.text for a in tabs.all("a", **{"aria-current": "page"})} == {title}
     assert root.id(f"tab-{title.lower()}").text
 

@@ -60,7 +60,7 @@ def observe(cluster, **overrides):
 def test_authentication_notice_links_to_the_form(visitor, cluster, ann):
     observe(cluster, wants_login=True)
     note = visitor.get("/clusters/a/").root.one("div", **{"data-key": "auth_on"})
-    assert note.one("a")["href"] == PATH
+    assert note.one("a", cls="button")["href"] == PATH
     observe(cluster, wants_login=True, is_authenticated=True)
     card = visitor.get(SECURITY).root.id("credentials")
     assert card.one("div", **{"data-key": "logged_in"})

@@ -2,6 +2,7 @@
 
 import re
 from functools import cache
+from types import SimpleNamespace
 
 import pytest
 from django.contrib.auth.models import User
@@ -12,6 +13,7 @@ from clusters.manual.pages import Manual
 from clusters.manual.search import SearchIndex
 from clusters.web.clusters.tabs import TABS
 from clusters.web.manual import TOPICS, get_help_url
+from clusters.web.tags import verdict_help
 from etcdpanel.installation import MANUAL
 from tests import builders
 from tests.test_error_codes import listed
@@ -50,7 +52,8 @@ def test_every_page_is_reached_from_the_index_and_its_links_work(follow):
         html = follow(path)
         ids = re.findall(r' id="([^"]+)"', html)
         assert len(ids) == len(set(ids)), path
-        assert (html.count("<h1"), ' style="' in html) == (1, False), path
+        assert html.count("<h1") == 1, path
+        assert not re.search(' style="| src=""|&lt;picture', html), path
         for link in re.findall(r'(?:href|src)="((?:/help/|#)[^"]*)"', html):
             follow(path + link if link.startswith("#") else link)
             waiting |= {link.partition("#")[0]} - seen - {""}
@@ -95,7 +98,9 @@ def test_pages_link_to_the_manual(visitor):
     [
         ("two of three machines are gone", "restore/#recover-from-a-lost-quorum"),
         (
-"a prefix was deleted at 14:05", "restore/#a-prefix-was-deleted-restore-keys-from-an-earlier-time"),
+            "a prefix was deleted at 14:05",
+            "restore/#a-prefix-was-deleted-restore-keys-from-an-earlier-time",
+        ),
         ("the database is full", "operating/#a-full-database"),
         ("the panel's machine is lost", "panel-backup/#the-panels-machine-is-lost"),
         ("a client certificate expires tomorrow", "tls/#a-client-certificate-expires"),
@@ -103,6 +108,15 @@ def test_pages_link_to_the_manual(visitor):
 )
 def test_an_emergency_is_among_the_first_three_results(visitor, question, section):
     assert f"/help/guides/{section}" in results(visitor, question)[:3]
+
+
+@pytest.mark.parametrize(
+    ("notes", "section"),
+    [((), "error-codes/#code-quota_near"), (("quota_near",), "/guides/incidents/")],
+)
+def test_a_verdict_links_to_its_cause_but_not_to_a_note(notes, section):
+    found = [SimpleNamespace(code=code) for code in notes]
+    assert section in verdict_help(SimpleNamespace(code="quota_near", notes=found))
 
 
 def test_a_code_finds_its_row_first(visitor):
