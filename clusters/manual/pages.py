@@ -126,9 +126,10 @@ class Manual:
 
     def _render_picture(self, name: str, stem: str, alt: str) -> Iterator[str]:
         """Yield both versions: <picture> would ignore the panel's theme switch."""
+        alt = escape(alt)
         for theme in ("light", "dark"):
             url = escape(self._resolve(f"{stem}-{theme}.png", name))
-            yield f'<img class="{theme}" src="{url}" alt="{escape(alt)}" loading="lazy">'
+            yield f'<img class="{theme}" src="{url}" alt="{alt}" loading="lazy">'
 
     def _resolve(self, target: str, name: str) -> str:
         """Return a link's URL, or "" for a file of the repository outside `docs/`."""

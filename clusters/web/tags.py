@@ -17,10 +17,10 @@ from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
-from clusters.queries import HealthSummaryView
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
+from clusters.queries.health.summaries import HealthSummaryView
 from clusters.queries.outages import OutageNotice, describe_outages
 from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
