@@ -267,7 +267,7 @@ def operation_row(name="a", kind="create", state="running", **columns):
     )
 
 
-def snapshot_row(name="a", *, hours=1, is_proven=True):
+def snapshot_row(name="a", *, hours=1, is_proven=True, **known):
     """Create a Snapshot row taken `hours` ago, verified or not."""
     at = (timezone.now() - timedelta(hours=hours)).strftime("%Y-%m-%dT%H:%M:%SZ")
     numbers = {"seconds": 2, "revision": 1, "keys": 0}
@@ -277,6 +277,7 @@ def snapshot_row(name="a", *, hours=1, is_proven=True):
         cluster_uuid=str(Cluster.objects.get(name=name).pk),
         taken_at=at,
         proof=verification if is_proven else {},
+        **known,
     )
     row = Snapshot.of(taken.key, taken)
     row.save()

@@ -22,7 +22,6 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from tests import builders
-from tests.web.pages.rows.backups import store_snapshot_at
 
 MB = 1_000_000
 
@@ -106,7 +105,8 @@ def _add_change_log(cluster) -> None:
     """Record six hours of puts, with a mass delete near their end."""
     start = int(time.time()) - 6 * 3600
     log = f"{start * 1000}.{cluster.etcd_id}.enabled"
-    store_snapshot_at(cluster, start, revision=1, change_log=f"{log}/0")
+    base = {"revision": 1, "change_log": f"{log}/0", "cluster_id": cluster.etcd_id}
+    builders.snapshot_row(cluster.name, hours=6, **base)
     for number, since in enumerate(range(start, start + 6 * 3600, 600)):
         activity = [
             [at, int(60 + 30 * math.sin(at / 1500) + at * 7 % 23), int(at % 7 == 0)]

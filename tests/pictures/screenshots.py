@@ -77,7 +77,6 @@ def _open_keys(page: Page, url: str) -> None:
     page.wait_for_selector("html.scripted #keys")
     page.get_by_role("link", name="checkout.json").click()
     page.get_by_text("pool_size").last.wait_for()
-    page.wait_for_selector("#history")
 
 
 def _open(page: Page, address: str) -> None:

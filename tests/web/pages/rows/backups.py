@@ -43,13 +43,13 @@ def store_backups():
             revision=revision,
         )
     for hours in (30, 60):
-        store_snapshot_at(
+        _store_snapshot(
             cluster, time.time() - hours * 3600, reason=SnapshotReason.SCHEDULED
         )
     external = Cluster.objects.get(name="k8s")
     SnapshotSchedule.objects.create(cluster=external, hours=1)
     source = describe_source(external.external.members)
-    remote = store_snapshot_at(external, time.time() - 5 * 3600, external=source)
+    remote = _store_snapshot(external, time.time() - 5 * 3600, external=source)
     failed = builders.operation_row("k8s", "snapshot", actor_name="root")
     builders.end(failed, "failed", explanation=NO_ENGINE.as_json())
     bucket = Place.objects.create(
@@ -72,7 +72,7 @@ def store_backups():
     }
 
 
-def store_snapshot_at(cluster, at, **known):
+def _store_snapshot(cluster, at, **known):
     return store_snapshot(
         settings.PANEL_HOME,
         cluster=cluster.name,
@@ -94,7 +94,7 @@ def _store_change_log(cluster, schedule):
         (now - 1800, 21, "compacted"),
     ):
         log = f"{start * 1000:013}.{cluster.etcd_id}.{reason}"
-        base = store_snapshot_at(
+        base = _store_snapshot(
             cluster, start, revision=first - 1, change_log=f"{log}/0"
         )
         _store_segment(
@@ -127,7 +127,7 @@ def _store_restored():
     cluster.earlier = {
         "spec": cluster.to_spec().as_json(),
         "since": timezone.now().isoformat(),
-        "snapshot": store_snapshot_at(cluster, time.time() - 60).key,
+        "snapshot": _store_snapshot(cluster, time.time() - 60).key,
     }
     cluster.save()
 
