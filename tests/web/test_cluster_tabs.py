@@ -139,7 +139,10 @@ def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
     down = cluster.members.get(name="etcd3")
     Observation.keep("unreachable", {"serves": False}, member=down)
     for banner in banners(visitor):
-        assert links(banner) == ["/clusters/demo/members/#member-etcd3"]
+        assert links(banner) == [
+            "/help/guides/incidents/",
+            "/clusters/demo/members/#member-etcd3",
+        ]
     backups = visitor.get(TABS["Backups"]).root.id("snapshots")
     assert "/clusters/demo/undo-restore/" in links(backups)
 

@@ -82,7 +82,7 @@ def test_each_topic_code_alert_and_checkup_item_has_its_section(follow):
 def test_pages_link_to_the_manual(visitor):
     builders.cluster_row("demo")
     operation = builders.operation_row("other")
-    builders.end(operation, "failed", error_code="quorum_timeout")
+    builders.end(operation, "failed", code="quorum_timeout")
     for path, section in {
         "/": "",
         "/clusters/demo/backups/": "guides/backups/",
