@@ -73,7 +73,7 @@ def help_link(topic: str, code: str = "") -> SafeString:
         '<a class="help-link" href="{0}" title="{1}" aria-label="{1}">{2}</a>',
         get_help_url(topic, code),
         gettext("Help"),
-        icon("question"),
+        icon("help"),
     )
 
 
