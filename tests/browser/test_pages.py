@@ -1,5 +1,7 @@
 """Checks for all pages: widths, keyboard use, live updates and no JavaScript."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -222,3 +224,30 @@ def test_create_and_cancel_work_without_javascript(tab_with, web, docker):
     page.get_by_text("Cancel the operation").click()
     expect(page.locator("#log")).to_contain_text("ann requested to cancel")
     expect(page.locator("#log-search")).to_be_hidden()
+
+
+def test_the_api_page_is_filtered_and_its_links_still_work(tab):
+    page = tab.open("/api/v1/docs/")
+    calls = page.locator(".call:visible > summary")
+    page.get_by_label("Filter by method").fill("post  SILENCES")
+    expect(calls).to_have_text([re.compile("POST /api/v1/silences/")] * 2)
+    expect(page.locator("#api-index a:visible")).to_have_text(["silences"])
+    page.get_by_label("Filter by method").fill("no such call")
+    expect(page.get_by_text("No call matches the filter.")).to_be_visible()
+    page.get_by_role("link", name="ProblemAnswer").first.click()
+    expect(page.locator("#shape-ProblemAnswer")).to_be_in_viewport()
+
+
+def test_the_manual_is_searched_and_its_pictures_follow_the_theme(tab_with):
+    page = tab_with(color_scheme="dark", viewport={"width": 360, "height": 800}).open(
+        "/"
+    )
+    page.get_by_role("link", name="Manual").click()
+    page.get_by_label("Search the manual").fill("browse keys")
+    page.keyboard.press("Enter")
+    page.locator('.manual-results a[href^="/help/guides/keys/"]').first.click()
+    picture = page.locator("article img:visible")
+    expect(picture).to_have_attribute("src", "/help/images/keys-dark.png")
+    page.locator('[data-theme-switch] [value="light"]').click()
+    expect(picture).to_have_attribute("src", "/help/images/keys-light.png")
+    assert not page.evaluate(TOO_WIDE)

@@ -98,15 +98,15 @@ def _add_history(cluster) -> None:
         builders.end(operation, finished_at=started + timedelta(seconds=14))
         Operation.objects.filter(pk=operation.pk).update(created_at=started)
     SnapshotSchedule.objects.create(cluster=cluster, hours=1)
-    builders.snapshot_row(cluster.name, hours=0.4)
+    builders.snapshot_row(cluster.name, hours=0.4, keys=46_370, size=420 * MB)
 
 
 def _add_change_log(cluster) -> None:
     """Record six hours of puts, with a mass delete near their end."""
     start = int(time.time()) - 6 * 3600
-    log = f"{start * 1000}.{cluster.etcd_id}.enabled"
-    base = {"revision": 1, "change_log": f"{log}/0", "cluster_id": cluster.etcd_id}
-    builders.snapshot_row(cluster.name, hours=6, **base)
+    log = f"{start * 1000}.1.enabled"
+    sizes = {"keys": 48_210, "size": 420 * MB}
+    builders.snapshot_row(cluster.name, hours=6, change_log=f"{log}/0", **sizes)
     for number, since in enumerate(range(start, start + 6 * 3600, 600)):
         activity = [
             [at, int(60 + 30 * math.sin(at / 1500) + at * 7 % 23), int(at % 7 == 0)]

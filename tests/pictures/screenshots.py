@@ -76,7 +76,7 @@ def _open_keys(page: Page, url: str) -> None:
     page.keyboard.press("Enter")
     page.wait_for_selector("html.scripted #keys")
     page.get_by_role("link", name="checkout.json").click()
-    page.get_by_text("pool_size").last.wait_for()
+    page.wait_for_selector("#value")
 
 
 def _open(page: Page, address: str) -> None:
