@@ -17,6 +17,9 @@ from clusters.api.base import ApiView
 from clusters.api.schema import get_openapi_schema
 from clusters.core.old_names import OLD_ROUTES
 
+# Half of all calls are below a cluster, so these get groups of their own.
+_CLUSTER_PARTS = {"auth", "certificates", "keys", "members", "snapshots"}
+
 
 @extend_schema(exclude=True)
 class Schema(ApiView):
@@ -103,14 +106,16 @@ class Endpoint:
 
 
 def group_endpoints(description: Mapping[str, Any]) -> dict[str, list[Endpoint]]:
-    """Group the calls by the first segment of their path; skip deprecated ones."""
+    """Group the calls by their resource; skip deprecated ones."""
     found: dict[str, list[Endpoint]] = {}
     for path, methods in description["paths"].items():
-        segment = path.removeprefix("/api/v1/").split("/")[0]
+        segment, *rest = path.removeprefix("/api/v1/").split("/")
+        if segment == "clusters" and (part := "".join(rest[1:2])) in _CLUSTER_PARTS:
+            segment = f"clusters/{part}"
         for method, operation in methods.items():
             if not operation.get("deprecated"):
                 found.setdefault(segment, []).append(_endpoint(path, method, operation))
-    return found
+    return dict(sorted(found.items()))
 
 
 def _endpoint(path: str, method: str, operation: Mapping[str, Any]) -> Endpoint:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from html import escape
-from itertools import chain, count
+from itertools import chain, count, pairwise
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -85,6 +85,7 @@ class Manual:
         if name not in self._pages:
             tokens = self._parse(name)
             sections = _split_into_sections(tokens)
+            _label_cells(tokens)
             for token in tokens:
                 self._rewrite(token, name)
             html = _MARKDOWN.renderer.render(tokens, _MARKDOWN.options, {})
@@ -167,6 +168,21 @@ def _split_into_sections(tokens: list[Token]) -> list[Section]:
         elif token is not title_token and (text := _get_text(token)):
             current.text += f"{text} "
     return sections
+
+
+def _label_cells(tokens: list[Token]) -> None:
+    """Give each cell its column's heading, which narrow screens show beside it."""
+    headings: list[str] = []
+    labels: Iterator[str] = iter(())
+    for token, content in pairwise(tokens):
+        if token.type == "table_open":
+            headings = []
+        elif token.type == "th_open":
+            headings.append(_get_text(content))
+        elif token.type == "tr_open":
+            labels = iter(headings)
+        elif token.type == "td_open":
+            token.attrs["data-label"] = next(labels)
 
 
 def _get_first_cell(tokens: list[Token], position: int) -> Token | None:

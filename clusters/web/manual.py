@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 TOPICS = {
     # A cluster
     "overview": "guides/monitoring/",
-    "members": "guides/operating/#add-and-remove-members",
+    "members": "guides/operating/",
     "keys": "guides/keys/",
     "metrics": "guides/metrics/#charts",
     "logs": "guides/metrics/#logs",
@@ -47,6 +47,7 @@ TOPICS = {
     # Others
     "channels": "guides/alerts/#notifications",
     "api": "reference/api/",
+    "no_quorum": "guides/restore/#recover-from-a-lost-quorum",
     "incidents": "guides/incidents/",
 }
 # The pages that have a table row for each code of a kind.
@@ -67,7 +68,7 @@ def get_help_url(topic: str, code: str = "") -> str:
 def show(request: HttpRequest, path: str = "") -> HttpResponse:
     """Serve the index, a page, a picture or the results of a search."""
     from clusters.manual.pages import INDEX
-    from clusters.manual.search import MAX_QUERY_LENGTH
+    from clusters.manual.terms import MAX_QUERY_LENGTH
 
     manual, name = _get_manual(), path.rstrip("/").removesuffix(".md") or INDEX
     if picture := manual.pictures.get(path):

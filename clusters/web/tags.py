@@ -81,7 +81,7 @@ def help_link(topic: str, code: str = "") -> SafeString:
 def verdict_help(verdict: HealthSummaryView) -> SafeString:
     """Link to the verdict's cause. Without one, its code is that of its first note."""
     if verdict.code in {"", *(note.code for note in verdict.notes)}:
-        return help_link("incidents")
+        return help_link("no_quorum" if verdict.state == "no_quorum" else "incidents")
     return help_link("error", verdict.code)
 
 

@@ -232,6 +232,8 @@ def test_the_api_page_is_filtered_and_its_links_still_work(tab):
     page.get_by_label("Filter by method").fill("post  SILENCES")
     expect(calls).to_have_text([re.compile("POST /api/v1/silences/")] * 2)
     expect(page.locator("#api-index a:visible")).to_have_text(["silences"])
+    page.get_by_label("Filter by method").fill("get /api/v1/clusters/shop")
+    expect(calls).to_have_text([re.compile("GET /api/v1/clusters/{name}/ ")])
     page.get_by_label("Filter by method").fill("no such call")
     expect(page.get_by_text("No call matches the filter.")).to_be_visible()
     page.get_by_role("link", name="ProblemAnswer").first.click()

@@ -20,6 +20,11 @@ from tests.test_error_codes import listed
 from tests.web.conftest import Page, Visitor
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
+PASTED = (
+    '{"level":"warn","logger":"etcd-client","msg":"retrying of unary invoker failed",'
+    '"error":"rpc error: code = ResourceExhausted desc = etcdserver: mvcc: database '
+    'space exceeded"}'
+)
 
 
 @pytest.fixture
@@ -102,11 +107,19 @@ def test_pages_link_to_the_manual(visitor):
             "restore/#a-prefix-was-deleted-restore-keys-from-an-earlier-time",
         ),
         ("the database is full", "operating/#a-full-database"),
+        ("2 of 3 nodes down", "restore/#recover-from-a-lost-quorum"),
+        ("add a member", "operating/#add-and-remove-members"),
+        ("qourum lost", "restore/#recover-from-a-lost-quorum"),
+        ("db out of space", "operating/#a-full-database"),
+        ("数据库已满", "operating/#a-full-database"),
+        (PASTED, "operating/#a-full-database"),
+        ("panel server died", "panel-backup/#the-panels-machine-is-lost"),
+        ("renew client cert", "tls/#a-client-certificate-expires"),
         ("the panel's machine is lost", "panel-backup/#the-panels-machine-is-lost"),
         ("a client certificate expires tomorrow", "tls/#a-client-certificate-expires"),
     ],
 )
-def test_an_emergency_is_among_the_first_three_results(visitor, question, section):
+def test_the_answer_is_among_the_first_three_results(visitor, question, section):
     assert f"/help/guides/{section}" in results(visitor, question)[:3]
 
 
@@ -116,7 +129,9 @@ def test_an_emergency_is_among_the_first_three_results(visitor, question, sectio
 )
 def test_a_verdict_links_to_its_cause_but_not_to_a_note(notes, section):
     found = [SimpleNamespace(code=code) for code in notes]
-    assert section in verdict_help(SimpleNamespace(code="quota_near", notes=found))
+    assert section in verdict_help(
+        SimpleNamespace(state="degraded", code="quota_near", notes=found)
+    )
 
 
 def test_a_code_finds_its_row_first(visitor):

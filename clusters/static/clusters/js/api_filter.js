@@ -2,11 +2,17 @@
 
 const input = document.getElementById("api-filter");
 
+// A path with real names in it matches the parameters of its route.
+const isPathOf = (word, text) => {
+  const route = word.startsWith("/api/") && text.match(/\/api\/\S*/)?.[0];
+  return route && new RegExp(`^${route.replace(/{\w+}/g, "[^/]+")}?$`).test(word);
+};
+
 const filter = () => {
   const words = input.value.toLowerCase().split(/\s+/);
   for (const call of document.querySelectorAll(".call")) {
     const text = call.querySelector("summary").textContent.toLowerCase();
-    call.hidden = !words.every((word) => text.includes(word));
+    call.hidden = !words.every((word) => text.includes(word) || isPathOf(word, text));
   }
   for (const group of document.querySelectorAll("section:has(.call)")) {
     group.hidden = !group.querySelector(".call:not([hidden])");
