@@ -40,13 +40,14 @@ def to_terms(query: str, vocabulary: Collection[str]) -> str:
         found[1] if (found := _LOGGED_ERROR.search(query := query.lower())) else query
     )
     words = [_correct(word, vocabulary) for word in WORD.findall(text)[:_MAX_WORDS]]
-    for ours, theirs in _SYNONYMS.items():
-        if re.search(theirs, text):
-            words += ours.split()
+    synonyms = [ours for ours, theirs in _SYNONYMS.items() if re.search(theirs, text)]
+    words += " ".join(synonyms).split()
     telling = [word for word in words if not _STOP_WORDS.fullmatch(word)] or words
     pairs = (" ".join(pair) for pair in pairwise(words) if {*pair} <= {*telling})
     # In quotes, a word is never an operator, and `no_space` is one phrase.
-    return " OR ".join(f'"{term}"' for term in dict.fromkeys([*telling, *pairs]))
+    return " OR ".join(
+        f'"{term}"' for term in dict.fromkeys([*telling, *pairs, *synonyms])
+    )
 
 
 def _correct(word: str, vocabulary: Collection[str]) -> str:

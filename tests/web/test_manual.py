@@ -179,6 +179,7 @@ def test_html_stays_text_and_links_to_other_files_are_inert(tmp_path):
         "# A\n\n<script>x</script>\n\n<!-- note -->\n\n"
         "Type <name>, [here](../setup.py) or [there](javascript:x).\n"
     )
+    (tmp_path / "README.md").write_text("# Index\n")
     manual = Manual(tmp_path, "/help/")
     html = manual.get_page("a").html
     assert re.findall(r"<(\w+[^>]*)>", html) == ['h1 id="a"', "p", "a"]
