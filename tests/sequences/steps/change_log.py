@@ -1,6 +1,7 @@
 """Steps with continuous backup on: a wrong clock, and data that only the log has."""
 
 import sys
+from itertools import pairwise
 from typing import Any
 
 from tests.sequences.checks import check_keys
@@ -44,23 +45,24 @@ def _await_recorded(world: World) -> int:
 
 def step_clock(world: World, seconds: str) -> None:
     """Move the panel's clock until it has recorded a write, and then correct it."""
-    for offset in (int(seconds), 0):
-        before = _count_time_gaps(_window(world))
+    for previous, offset in pairwise((0, int(seconds), 0)):
+        # A step forward ends the recorder's lease, so a new recorder may take over. It
+        # has not seen the step, and reports changes with unknown times instead.
+        reasons = {"clock", "untimed"} if offset > previous else {"clock"}
+        known = len(_window(world)["gaps"])
         with (world.folder / CLOCK_FILE).open("r+b") as file:
             file.write(offset.to_bytes(8, sys.byteorder, signed=True))
-        until(
-            lambda: _window(world),
-            holds=lambda window, before=before: _count_time_gaps(window) > before,
-        )
+        _await_gap(world, known, reasons)
         _await_recorded(world)
 
 
-def _count_time_gaps(window: Any) -> int:
-    """A step forward ends the recorder's lease, so a new recorder may take over.
+def _await_gap(world: World, known: int, reasons: set[str]) -> None:
+    """Wait for a gap with one of the reasons, after the first `known` gaps."""
 
-    That one has not seen the step, and reports changes with unknown times instead.
-    """
-    return sum(gap["reason"] in {"clock", "untimed"} for gap in window["gaps"])
+    def has_gap(window: Any) -> bool:
+        return any(gap["reason"] in reasons for gap in window["gaps"][known:])
+
+    until(lambda: _window(world), holds=has_gap)
 
 
 def restore_revision(world: World, _: str) -> None:
