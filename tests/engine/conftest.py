@@ -21,6 +21,7 @@ from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
 from tests import samples
 from tests.drivers.world import World
+from tests.engine.frozen_workers import Worker
 from tests.engine.machines import add_machines, create_on_machines, link_machine
 from tests.engine.state_cache import StateCache
 
@@ -243,6 +244,21 @@ def change(finish):
         return done
 
     return ask
+
+
+@pytest.fixture
+def start_worker(transactional_db, monkeypatch):
+    """Return a function that starts a Worker. All end before patches and rows do."""
+    workers = []
+
+    def start(job):
+        workers.append(worker := Worker(job))
+        worker.start()
+        return worker
+
+    yield start
+    for worker in workers:
+        worker.finish()
 
 
 def set_step_timeout(monkeypatch, kind, seconds):
