@@ -3,21 +3,30 @@
 import logging
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
-from datetime import time
+from datetime import time, timedelta
 
 from django.db import transaction
 from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.audit.refusals import defer_refusals
+from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.members.changes import change_members
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.errors import PanelError
 from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
-from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow, Operation
+from clusters.models import (
+    AutoDefragmentation,
+    Cluster,
+    Installation,
+    MaintenanceWindow,
+    Operation,
+)
 from clusters.models.external_rules import require_permitted
+from clusters.models.lease import new_owner
 from clusters.models.maintenance import get_zone_names
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.models.panel_state import may_make_changes
@@ -25,6 +34,9 @@ from clusters.queries import maintenance
 from clusters.queries.members.change_requests import ChangeRequest
 
 log = logging.getLogger(__name__)
+
+# Longer than a start can take: it waits for one health check.
+LEASE = timedelta(seconds=30)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -119,10 +131,7 @@ def start_due_defragmentation() -> Operation | None:
         ):
             return operation
     due = [r.cluster for r in rules if r.is_exceeded(*maintenance.get_sizes(r.cluster))]
-    running = Operation.objects.filter(
-        kind=OperationKind.DEFRAGMENT, via=Via.PANEL, state__in=ACTIVE_STATES
-    )
-    if not due or running.exists():
+    if not due or _is_defragmenting():
         return None
     for cluster in due:
         if operation := _start(cluster, OperationKind.DEFRAGMENT):
@@ -130,17 +139,41 @@ def start_due_defragmentation() -> Operation | None:
     return None
 
 
+def _is_defragmenting() -> bool:
+    return Operation.objects.filter(
+        kind=OperationKind.DEFRAGMENT, via=Via.PANEL, state__in=ACTIVE_STATES
+    ).exists()
+
+
 def _start(cluster: Cluster, kind: OperationKind) -> Operation | None:
     """Start the operation, unless something holds it back."""
     try:
-        if kind == OperationKind.DEFRAGMENT:
-            starts_at = maintenance.auto_defragmentation(cluster.name).starts_at
-            if starts_at is None or starts_at > timezone.now():
-                return None
-        is_ours = may_make_changes() and not cluster.taken_over_by
-        if is_ours and get_active_operation(cluster.name) is None:
-            actor = Actor(user=None, via=Via.PANEL)
-            return change_members(actor, cluster.name, ChangeRequest(kind=kind))
+        return _start_with_lease(cluster, kind) if _may_start(cluster, kind) else None
     except PanelError as error:
         log.info("%s of %s did not start: %s", kind, cluster.name, error)
+    return None
+
+
+def _may_start(cluster: Cluster, kind: OperationKind) -> bool:
+    if kind == OperationKind.DEFRAGMENT:
+        starts_at = maintenance.auto_defragmentation(cluster.name).starts_at
+        if starts_at is None or starts_at > timezone.now() or _is_defragmenting():
+            return False
+    is_ours = may_make_changes() and not cluster.taken_over_by
+    return is_ours and get_active_operation(cluster.name) is None
+
+
+def _start_with_lease(cluster: Cluster, kind: OperationKind) -> Operation | None:
+    panel, owner = Installation.objects.filter(pk=Installation.mark()), new_owner()
+    if not Installation.acquire(panel, owner, LEASE):
+        return None
+    try:
+        refresh_observation(cluster.name)  # in a transaction, the action skips this
+        # The renewal locks the row, so no worker takes over before the commit.
+        with defer_refusals(), transaction.atomic():
+            if Installation.renew(panel, owner, LEASE) and _may_start(cluster, kind):
+                actor = Actor(user=None, via=Via.PANEL)
+                return change_members(actor, cluster.name, ChangeRequest(kind=kind))
+    finally:
+        Installation.release(panel, owner)
     return None

@@ -24,16 +24,19 @@ from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
 from clusters.models.destination import Place
+from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
 
 
-class ChangeRecorder(models.Model):
+class ChangeRecorder(Leased):
     """The state of recording one cluster; it exists while continuous backup is on.
 
     The `log` ends at `revision`, whose changes have the checksum `tail`, and it was
     complete at `confirmed_at`. One process leases the cluster until `busy_until`.
     """
+
+    LEASE_UNTIL = "busy_until"
 
     schedule = models.OneToOneField(
         SnapshotSchedule, primary_key=True, on_delete=models.CASCADE
@@ -89,7 +92,7 @@ class ChangeRecorder(models.Model):
     def hold(
         cls, rows: models.QuerySet[Self], lasts: timedelta, **state: object
     ) -> bool:
-        """Acquire or renew leases, and store their state; False if no row matches."""
+        """Extend the leases, whoever has them. Earlier releases exported it."""
         return bool(rows.update(busy_until=Now() + lasts, **state))
 
 

@@ -6,9 +6,10 @@ from typing import ClassVar
 
 from django.conf import settings as django_settings  # noqa: TID251 (the user model)
 from django.db import models
-from django.db.models.functions import Now
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
+
+from clusters.models.lease import Leased
 
 LIFETIME = timedelta(hours=1)
 
@@ -25,7 +26,7 @@ def _expiry() -> datetime:
     return timezone.now() + LIFETIME
 
 
-class Check(models.Model):
+class Check(Leased):
     """The preflight findings for one unsaved cluster definition. Rows expire."""
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
@@ -57,10 +58,5 @@ class Check(models.Model):
 
     def claim(self, owner: str, lease: timedelta) -> bool:
         """Claim the check; return False if it is done or another worker holds it."""
-        free = models.Q(state=CheckState.QUEUED) | models.Q(
-            state=CheckState.RUNNING, lease_until__lt=Now()
-        )
-        taken = Check.objects.filter(free, pk=self.pk).update(
-            owner=owner, state=CheckState.RUNNING, lease_until=Now() + lease, lines=[]
-        )
-        return bool(taken)
+        rows = Check.objects.filter(pk=self.pk).exclude(state=CheckState.DONE)
+        return self.acquire(rows, owner, lease, state=CheckState.RUNNING, lines=[])

@@ -6,20 +6,22 @@ from typing import ClassVar, Self
 
 from django.conf import settings as django_settings  # noqa: TID251 (the user model)
 from django.db import models
-from django.db.models.functions import Now
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.models.encryption import decrypt_fields, encrypt_fields
+from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
 
 
-class Place(models.Model):
+class Place(Leased):
     """A backup destination: a folder or a bucket outside the panel.
 
     `code` and `reason` say why it is unusable; `looked_at` is None until it was first
     opened. One worker at a time leases it, until `busy_until`.
     """
+
+    LEASE_UNTIL = "busy_until"
 
     name = models.SlugField(_("name"), max_length=40, unique=True)
     where = models.JSONField(_("address"))
@@ -97,18 +99,18 @@ class Place(models.Model):
         self.sealed_secrets = encrypt_fields(asdict(secrets))
         return self
 
+    # Earlier releases exported these three methods.
+
     def hold(self, owner: str, lasts: timedelta) -> bool:
         """Acquire or renew the lease; return False if another owner holds it."""
-        free = models.Q(busy_until=None) | models.Q(busy_until__lt=Now())
-        owned = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
-        return bool(owned.update(owner=owner, busy_until=Now() + lasts))
+        return self.acquire(Place.objects.filter(pk=self.pk), owner, lasts, [owner])
 
     def take_over(self, previous: str, owner: str) -> None:
         """Move the lease to another owner, if `previous` still has it."""
         Place.objects.filter(pk=self.pk, owner=previous).update(owner=owner)
 
     def let_go(self, owner: str) -> None:
-        Place.objects.filter(pk=self.pk, owner=owner).update(owner="", busy_until=None)
+        self.release(Place.objects.filter(pk=self.pk), owner)
 
 
 class PlaceCopy(models.Model):

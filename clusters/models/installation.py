@@ -10,10 +10,14 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.models.compiled import compiled_once
 from clusters.models.encryption import decrypt_fields, encrypt_fields
+from clusters.models.lease import Leased
 
 
-class Installation(models.Model):
+class Installation(Leased):
     """One row: the identity of this panel, on every label it writes."""
+
+    LEASE_OWNER = "maintenance_owner"
+    LEASE_UNTIL = "maintenance_until"
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     only = models.BooleanField(default=True, unique=True, editable=False)
@@ -29,6 +33,11 @@ class Installation(models.Model):
     clock = models.JSONField(null=True, editable=False)
     # When a worker's pool last ran a periodic task.
     last_task_at = models.DateTimeField(null=True, editable=False)
+    # The lease of the worker that is starting automatic maintenance.
+    maintenance_owner = models.CharField(
+        max_length=100, default="", db_default="", editable=False
+    )
+    maintenance_until = models.DateTimeField(null=True, editable=False)
     # The panel's own SSH key, generated on first use.
     ssh_key = models.TextField(default="", editable=False)
     encrypted_ssh_key = models.TextField(default="", editable=False)

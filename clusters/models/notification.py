@@ -10,9 +10,10 @@ from django.utils.translation import gettext_lazy as _
 from django.utils.translation import pgettext_lazy
 
 from clusters.core.alerts.rules import Severity
+from clusters.models.lease import Leased
 
 
-class Channel(models.Model):
+class Channel(Leased):
     """A receiver of notifications. `encrypted_secrets` has its URL and signing secret.
 
     One worker at a time sends to it, the holder of the lease. `due_at` is when it may
@@ -20,6 +21,10 @@ class Channel(models.Model):
     `needs_current_alerts`, the next worker queues the alerts that already fire.
     `error` is a stored message.
     """
+
+    LEASE_OWNER = "lease_token"
+    LEASE_UNTIL = "leased_until"
+    NO_OWNER = None
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
     name = models.CharField(_("name"), max_length=60)

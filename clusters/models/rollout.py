@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.utils import timezone
 
+from clusters.models.lease import Leased
 from clusters.models.operation import Via
 
 
@@ -25,13 +26,14 @@ class RolloutState(models.TextChoices):
 OPEN_STATES = (RolloutState.QUEUED, RolloutState.RUNNING, RolloutState.PAUSED)
 
 
-class Rollout(models.Model):
+class Rollout(Leased):
     """An `apply` or an upgrade of several clusters.
 
     `message` is why it waits, or why it failed. `accept` are the accepted warnings.
     """
 
     APPLY, UPGRADE = "apply", "upgrade"
+    LEASE_UNTIL = "claimed_until"
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
     kind = models.CharField(max_length=10)
@@ -53,6 +55,7 @@ class Rollout(models.Model):
     # The panel's epoch at the request; a restored panel does not continue the rollout
     epoch = models.PositiveBigIntegerField(default=0)
     # The worker that advances it holds a lease until then
+    owner = models.CharField(max_length=100, default="", db_default="", editable=False)
     claimed_until = models.DateTimeField(null=True)
     created_at = models.DateTimeField(default=timezone.now)
     finished_at = models.DateTimeField(null=True)

@@ -8,9 +8,10 @@ from django.db.models import F
 from django.db.models.functions import Coalesce, Now
 
 from clusters.models.cluster import Member
+from clusters.models.lease import Leased
 
 
-class TlsDelivery(models.Model):
+class TlsDelivery(Leased):
     """The state of one member's TLS files.
 
     Requests and writers increment `version`. A writer whose version is still the latest
@@ -32,6 +33,7 @@ class TlsDelivery(models.Model):
     # When the client port was last seen to serve that certificate
     confirmed_at = models.DateTimeField(null=True)
     due_at = models.DateTimeField()
+    owner = models.CharField(max_length=100, default="", db_default="", editable=False)
     lease_until = models.DateTimeField(null=True)
     # The attempts that failed in a row, and the last one's `code`, `why` and `advice`
     failures = models.PositiveIntegerField(default=0)

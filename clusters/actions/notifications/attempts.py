@@ -51,32 +51,34 @@ def due_channels() -> list[DueChannel]:
     """Return the channels to claim, longest due first, with one read."""
     return [
         DueChannel(pk, failing_since is not None)
-        for pk, failing_since, due_at, leased_until, now in _scheduled_channels()
+        for pk, failing_since, due_at, now in _free_channels(_get_lease())
         if not _seconds_until(due_at, now, schedule.MAX_RETRY_SECONDS)
-        and not _seconds_until(leased_until, now, LEASE_SECONDS)
     ]
 
 
+def _get_lease() -> timedelta:
+    return timedelta(seconds=LEASE_SECONDS)
+
+
 @compiled_once
-def _scheduled_channels() -> QuerySet[Channel, Any]:
-    rows = Channel.objects.exclude(due_at=None).order_by("due_at")
-    return rows.values_list("pk", "failing_since", "due_at", "leased_until", Now())
+def _free_channels(lease: timedelta) -> QuerySet[Channel, Any]:
+    rows = Channel.objects.exclude(due_at=None).filter(Channel.is_free(lease))
+    return rows.order_by("due_at").values_list("pk", "failing_since", "due_at", Now())
 
 
 @transaction.atomic
 def begin_attempt(channel_id: uuid.UUID) -> Attempt | None:
     """Lease the channel if it has a delivery to attempt now."""
-    row = Channel.objects.filter(pk=channel_id)
+    row, token = Channel.objects.filter(pk=channel_id), uuid.uuid4()
     channel = row.select_for_update().first()
-    if channel is None:
+    if channel is None or not Channel.acquire(row, token, _get_lease()):
         return None
-    now = database_now(row)
-    if _seconds_until(channel.leased_until, now, LEASE_SECONDS):
-        return None
-    channel.lease_token = channel.leased_until = None
+    channel, now = row.get(), database_now(row)
     delivery = _next_delivery(channel, now)
-    attempt = None if delivery is None else _claim(channel, delivery, now)
+    attempt = None if delivery is None else _claim(channel, delivery, token, now)
     channel.save()
+    if attempt is None:
+        Channel.release(row, token)
     return attempt
 
 
@@ -91,9 +93,7 @@ def record_internal_error(channel_id: uuid.UUID) -> None:
 
 def renew_leases(tokens: Collection[uuid.UUID]) -> None:
     for token in tokens:  # one by one, so that no two locks are held in another order
-        Channel.objects.filter(lease_token=token).update(
-            leased_until=Now() + timedelta(seconds=LEASE_SECONDS)
-        )
+        Channel.renew(Channel.objects.all(), token, _get_lease())
 
 
 @transaction.atomic
@@ -106,9 +106,8 @@ def finish_attempt(attempt: Attempt, result: SendResult) -> None:
     now = database_now(row)
     if delivery := _pending(channel, pk=attempt.delivery_pk):
         _record(channel, delivery, result, now)
-    channel.lease_token = channel.leased_until = None
-    channel.due_at = now
     channel.save()
+    Channel.release(row, attempt.token, due_at=now)
 
 
 def _next_delivery(channel: Channel, now: datetime) -> Delivery | None:
@@ -168,7 +167,9 @@ def _compose(channel: Channel, now: datetime) -> Delivery | None:
     return delivery
 
 
-def _claim(channel: Channel, delivery: Delivery, now: datetime) -> Attempt | None:
+def _claim(
+    channel: Channel, delivery: Delivery, token: uuid.UUID, now: datetime
+) -> Attempt | None:
     delivery.attempts += 1
     delivery.attempted_at, delivery.next_attempt_at = now, None
     delivery.save(update_fields=["attempts", "attempted_at", "next_attempt_at"])
@@ -177,10 +178,8 @@ def _claim(channel: Channel, delivery: Delivery, now: datetime) -> Attempt | Non
     if secrets is None:
         _record(channel, delivery, SendResult(KEY_LOST), now)
         return None
-    channel.lease_token = uuid.uuid4()
-    channel.leased_until = now + timedelta(seconds=LEASE_SECONDS)
     outgoing = Outgoing(**secrets, delivery_id=str(delivery.uuid), body=delivery.body)
-    return Attempt(channel.pk, channel.name, delivery.pk, channel.lease_token, outgoing)
+    return Attempt(channel.pk, channel.name, delivery.pk, token, outgoing)
 
 
 def _record(

@@ -8,7 +8,7 @@ import uuid
 from datetime import datetime, timedelta
 
 from django.db import DatabaseError, transaction
-from django.db.models import Q
+from django.db.models import QuerySet
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -38,6 +38,7 @@ from clusters.models import (
     RolloutTurn,
     StateTransition,
 )
+from clusters.models.lease import new_owner
 from clusters.models.operation import OperationState, Via
 from clusters.models.panel_state import get_panel_state
 from clusters.models.rollout import OPEN_STATES, RolloutState
@@ -84,23 +85,28 @@ def advance_rollouts() -> None:
 
 
 def _take_step(pk: uuid.UUID) -> bool:
-    row = Rollout.objects.filter(pk=pk)
+    row, owner = Rollout.objects.filter(pk=pk), new_owner()
     running, state = row.filter(state=RolloutState.RUNNING), get_panel_state()
-    free = running.filter(Q(claimed_until=None) | Q(claimed_until__lt=Now()))
-    if not state.may_make_changes or not free.update(claimed_until=Now() + LEASE):
+    if not state.may_make_changes or not Rollout.acquire(running, owner, LEASE):
         return False
     try:
-        rollout = row.get()
+        if (rollout := row.filter(owner=owner).first()) is None:
+            return False
         if turn := rollout.turns.filter(state__in=OPEN_STATES).first():
             _advance(rollout, turn, state.epoch)
         else:
             _finish(rollout)
     except _WaitError as wait:
-        running.update(message=wait.why.as_json())
+        running.filter(owner=owner).update(message=wait.why.as_json())
         return False
     finally:
-        row.update(claimed_until=None)
+        Rollout.release(row, owner)
     return True
+
+
+def _held(rollout: Rollout) -> QuerySet[Rollout]:
+    """Select the rollout, unless another worker has taken it over."""
+    return Rollout.objects.filter(pk=rollout.pk, owner=rollout.owner)
 
 
 def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
@@ -121,7 +127,7 @@ def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
 def _finish(rollout: Rollout) -> None:
     skipped = rollout.turns.filter(state=RolloutState.FAILED)
     names = ", ".join(skipped.values_list("cluster_name", flat=True))
-    Rollout.objects.filter(pk=rollout.pk, state=RolloutState.RUNNING).update(
+    _held(rollout).filter(state=RolloutState.RUNNING).update(
         state=RolloutState.SUCCEEDED,
         message=say("Skipped: {names}.", names=names).as_json() if names else {},
         finished_at=Now(),
@@ -169,7 +175,7 @@ def _fail(rollout: Rollout, turn: RolloutTurn, why: Text) -> None:
             why=why,
             count=count,
         )
-    rows = Rollout.objects.filter(pk=rollout.pk, state__in=OPEN_STATES)
+    rows = _held(rollout).filter(state__in=OPEN_STATES)
     if rows.update(
         state=RolloutState.FAILED, message=text.as_json(), finished_at=Now()
     ):
@@ -269,10 +275,10 @@ class _Turn:
                 self._await_window(stored.cluster.pk)
                 # A larger quota is the remedy for a full database.
                 self._await_health(may_be_full="quota_backend_bytes" in change.options)
-        # A user may have paused or canceled it while this waited for a health check.
-        if not Rollout.objects.filter(
-            pk=self._rollout.pk, state=RolloutState.RUNNING
-        ).exists():
+        # While this waited for a health check, a user may have paused or canceled it,
+        # or another worker may have taken it over.
+        row = Rollout.objects.filter(pk=self._rollout.pk, state=RolloutState.RUNNING)
+        if not Rollout.renew(row, self._rollout.owner, LEASE):
             raise _WaitError
         self._save(state=RolloutState.RUNNING)
         return True
@@ -418,8 +424,9 @@ class _Turn:
         return found[0], found[1]
 
     def _save(self, **values: object) -> None:
-        """Update the turn, unless it was canceled or advanced meanwhile."""
+        """Update the turn, unless it was canceled, advanced or taken over meanwhile."""
         if any(getattr(self._turn, name) != value for name, value in values.items()):
             rows = RolloutTurn.objects.filter(pk=self._turn.pk, done=self._turn.done)
-            rows.filter(state__in=OPEN_STATES).update(**values)
+            own = rows.filter(state__in=OPEN_STATES, rollout__in=_held(self._rollout))
+            own.update(**values)
             vars(self._turn).update(values)

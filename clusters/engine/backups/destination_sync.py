@@ -34,7 +34,7 @@ from clusters.engine.backups.segment_copies import (
     pending_segment_downloads,
 )
 from clusters.engine.error_isolation import ignore_errors_if_deleted
-from clusters.engine.lease.owner import current_owner, is_dead
+from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
 from clusters.models.encryption import DecryptionError
@@ -56,18 +56,9 @@ _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 def get_due_destinations() -> tuple[int, ...]:
     """Return the IDs of the destinations that need a sync now."""
     now = timezone.now()
-    free = (
-        destination
-        for destination in Place.objects.all()
-        if not _is_busy(destination, now)
-    )
+    rows = Place.objects.all()
+    free = rows.filter(Place.is_free(LEASE, find_dead_owners(rows)))
     return tuple(destination.pk for destination in free if _is_due(destination, now))
-
-
-def _is_busy(destination: Place, now: datetime) -> bool:
-    if destination.busy_until is None or destination.busy_until < now:
-        return False
-    return not is_dead(destination.owner)
 
 
 def _is_due(destination: Place, now: datetime) -> bool:
@@ -125,14 +116,15 @@ def acquire_destination(
     destination_id: int, owner: str, reservation: str = ""
 ) -> Place | None:
     """Lease a destination; return None if it was removed or is already leased."""
-    destination = Place.objects.filter(pk=destination_id).first()
-    if destination is None:
-        return None
-    if reservation:
-        destination.take_over(reservation, owner)
-    if is_dead(destination.owner):
-        destination.let_go(destination.owner)
-    return destination if destination.hold(owner, LEASE) else None
+    row = Place.objects.filter(pk=destination_id)
+    replacing = filter(None, (reservation, *find_dead_owners(row)))
+    is_acquired = Place.acquire(row, owner, LEASE, replacing)
+    return row.filter(owner=owner).first() if is_acquired else None
+
+
+def _renew(destination: Place) -> bool:
+    row = Place.objects.filter(pk=destination.pk)
+    return Place.renew(row, destination.owner, LEASE)
 
 
 def sync_destination(
@@ -154,7 +146,7 @@ def sync_destination(
             _sync_with_fallback(
                 destination,
                 catalog,
-                lambda: should_stop() or not destination.hold(owner, LEASE),
+                lambda: should_stop() or not _renew(destination),
             )
     except Interrupted:
         pass
@@ -166,7 +158,7 @@ def sync_destination(
         log.exception("Copying to %s failed.", destination)
         _record_failure(destination, _wrap_unexpected_error(error))
     finally:
-        destination.let_go(owner)
+        Place.release(Place.objects.filter(pk=destination_id), owner)
 
 
 def _sync_with_fallback(
@@ -299,6 +291,8 @@ class _Sync:
 
     def _may_write(self, files: ChangeLogDestination) -> bool:
         """Read the epoch, record the panel's, and return whether it makes changes."""
+        if not _renew(self._destination):
+            raise Interrupted
         if epochs.read_destination_epoch(self._destination, files):
             with self._collect_errors():  # deletions must still free a full disk
                 epochs.record_at_destination(self._destination, files)
@@ -400,7 +394,7 @@ def _record_versioning(destination: Place, files: ChangeLogDestination) -> None:
 
 
 def _record_success(destination: Place) -> None:
-    _update_destination(
+    _record_outcome(
         destination,
         looked_at=timezone.now(),
         failures=0,
@@ -414,7 +408,7 @@ def _record_success(destination: Place) -> None:
 def _record_failure(destination: Place, error: BackendError) -> None:
     """Store the error and schedule the next try with exponential backoff."""
     backoff = min(_MIN_BACKOFF * 2 ** min(destination.failures, 10), _MAX_BACKOFF)
-    _update_destination(
+    _record_outcome(
         destination,
         code=error.code,
         reason=error.text.as_json(),
@@ -423,6 +417,11 @@ def _record_failure(destination: Place, error: BackendError) -> None:
         failures=min(destination.failures + 1, _MAX_FAILURE_COUNT),
         next_try_at=timezone.now() + backoff,
     )
+
+
+def _record_outcome(destination: Place, **changes: object) -> None:
+    """Store nothing if another worker has taken the destination over."""
+    Place.objects.filter(pk=destination.pk, owner=destination.owner).update(**changes)
 
 
 def _update_destination(destination: Place, **changes: object) -> None:

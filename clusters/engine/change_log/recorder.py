@@ -57,7 +57,7 @@ class Recorder:
         deadline = time.monotonic() + _STOP_SECONDS
         for thread in self._threads.values():
             thread.join(deadline - time.monotonic())
-        ChangeRecorder.objects.filter(owner=self._owner).update(busy_until=None)
+        ChangeRecorder.release(ChangeRecorder.objects.all(), self._owner)
 
     def _ensure(self, key: Hashable, work: Callable[[], None]) -> None:
         if key not in self._threads or not self._threads[key].is_alive():

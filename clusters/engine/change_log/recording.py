@@ -364,7 +364,8 @@ class Recording:
         """The row may have been recreated, or used by another owner meanwhile."""
         rows = self._own.filter(log=self._row.log, revision=self._row.revision)
         texts = {"reason": reason.as_json(), "advice": advice.as_json()}
-        if not ChangeRecorder.hold(rows, LEASE_DURATION, **texts, **state):
+        owner = self._row.owner
+        if not ChangeRecorder.renew(rows, owner, LEASE_DURATION, **texts, **state):
             raise _LeaseLostError
 
     def _read_clock(self) -> None:

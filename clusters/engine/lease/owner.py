@@ -12,6 +12,7 @@ import uuid
 from pathlib import Path
 
 import psutil
+from django.db.models import QuerySet
 
 _PROC = Path("/proc")
 _BOOT_ID = _PROC / "sys/kernel/random/boot_id"
@@ -39,6 +40,11 @@ def is_dead(owner: str) -> bool:
         return True
     pid = int(parts[2])
     return owner_of(pid) != owner or _is_zombie(pid)
+
+
+def find_dead_owners(rows: QuerySet) -> list[str]:
+    """Return the owners whose leases on these rows may be taken over at once."""
+    return list(filter(is_dead, set(rows.values_list("owner", flat=True))))
 
 
 def is_alive(owner: str) -> bool:

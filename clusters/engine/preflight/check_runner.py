@@ -22,21 +22,22 @@ from clusters.models.check import CheckState
 def run_check(check_id: uuid.UUID) -> bool:
     """Run one check; False when it no longer exists or another worker runs it."""
     check = Check.objects.filter(pk=check_id).first()
-    owner = current_owner()
+    owner, lease = current_owner(), wiring.get_lease_duration()
     if check is None or ownership.is_foreign(
         lambda: routing.find_host_of_spec(check.spec)
     ):
         return False
-    if not check.claim(owner, wiring.get_lease_duration()):
+    if not check.claim(owner, lease):
         return False
     spec = ClusterSpec.from_json(check.spec)
     backends = wiring.build_backends(spec)
+    row = Check.objects.filter(pk=check_id)
     lines: list[dict[str, object]] = []
     for finding in _all_findings(spec, backends):
         lines.append(_serialize_finding(check, finding))
-        if not _update_check(check_id, owner, lines=lines):
+        if not Check.renew(row, owner, lease, lines=lines):
             return False
-    return _update_check(check_id, owner, lines=lines, state=CheckState.DONE)
+    return Check.release(row, owner, lines=lines, state=CheckState.DONE)
 
 
 def _all_findings(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
@@ -61,8 +62,3 @@ def _subnet_may_move(check: Check) -> bool:
     return discovery_config.dns == DnsKind.MANAGED and is_auto_subnet(
         discovery_config.subnet
     )
-
-
-def _update_check(check_id: uuid.UUID, owner: str, **changes: object) -> bool:
-    owned = Check.objects.filter(pk=check_id, owner=owner, state=CheckState.RUNNING)
-    return bool(owned.update(**changes))

@@ -7,10 +7,13 @@ from one that died.
 
 import logging
 import time
+from contextlib import closing
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
+from django.db import connection
 from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Coalesce, Now
 from django.utils import timezone
@@ -27,11 +30,13 @@ from clusters.engine import epochs, routing, wiring
 from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import unknown_cas
-from clusters.engine.health.threads import network_call
+from clusters.engine.health.threads import logged_errors, network_call
 from clusters.engine.hosts.inventory import Inventory
 from clusters.engine.hosts.takeover_records import note_takeover
+from clusters.engine.periodic import repeat_in_background
 from clusters.engine.tls.files import CHECK_INTERVAL, record_write
 from clusters.models import Observation, Operation, TlsDelivery
+from clusters.models.lease import new_owner
 from clusters.models.member_files import member_files
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
 
@@ -67,10 +72,9 @@ def due_deliveries(overdue_by: timedelta = timedelta()) -> QuerySet[TlsDelivery]
     is_due = Q(due_at__lte=Now() - overdue_by) | Q(
         due_at__gt=Now() + 2 * CHECK_INTERVAL
     )
-    is_claimed = Q(lease_until__range=(Now(), Now() + 2 * LEASE))
     own = TlsDelivery.objects.exclude(routing.on_foreign_host("member__cluster"))
     managed = own.filter(member__cluster__taken_over_by="")
-    return managed.filter(is_due).exclude(is_claimed)
+    return managed.filter(is_due, TlsDelivery.is_free(LEASE))
 
 
 def deliver_due(overdue_by: timedelta = timedelta()) -> None:
@@ -87,7 +91,8 @@ def deliver(delivery_id: int) -> None:
     row = _claim(delivery_id)
     if row is None:
         return
-    with isolate_errors(row):
+    renewal = repeat_in_background(LEASE.total_seconds() / 3, partial(_renew, row))
+    with renewal, isolate_errors(row):
         try:
             is_settled = _update(row)
         except BackendError as error:
@@ -102,22 +107,33 @@ def _claim(delivery_id: int) -> TlsDelivery | None:
     row = due.select_related("member__cluster", "member__host").first()
     if row is None:
         return None
-    until = Now() + LEASE
-    if not due.filter(version=row.version).update(lease_until=until, due_at=until):
+    rows, owner = _unchanged(row).filter(pk__in=due), new_owner()
+    if not TlsDelivery.acquire(rows, owner, LEASE, due_at=Now() + LEASE):
         return None
+    row.owner = owner
     if row.lease_until is not None:  # its worker died, perhaps after a write
         _mark_pending(row)
     return row
 
 
+def _renew(row: TlsDelivery) -> bool:
+    """Keep the claim while a slow host is called, and no connection in between."""
+    with closing(connection), logged_errors("The renewal of a lease"):
+        TlsDelivery.renew(TlsDelivery.objects.filter(pk=row.pk), row.owner, LEASE)
+    return True
+
+
 def _release(row: TlsDelivery, **fields: Any) -> None:
     """End the claim. A request or write that came meanwhile is checked at once."""
-    if not _unchanged(row).update(lease_until=None, **fields):
-        TlsDelivery.objects.filter(pk=row.pk).update(lease_until=None, due_at=Now())
+    if not TlsDelivery.release(_unchanged(row), row.owner, **fields):
+        rows = TlsDelivery.objects.filter(pk=row.pk)
+        rows.update(due_at=Now())  # also after a takeover: this may have written late
+        TlsDelivery.release(rows, row.owner)
 
 
 def _unchanged(row: TlsDelivery) -> QuerySet[TlsDelivery]:
-    return TlsDelivery.objects.filter(pk=row.pk, version=row.version)
+    """Select the row, unless a request, a write or another claim came meanwhile."""
+    return TlsDelivery.objects.filter(pk=row.pk, version=row.version, owner=row.owner)
 
 
 def _mark_pending(row: TlsDelivery) -> None:
