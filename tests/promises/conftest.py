@@ -19,6 +19,10 @@ def pytest_generate_tests(metafunc):
 
 @pytest.fixture(scope="package")
 def opened(request):
-    """Run the current panel on each of a test file's `HOMES`, once for all files."""
-    with open_home(request.param) as driven:
+    """Run the current panel on each of a test file's `HOMES`, once for all files.
+
+    A home is a name, or a tuple of the arguments of `open_home`.
+    """
+    home = request.param
+    with open_home(*(home if isinstance(home, tuple) else [home])) as driven:
         yield driven

@@ -5,7 +5,7 @@ import re
 import shutil
 import sqlite3
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
@@ -74,8 +74,13 @@ def homes_with(part: str) -> list[str]:
 
 
 @contextmanager
-def open_home(name: str) -> Iterator[OpenedHome]:
-    """Start a panel on a moved copy of the home, using the recorded API token."""
+def open_home(
+    name: str, edit: Callable[[Path], None] | None = None
+) -> Iterator[OpenedHome]:
+    """Start a panel on a moved copy of the home, using the recorded API token.
+
+    `edit` gets the database before it is migrated.
+    """
     recorded = read_recording(name)
     with (
         lock_home(),
@@ -92,6 +97,8 @@ def open_home(name: str) -> Iterator[OpenedHome]:
             for pk in _find_expiring_snapshots(panel.home.database):
                 recorded["backups"]["snapshots"].pop(pk, None)
         try:
+            if edit:
+                edit(panel.home.database)
             if "access" in recorded:
                 external.enter_context(running_external(MOVED_PATH / "external"))
             yield OpenedHome(panel.start(), recorded, receiver)
