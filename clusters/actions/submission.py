@@ -34,6 +34,7 @@ class Actor:
 
     `address` is the client's IP address, and `token` the API token of the request.
     `asks_acceptance` is set by pages, where advisory warnings must be accepted too.
+    `uid` is the operating system user of a local command that another process runs.
     """
 
     user: User | None
@@ -42,6 +43,7 @@ class Actor:
     address: str = ""
     token: ApiToken | None = None
     asks_acceptance: bool = False
+    uid: int | None = None
 
     @property
     def name(self) -> str:

@@ -34,7 +34,7 @@ _ADDRESS_DIGITS = 16
 _NAMESPACE = "commands"
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
+@dataclass(frozen=True, kw_only=True)
 class RunInput:
     """A `CommandInputBody`, with the run that it is for and the token that sent it."""
 

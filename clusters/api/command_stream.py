@@ -29,12 +29,7 @@ def _deliver(given: RunInput) -> bool:
     run = RUNS.get(uuid.UUID(hex=given.run_id))
     if run is None or run.token_id != given.token_id:
         return False
-    if given.input == "reply":
-        run.channel.reply(given.id, given.value, given.error)
-    elif given.input == "interrupt":
-        run.channel.interrupt()
-    else:
-        run.channel.is_output_closed = True
+    run.channel.deliver(vars(given))
     return True
 
 

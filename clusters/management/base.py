@@ -67,7 +67,7 @@ class PanelCommand(EntryPoint, BaseCommand):
 
     Each entry of `examples` holds the arguments of one example in the help.
 
-    A command may run in the web process for a remote client. It therefore acts as
+    A command may run in the web process, even a local one. It therefore acts as
     `self.actor`, and uses only `self.stdout`, `self.stderr`, `self.terminal` and the
     modules `files` and `prompts` for input, output, files and waiting.
     """
@@ -174,7 +174,7 @@ class PanelCommand(EntryPoint, BaseCommand):
                 "--json", action="store_true", help=_("print JSON, for programs")
             )
             self.invoked_as = parser.prog
-            if self.terminal.is_remote:
+            if self.terminal.is_in_web_process:
                 redirect_messages(parser, self.stdout, self.stderr)
             lines = [
                 f"  {parser.prog} {arguments}".rstrip() for arguments in self.examples
@@ -185,7 +185,7 @@ class PanelCommand(EntryPoint, BaseCommand):
     def add_base_argument(self, parser: Any, *args: Any, **kwargs: Any) -> None:
         if args == ("--version",):
             kwargs = {"action": DjangoVersion, "nargs": "?", "default": SUPPRESS}
-        elif args[0] in LOCAL_OPTIONS and self.terminal.is_remote:
+        elif args[0] in LOCAL_OPTIONS and self.terminal.is_in_web_process:
             kwargs = {"action": RefusedOption, "nargs": "?"}
         super().add_base_argument(parser, *args, **kwargs)
 

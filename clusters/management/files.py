@@ -10,7 +10,6 @@ from clusters.core.text import Text, say
 from clusters.disk import describe_os_error
 from clusters.management.terminal.current import current_terminal
 from clusters.management.terminal.interface import CHUNK_BYTES, STANDARD_INPUT
-from clusters.management.terminal.local import LocalTerminal
 
 __all__ = [
     "STANDARD_INPUT",
@@ -112,7 +111,6 @@ def _unwritable(path: Path, field: str, error: OSError) -> SpecError:
 
 
 def _reason(error: Exception) -> Text | str:
-    is_local = isinstance(current_terminal(), LocalTerminal)
-    if is_local and isinstance(error, PermissionError):
+    if isinstance(error, PermissionError) and not current_terminal().is_remote:
         return describe_os_error(error)
     return str(error)

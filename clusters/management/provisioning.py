@@ -24,7 +24,7 @@ class ProvisioningCommand(OperationStartCommand):
         self.print_line(f"{page.name}: {progress.explanation}")
         for line in member_table(page.members):
             self.print_line(line)
-        self.print_line(member_list_for_terminal(page))
+        self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         if not progress.cluster_exists:

@@ -7,15 +7,22 @@ import pytest
 from django.contrib.auth.models import User
 from django.db import OperationalError
 
+from clusters.actions import Actor
+from clusters.actions.waiting import wait_until
+from clusters.connection_limit import current_client
 from clusters.management.base import ExitCode
+from clusters.management.files import read_text_file
 from clusters.management.remote import run as remote_run
 from clusters.management.remote.catalog import load_remote_command
 from clusters.management.remote.terminal import TerminalSettings
 from clusters.models import Cluster
+from clusters.models.operation import Via
 from tests.builders import cluster_row
 from tests.limited_tokens import token_actor
+from tests.up.panels import FOREVER
 
 pytestmark = pytest.mark.django_db(transaction=True)  # a run closes its connections
+LOCAL = Actor(user=None, via=Via.COMMAND)
 
 
 @pytest.fixture
@@ -25,12 +32,18 @@ def admin(monkeypatch):
     return User.objects.create_superuser("root")
 
 
-def run_instead(actor, body):
-    """Run `body` as `set-credentials shop`; return the exit code and errors."""
+def run_instead(actor, body, given=None):
+    """Run `body` as `set-credentials shop`; return the exit code and errors.
+
+    The client answers every event with the input `given`.
+    """
     command = load_remote_command("set-credentials")
     command.run = lambda _args: body(command)
     argv = ["etcdpanel", "set-credentials", "shop"]
-    run = remote_run.CommandRun(uuid.uuid4(), command, actor, argv, TerminalSettings())
+    settings = TerminalSettings(is_remote=actor.user is not None)
+    run = remote_run.CommandRun(uuid.uuid4(), command, actor, argv, settings)
+    if given:
+        run.channel.on_change = lambda: run.channel.deliver(given)
     run.execute()
     events = list(map(json.loads, run.channel.take().splitlines()))
     errors = "".join(event["text"] for event in events if event["event"] == "stderr")
@@ -77,3 +90,38 @@ def test_database_error_goes_to_the_log_and_not_to_the_client(admin, caplog):
     assert code == ExitCode.FAILED
     assert errors == "The panel's database does not respond.\nTry again in a moment.\n"
     assert "db.internal" in caplog.text
+
+
+def test_forwarded_command_needs_no_token_and_has_no_connection_limit(admin):
+    clients = []
+
+    def wait(command):
+        command.terminal.wait(0)
+        clients.append(current_client())
+
+    assert run_instead(LOCAL, wait) == (ExitCode.DONE, "")
+    assert clients == [None]
+
+
+def test_forwarded_command_shows_the_database_error(admin):
+    def fail(_command):
+        raise OperationalError("connection to db.internal failed")
+
+    assert "db.internal" in run_instead(LOCAL, fail)[1]
+
+
+def test_forwarded_command_names_the_user_who_lacks_a_permission(admin):
+    denied = {"input": "reply", "id": 1, "error": "13", "value": "Permission denied"}
+
+    _, errors = run_instead(LOCAL, lambda _: read_text_file("a", field="f"), denied)
+
+    assert " for the user " in errors
+
+
+def test_ctrl_c_ends_the_wait_for_a_worker(admin):
+    def wait(_command):
+        wait_until(lambda: False, FOREVER)
+
+    code, _ = run_instead(LOCAL, wait, {"input": "interrupt"})
+
+    assert code == ExitCode.INTERRUPTED

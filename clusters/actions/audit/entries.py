@@ -46,6 +46,8 @@ class Requester(Protocol):
     def address(self) -> str: ...
     @property
     def token(self) -> "ApiToken | None": ...
+    @property
+    def uid(self) -> int | None: ...
 
 
 def record(
@@ -122,7 +124,8 @@ def _get_user_name(actor: Requester) -> str:
         return "(panel)"
     if actor.via != Via.COMMAND:
         return ""
+    uid = os.getuid() if actor.uid is None else actor.uid
     try:
-        return f"os:{pwd.getpwuid(os.getuid()).pw_name}"
+        return f"os:{pwd.getpwuid(uid).pw_name}"
     except KeyError:  # a container may run with a user ID that has no name
-        return f"os:{os.getuid()}"
+        return f"os:{uid}"

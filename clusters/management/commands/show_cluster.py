@@ -20,6 +20,7 @@ from clusters.management.list_tables import get_state_word
 from clusters.management.maintenance_lines import defragmentation_lines, window_lines
 from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
+from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
 from clusters.queries.clusters.client_commands import member_list_for_terminal
 from clusters.queries.codes import format_kind, translate_code
@@ -173,7 +174,7 @@ def _connection_lines(page: ClusterPage) -> Iterator[str]:
     """Yield how to connect, unless foreign processes hold all the cluster's ports."""
     if not page.endpoints:
         return
-    yield member_list_for_terminal(page)
+    yield member_list_for_terminal(page, current_terminal().search_path())
     access = page.from_containers
     if access.network:
         text = _("From containers on the network %(network)s: %(urls)s")

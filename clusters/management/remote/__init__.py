@@ -1,1 +1,1 @@
-"""Run a command in the web process for a remote client."""
+"""Run a command in the web process for a remote or a local client."""

@@ -2,11 +2,11 @@
 
 import json
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 MAX_BUFFERED_BYTES = 1 << 20
-# For a client that neither reads the output nor answers a prompt
+# For a remote client that neither reads the output nor answers a prompt
 IDLE_TIMEOUT_SECONDS = 900.0
 
 
@@ -16,8 +16,9 @@ class Channel:
     The command's thread calls `before_wait` whenever it may have to wait.
     """
 
-    def __init__(self, before_wait: Callable[[], None]) -> None:
+    def __init__(self, before_wait: Callable[[], None], *, may_time_out: bool) -> None:
         self._before_wait = before_wait
+        self._idle_seconds = IDLE_TIMEOUT_SECONDS if may_time_out else None
         # Called from any thread when there is something to take, or the channel closes.
         self.on_change: Callable[[], object] = lambda: None
         self.is_closed = False
@@ -71,7 +72,7 @@ class Channel:
 
     def _wait_for(self, is_ready: Callable[[], bool]) -> None:
         if not self._changed.wait_for(
-            lambda: is_ready() or self.is_closed, IDLE_TIMEOUT_SECONDS
+            lambda: is_ready() or self.is_closed, self._idle_seconds
         ):
             self.close()
 
@@ -85,15 +86,15 @@ class Channel:
             self._changed.notify_all()
             return events
 
-    def reply(self, request_id: int, value: object, error: str) -> None:
+    def deliver(self, given: Mapping[str, Any]) -> None:
+        """Take an input of the client: `interrupt`, `output_closed` or a `reply`."""
         with self._changed:
-            if request_id == self._request_id and self._reply is None:
-                self._reply = {"value": value, "error": error}
-                self._changed.notify_all()
-
-    def interrupt(self) -> None:
-        with self._changed:
-            self._is_interrupted = True
+            if given["input"] == "interrupt":
+                self._is_interrupted = True
+            elif given["input"] == "output_closed":
+                self.is_output_closed = True
+            elif given["id"] == self._request_id and self._reply is None:
+                self._reply = {"value": given.get("value"), "error": given.get("error")}
             self._changed.notify_all()
 
     def close(self) -> None:

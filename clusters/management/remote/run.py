@@ -1,4 +1,4 @@
-"""One run of a command for a remote client."""
+"""One run of a command in the web process, for a remote or a local client."""
 
 import logging
 import time
@@ -14,6 +14,7 @@ from django.utils import timezone, translation
 from django.utils.translation import gettext as _
 
 from clusters.actions.submission import Actor, authorize
+from clusters.actions.waiting import pausing_with
 from clusters.connection_limit import NoFreeConnectionError, release_connection, serving
 from clusters.core.errors import PanelError
 from clusters.management.base import ExitCode, PanelCommand, shell_language
@@ -34,7 +35,7 @@ ACCESS_CHECK_SECONDS = 1.0
 
 
 class CommandRun:
-    """Runs a command as a token's actor, and sends its output to `channel`."""
+    """Runs a command as `actor`, and sends its output to `channel`."""
 
     def __init__(
         self,
@@ -47,7 +48,7 @@ class CommandRun:
         self.id = run_id
         self.actor = actor
         self.token_id = str(getattr(actor.token, "pk", ""))
-        self.channel = Channel(before_wait=release_connection)
+        self.channel = Channel(release_connection, may_time_out=settings.is_remote)
         self._command = command
         self._argv = list(argv)
         self._settings = settings
@@ -59,7 +60,9 @@ class CommandRun:
         self.channel.send("start", id=str(self.id))
         try:
             with (
-                serving(getattr(self.actor.user, "pk", self.token_id), is_change=True),
+                # A local command has no user, and so no limit on its connections.
+                serving(getattr(self.actor.user, "pk", None), is_change=True),
+                pausing_with(self.channel.pause),
                 use_terminal(terminal),
                 translation.override(shell_language()),
             ):
@@ -112,7 +115,8 @@ class CommandRun:
 
     def _check_access(self) -> None:
         """End the run if the token was revoked, or its user lost the needed role."""
-        if time.monotonic() - self._checked_at < ACCESS_CHECK_SECONDS:
+        is_due = time.monotonic() - self._checked_at >= ACCESS_CHECK_SECONDS
+        if not (is_due and self._settings.is_remote):
             return
         self._checked_at = time.monotonic()
         if not self._reauthorize():

@@ -26,6 +26,9 @@ class TerminalSettings:
     stderr_tty: bool = False
     columns: int = 80
     locale: str = ""
+    # Only the home's socket sets these.
+    is_remote: bool = True
+    search_path: str | None = None
 
 
 class RemoteOutput(io.TextIOBase):
@@ -51,7 +54,7 @@ class RemoteTerminal:
     `check_access` closes the channel if the token has lost its rights.
     """
 
-    is_remote = True
+    is_in_web_process = True
 
     def __init__(
         self,
@@ -59,6 +62,7 @@ class RemoteTerminal:
         settings: TerminalSettings,
         check_access: Callable[[], None],
     ) -> None:
+        self.is_remote = settings.is_remote
         self._channel = channel
         self._settings = settings
         self._check_access = check_access
@@ -71,6 +75,9 @@ class RemoteTerminal:
 
     def locale(self) -> str:
         return self._settings.locale
+
+    def search_path(self) -> str | None:
+        return self._settings.search_path
 
     def etcdctl_variables(self) -> dict[str, str]:
         found = self._call(dict, "etcdctl_variables")
@@ -142,6 +149,8 @@ class RemoteTerminal:
     def _receive(self, kind: type[_Value]) -> _Value:
         reply = self._channel.await_reply()
         self.wait(0)  # a prompt may have been open for minutes
+        if reply["error"] and reply["value"] and not self.is_remote:
+            raise PermissionError(reply["value"])
         if reply["error"]:
             raise OSError(reply["error"])
         return _expect(kind, reply["value"])

@@ -26,10 +26,12 @@ class PathStatus(NamedTuple):
 class Terminal(Protocol):
     """The machine on which the command was typed. File errors raise OSError.
 
-    A command that runs for a remote client is inside the web process, whose own files,
+    A remote or forwarded command is inside the web process, whose own files,
     environment and standard input it must never use.
     """
 
+    is_in_web_process: bool
+    # The user has a token. A local command that was forwarded to the panel has none.
     is_remote: bool
 
     def is_interactive(self) -> bool:
@@ -40,6 +42,9 @@ class Terminal(Protocol):
 
     def locale(self) -> str:
         """Return the shell's locale, such as `zh_CN.UTF-8`, or ""."""
+
+    def search_path(self) -> str | None:
+        """Return the shell's PATH, or None for that of this process."""
 
     def etcdctl_variables(self) -> dict[str, str]:
         """Return the ETCDCTL_* environment variables."""

@@ -25,6 +25,7 @@ from clusters.management.terminal.transfer_bar import with_progress
 class LocalTerminal:
     """Implements `Terminal` with this process's streams, files and environment."""
 
+    is_in_web_process = False
     is_remote = False
 
     def is_interactive(self) -> bool:
@@ -36,6 +37,9 @@ class LocalTerminal:
     def locale(self) -> str:
         names = ("LC_ALL", "LC_MESSAGES", "LANG")
         return next(filter(None, map(os.environ.get, names)), "")
+
+    def search_path(self) -> str | None:
+        return None
 
     def etcdctl_variables(self) -> dict[str, str]:
         return {k: v for k, v in os.environ.items() if k.startswith("ETCDCTL_")}

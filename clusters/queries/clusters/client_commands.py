@@ -113,7 +113,7 @@ def _describe_external(external: ExternalView) -> str:
     return " ".join(map(translate, notes))
 
 
-def member_list_for_terminal(cluster: ClusterPage) -> str:
+def member_list_for_terminal(cluster: ClusterPage, search_path: str | None) -> str:
     """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none.
 
     Lines before it say if it needs a certificate, or works only on another machine.
@@ -122,7 +122,7 @@ def member_list_for_terminal(cluster: ClusterPage) -> str:
     if not command:
         return ""
     is_remote = cluster.loopback_hosts or (cluster.external and cluster.external.via)
-    if not is_remote and not shutil.which("etcdctl"):
+    if not is_remote and not shutil.which("etcdctl", path=search_path):
         command = _bundled_etcdctl() + command.removeprefix("etcdctl")
     if cluster.external:
         return f"{_describe_external(cluster.external)}\n{command}".lstrip()

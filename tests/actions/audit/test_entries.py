@@ -2,6 +2,7 @@
 
 import os
 import pwd
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -75,6 +76,11 @@ def test_a_local_command_names_the_operating_system_user(cluster):
     actions.take_snapshot(LOCAL, "a")
     name = pwd.getpwuid(os.getuid()).pw_name
     assert AuditEntry.objects.get().user_name == f"os:{name}"
+
+
+def test_a_forwarded_command_names_the_user_of_its_client(cluster):
+    actions.take_snapshot(replace(LOCAL, uid=1_234_567), "a")
+    assert AuditEntry.objects.get().user_name == "os:1234567"
 
 
 def test_an_operation_names_the_option_that_it_changes(ann, cluster):
