@@ -16,11 +16,14 @@ from etcdpanel import logs, percent_decoding, settings
 from etcdpanel.body_limit import BodyLimitMiddleware
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.optional_imports import import_without
+from etcdpanel.remote.fingerprint import compute_fingerprint
 from etcdpanel.static import collect_if_stale
 from etcdpanel.streaming import StreamedBodyMiddleware
 from etcdpanel.up.gate import wait_for_gate
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
+# Before the code is loaded, so that no later edit can pass as loaded.
+fingerprint = compute_fingerprint(settings.HOME) if settings.FORWARD_COMMANDS else ""
 
 # Do all slow imports before waiting at the startup gate. They create no garbage, so the
 # collector would only waste time.
@@ -41,8 +44,9 @@ if settings.DATABASES["default"]["ENGINE"] == "etcdpanel.limited_postgresql":
 
     pool.POOL.size = pool.MAX_IDLE
 
-# It imports models.
+# They import models.
 from etcdpanel.asgi_handler import SyncASGIHandler  # noqa: E402
+from etcdpanel.command_listener import CommandListener  # noqa: E402
 
 # Django's types are looser than uvicorn's for the same protocol.
 django_application: Any = SyncASGIHandler()
@@ -72,3 +76,5 @@ gc.set_threshold(50_000)
 gc.enable()
 # After each query, a request waits this long for every busy thread of other users.
 sys.setswitchinterval(0.001)
+if fingerprint:
+    CommandListener(settings.HOME, fingerprint).start()

@@ -57,6 +57,15 @@ class Home:
         return self.run / "broker_url"
 
     @property
+    def command_socket(self) -> Path:
+        """The socket on which a web process accepts local commands."""
+        return self.run / "commands.sock"
+
+    @property
+    def command_lock(self) -> Path:
+        return self.run / "commands.lock"
+
+    @property
     def worker_heartbeat(self) -> Path:
         """The file that the worker touches for each task, showing that it consumes."""
         return self.run / "worker_pulse"

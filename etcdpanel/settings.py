@@ -27,6 +27,7 @@ HTTPS = env.boolean("ETCDPANEL_HTTPS", default=False)
 PORT = env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
 BIND = env.text("ETCDPANEL_BIND", default="127.0.0.1")
 DEBUG = env.boolean("ETCDPANEL_DEBUG", default=False)
+FORWARD_COMMANDS = env.boolean("ETCDPANEL_FORWARD_COMMANDS", default=True)
 
 # Settings read by the engine
 

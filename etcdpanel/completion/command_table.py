@@ -8,9 +8,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
-from etcdpanel import __version__
 from etcdpanel.home import write_private
 from etcdpanel.installation import PACKAGE, ROOT
+from etcdpanel.remote.fingerprint import compute_code_stamp
 
 # The folders that declare commands and arguments.
 _SOURCES = (PACKAGE, ROOT / "clusters/management", ROOT / "clusters/core")
@@ -37,7 +37,7 @@ class CommandEntry(TypedDict):
 
 def load_command_table() -> dict[str, CommandEntry]:
     """Return the table by command name. Without a current cache, this takes seconds."""
-    path, stamp = _get_cache_path(), _compute_stamp()
+    path, stamp = _get_cache_path(), compute_code_stamp(_SOURCES)
     with suppress(OSError, ValueError, LookupError, TypeError):
         cached = json.loads(path.read_bytes())
         if cached["stamp"] == stamp:
@@ -54,19 +54,6 @@ def _get_cache_path() -> Path:
     if not folder.is_absolute():
         folder = Path.home() / ".cache"
     return folder / "etcdpanel" / f"completion-{zlib.crc32(bytes(ROOT)):08x}.json"
-
-
-def _compute_stamp() -> str:
-    times = []
-    for source in _SOURCES:
-        for folder, subfolders, names in os.walk(source):
-            subfolders[:] = [name for name in subfolders if name != "__pycache__"]
-            times += [
-                os.stat(f"{folder}/{name}").st_mtime_ns  # noqa: PTH116 (twice as fast)
-                for name in names
-                if name.endswith(".py")
-            ]
-    return f"{__version__} {len(times)} {sum(times)}"
 
 
 def _build_table() -> dict[str, CommandEntry]:

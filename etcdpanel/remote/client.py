@@ -1,4 +1,4 @@
-"""Run one command on a remote panel, showing its output and answering its requests."""
+"""Run one command in a web process, showing its output and answering its requests."""
 
 import base64
 import json
@@ -6,14 +6,14 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
-from http.client import HTTPException, HTTPResponse
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from http.client import HTTPException
+from io import BufferedIOBase
+from typing import Any, Protocol
 from urllib.parse import quote
 
 from clusters.management.terminal.interface import PROTOCOL
 from clusters.management.terminal.local import LocalTerminal
-from etcdpanel.remote.connection import Connection
 from etcdpanel.remote.errors import INTERRUPTED, ClientError
 from etcdpanel.remote.permissions import Permissions
 from etcdpanel.remote.requests import RequestHandler
@@ -29,11 +29,24 @@ MIN_THROTTLED_PAUSE_SECONDS = 0.5
 Event = dict[str, Any]
 
 
+class Link(Protocol):
+    """The connection to a web process: HTTP requests, or the home's socket."""
+
+    def start(self, description: Mapping[str, Any]) -> BufferedIOBase:
+        """Start the command, and return its events, which the caller must close."""
+
+    def post(self, run_id: str, body: Mapping[str, Any], /) -> None:
+        """Send an input to the command."""
+
+    def lost_error(self) -> ClientError: ...
+    def invalid_event_error(self) -> ClientError: ...
+
+
 class RemoteCommand:
     """One command line. The first Ctrl-C goes to the panel, the second disconnects."""
 
     def __init__(
-        self, connection: Connection, command: str, arguments: Sequence[str]
+        self, connection: Link, command: str, arguments: Sequence[str]
     ) -> None:
         self._connection = connection
         self._command = command
@@ -50,9 +63,7 @@ class RemoteCommand:
 
     def run(self, program: str) -> int:
         """Return the command's exit code."""
-        with self._connection.request("POST", body=self._describe(program)) as response:
-            if response.headers.get_content_type() != "application/x-ndjson":
-                raise self._connection.no_panel_error(response.status)
+        with self._connection.start(self._describe(program)) as response:
             self._events = self._read_events(response)
             previous = signal.getsignal(signal.SIGINT)
             if previous != signal.SIG_IGN:  # as it is in a script's background job
@@ -60,7 +71,7 @@ class RemoteCommand:
             try:
                 return self._follow()
             except (LookupError, TypeError, ValueError) as error:
-                raise self._connection.no_panel_error(response.status) from error
+                raise self._connection.invalid_event_error() from error
             finally:
                 signal.signal(signal.SIGINT, previous)
                 self._handler.close_file()
@@ -80,7 +91,7 @@ class RemoteCommand:
             },
         }
 
-    def _read_events(self, response: HTTPResponse) -> Iterator[Event]:
+    def _read_events(self, response: BufferedIOBase) -> Iterator[Event]:
         """Yield events for as long as they are asked for; `exit` is the last one."""
         while True:
             try:
@@ -132,6 +143,8 @@ class RemoteCommand:
             )
         except OSError as error:
             reply["error"] = str(error)[:1000].encode(errors="replace").decode()
+            if isinstance(error, PermissionError):
+                reply["value"] = error.strerror
         except KeyboardInterrupt:
             self._interrupt()
             return
@@ -159,7 +172,7 @@ class RemoteCommand:
     def _interrupt(self) -> None:
         self._is_interrupted = True
         try:
-            self._post({"input": "interrupt"})
+            self._connection.post(self._run_id, {"input": "interrupt"})
         except ClientError as error:
             if error.code != "no_such_run":  # else the stream shows how it ended
                 raise KeyboardInterrupt from error  # disconnecting also ends it
@@ -171,7 +184,7 @@ class RemoteCommand:
         deadline = time.monotonic() + THROTTLED_SECONDS
         while True:
             try:
-                self._post(body)
+                self._connection.post(self._run_id, body)
             except ClientError as error:
                 may_have_ended |= self._is_interrupted
                 if error.code == "no_such_run" and may_have_ended:
@@ -186,6 +199,3 @@ class RemoteCommand:
                 threading.Event().wait(pauses.pop(0))
             else:
                 return
-
-    def _post(self, body: dict[str, Any]) -> None:
-        self._connection.request("POST", f"{self._run_id}/input/", body).close()

@@ -9,7 +9,13 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from etcdpanel import __version__
-from etcdpanel.remote.errors import BAD_INPUT, FAILED, ClientError, usage_error
+from etcdpanel.remote.errors import (
+    BAD_INPUT,
+    FAILED,
+    ClientError,
+    connection_lost_error,
+    usage_error,
+)
 from etcdpanel.remote.target import Target, is_loopback
 
 # The panel sends an event at least every 2 seconds.
@@ -39,6 +45,16 @@ class Connection:
     def read(self) -> dict[str, Any]:
         with self.request("GET") as response:
             return _read_json(response)
+
+    def start(self, description: Mapping[str, Any]) -> HTTPResponse:
+        response = self.request("POST", body=description)
+        if response.headers.get_content_type() != "application/x-ndjson":
+            response.close()
+            raise self.no_panel_error(response.status)
+        return response
+
+    def post(self, run_id: str, body: Mapping[str, Any], /) -> None:
+        self.request("POST", f"{run_id}/input/", body).close()
 
     def request(
         self, method: str, path: str = "", body: Mapping[str, Any] | None = None
@@ -74,12 +90,10 @@ class Connection:
         return response
 
     def lost_error(self) -> ClientError:
-        return ClientError(
-            f"The connection to {self.url} was lost.",
-            "An operation that has started continues. Check it with: etcdpanel "
-            "list-operations",
-            code="connection_lost",
-        )
+        return connection_lost_error(self.url)
+
+    def invalid_event_error(self) -> ClientError:
+        return self.no_panel_error(HTTPStatus.OK.value)
 
     def no_panel_error(self, status: int) -> ClientError:
         advice = (

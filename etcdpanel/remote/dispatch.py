@@ -1,4 +1,4 @@
-"""Run a command line on a remote panel if the options or a saved login say so."""
+"""Run a command line on a remote panel if one is selected, or else on this home's."""
 
 import json
 
@@ -7,6 +7,7 @@ from etcdpanel.installation import LOGIN_COMMANDS
 from etcdpanel.remote.errors import INTERRUPTED, ClientError
 from etcdpanel.remote.selection import (
     COMMANDS_DIR,
+    is_local_command,
     is_panel_command,
     select_target,
     split_url_option,
@@ -15,7 +16,7 @@ from etcdpanel.up.console import print_error, say
 
 
 def run_remotely(program: str, args: list[str]) -> int | None:
-    """Return the exit code, or None if the command is to run on this machine."""
+    """Return the exit code, or None if the command is to run in this process."""
     url, rest = split_url_option(args)
     if url is not None and rest[:1] in ([], ["help"], ["--help"], ["-h"]):
         from etcdpanel.help_page import render_help
@@ -48,7 +49,11 @@ def _run(
         return run(program, arguments if url is None else [url, *arguments])
     target = select_target(url, command)
     if target is None:
-        return None
+        if not is_panel_command(command) or is_local_command(command):
+            return None
+        from etcdpanel.remote.forwarding import forward
+
+        return forward(program, command, arguments)
     from etcdpanel.remote.client import RemoteCommand
     from etcdpanel.remote.connection import Connection
 

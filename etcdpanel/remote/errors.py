@@ -20,5 +20,14 @@ class ClientError(Exception):
         self.retry_seconds = 0  # from `Retry-After`
 
 
+def connection_lost_error(panel: str) -> ClientError:
+    return ClientError(
+        f"The connection to {panel} was lost.",
+        "An operation that has started continues. Check it with: etcdpanel "
+        "list-operations",
+        code="connection_lost",
+    )
+
+
 def usage_error(detail: str, advice: str = "") -> ClientError:
     return ClientError(detail, advice, code="client_usage", exit_code=BAD_INPUT)

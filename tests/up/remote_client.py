@@ -1,4 +1,4 @@
-"""Runs `etcdpanel` as on a machine that has no panel."""
+"""Runs `etcdpanel` without Django: as a remote client, or beside a running panel."""
 
 import json
 import os
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from etcdpanel.home import ROOT
 from tests.offline import OFFLINE
-from tests.up.panels import TIMEOUT_SECONDS
+from tests.up.panels import TIMEOUT_SECONDS, Panel
 
 # Like the installed command: with a home outside the checkout, and failing on Django.
 PROGRAM = """
@@ -19,10 +19,23 @@ installation.IS_PACKAGE = True
 from etcdpanel.command import main
 sys.exit(main())
 """
+NOT_FORWARDED = 99
+# Exits where a command would start Django. A busy machine must not cause that.
+FORWARDING_PROGRAM = f"""
+import os, sys, types
+sys.modules["django"] = None
+sys.modules["etcdpanel.management_utility"] = types.SimpleNamespace(
+    execute=lambda argv: {NOT_FORWARDED}
+)
+from etcdpanel.remote import forwarding
+forwarding.ACCEPT_SECONDS = float(os.environ.get("ACCEPT_SECONDS", {TIMEOUT_SECONDS}))
+"""
 
 
 class RemoteClient:
     """A user with an empty folder, and the given environment variables."""
+
+    program = PROGRAM
 
     def __init__(self, folder: Path, **variables: str) -> None:
         self.folder = folder
@@ -33,7 +46,7 @@ class RemoteClient:
 
     def start(self, *arguments, stdin=subprocess.PIPE, stderr=subprocess.PIPE, **more):
         return subprocess.Popen(
-            [sys.executable, "-c", PROGRAM, *arguments],
+            [sys.executable, "-c", self.program, *arguments],
             env={**self.environment, **more},
             cwd=self.folder,
             stdin=stdin,
@@ -52,6 +65,18 @@ class RemoteClient:
 
     def json(self, *arguments):
         return json.loads(self.succeed(*arguments, "--json"))
+
+
+class LocalClient(RemoteClient):
+    """A user on the panel's machine, with the panel's settings."""
+
+    program = (
+        FORWARDING_PROGRAM + "from etcdpanel.command import main\nsys.exit(main())"
+    )
+
+    def __init__(self, folder: Path, panel: Panel) -> None:
+        given = panel.environment.items()
+        super().__init__(folder, **{k: v for k, v in given if "ETCDPANEL_" in k})
 
 
 def finish(process, typed=""):

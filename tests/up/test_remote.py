@@ -21,7 +21,13 @@ from tests import dependencies
 from tests.ports import free_port
 from tests.scenarios.panels import PanelClient, home_of, ports, remove_members
 from tests.up.panels import TIMEOUT_SECONDS, Panel, until
-from tests.up.remote_client import RemoteClient, finish
+from tests.up.remote_client import (
+    FORWARDING_PROGRAM,
+    NOT_FORWARDED,
+    LocalClient,
+    RemoteClient,
+    finish,
+)
 
 # Runs many command lines in one process, because each start of Django takes seconds.
 LOCAL_RUNS = """
@@ -145,25 +151,31 @@ def new_token(remote, name, *options):
     return remote.succeed(*arguments).strip()
 
 
-def test_output_and_exit_codes_equal_those_of_local_commands(rest, remote, tmp_path):
-    lines = [shlex.split(line) for line in COMMAND_LINES]
+def run_locally(rest, folder, program, **variables):
     own = {"COLUMNS": "100", "LC_ALL": "C.UTF-8", "PYTHONPATH": str(ROOT)}
     local = subprocess.run(
-        [sys.executable, "-c", LOCAL_RUNS],
-        input=json.dumps(lines),
-        env=rest.panel.environment | own,
-        cwd=tmp_path,
+        [sys.executable, "-c", program],
+        input=json.dumps([shlex.split(line) for line in COMMAND_LINES]),
+        env=rest.panel.environment | own | variables,
+        cwd=folder,
         capture_output=True,
         text=True,
         check=True,
     )
-    expected = dict(zip(COMMAND_LINES, json.loads(local.stdout), strict=True))
+    return dict(zip(COMMAND_LINES, json.loads(local.stdout), strict=True))
 
-    runs = [remote.run(*line) for line in lines]
+
+def test_output_and_exit_codes_equal_those_of_local_commands(rest, remote, tmp_path):
+    off = {"ETCDPANEL_FORWARD_COMMANDS": "False"}
+    expected = run_locally(rest, tmp_path, LOCAL_RUNS, **off)
+
+    forwarded = run_locally(rest, tmp_path, FORWARDING_PROGRAM + LOCAL_RUNS)
+    runs = [remote.run(*shlex.split(line)) for line in COMMAND_LINES]
 
     found = [[done.returncode, done.stdout, done.stderr] for done in runs]
     assert dict(zip(COMMAND_LINES, found, strict=True)) == expected
     assert {done.returncode for done in runs} >= {0, 1, 2}
+    assert forwarded == expected | {"snapshot": [NOT_FORWARDED, "", ""]}  # no command
 
 
 def test_output_is_in_the_language_of_the_client(remote):
@@ -220,6 +232,16 @@ def test_certificate_files_are_written_on_the_client(remote, tmp_path):
     assert remote.run("issue-certificate", "shop", "d", "--to", unwritable).returncode
     listed = {c["name"]: c["status"] for c in remote.json("list-certificates", "shop")}
     assert listed == {"app": "valid", "c": "valid", "d": "revoked"}
+
+
+def test_forwarded_command_records_no_certificate_without_its_files(rest, tmp_path):
+    local = LocalClient(tmp_path, rest.panel)
+    (tmp_path / "file").touch()
+
+    done = local.run("issue-certificate", "shop", "lost", "--to", "file/folder")
+
+    assert done.returncode == 2
+    assert "lost" not in {c["name"] for c in local.json("list-certificates", "shop")}
 
 
 def test_reserved_etcd_user_is_reported_for_its_flag(remote):
