@@ -28,7 +28,9 @@ print(yaml.safe_dump({{"clusters": [file["clusters"][0] for file in files]}}))
 def measure(count: int) -> list[Outcome]:
     with scratch("apply") as folder, running() as (panel, api):
         api.usable_host("local")
-        run = partial(subprocess.check_output, cwd=ROOT, env=settings_of(panel))
+        # The target is for commands that each load the application.
+        environment = settings_of(panel) | {"ETCDPANEL_FORWARD_COMMANDS": "False"}
+        run = partial(subprocess.check_output, cwd=ROOT, env=environment)
         manage = (sys.executable, "manage.py")
         file = folder / "clusters.yaml"
         file.write_bytes(run([*manage, "shell", "-v0", "-c", _STORE]))

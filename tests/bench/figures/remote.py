@@ -1,4 +1,7 @@
-"""Benchmark: a remote `list-clusters` versus a Python script with the same request."""
+"""Benchmark: a remote `list-clusters` versus a Python script with the same request.
+
+Also a local `list-clusters`, which the panel runs, versus the remote one.
+"""
 
 import subprocess
 import sys
@@ -26,7 +29,7 @@ headers = {
 connection.request(*sys.argv[1:], headers=headers)
 print(connection.getresponse().read().decode())
 """
-TARGET_LOCAL = 4.0
+TARGET_LOCAL = 2.0
 COMMAND = ("-m", "etcdpanel", "list-clusters")
 REFERENCES = {
     "the same request": ("POST", "/api/v1/commands/", '{"command": "list-clusters"}'),
