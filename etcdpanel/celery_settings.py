@@ -7,6 +7,7 @@ docs/internals/decisions/0001-task-messages.md.
 
 from kombu import Queue
 
+from clusters.core.jobs import POOL, jobs_of
 from etcdpanel import env, home
 from etcdpanel.broker_support import require_verification
 
@@ -69,21 +70,21 @@ CELERY_WORKER_SEND_TASK_EVENTS = CELERY_TASK_TRACK_STARTED = False  # unused
 # Two queues, consumed in turn, so that many sweeps do not delay an operation.
 CELERY_TASK_QUEUES = [Queue("ops"), Queue("sweep")]
 CELERY_TASK_DEFAULT_QUEUE = "ops"
-# Periodic tasks and their intervals in seconds. One that no worker takes within its
-# interval expires, because the next does the same. Health checks are not among them:
-# each worker runs those in a process of its own (etcdpanel/monitor.py).
-PERIODIC = {"sweep": 5, "watch_snapshots": 10, "collect_checkup_evidence": 10}
 CELERY_TASK_ROUTES = {
-    f"clusters.tasks.{name}": {"queue": "sweep"}
-    for name in (*PERIODIC, "watch_hosts", "watch_clusters")
+    task: {"queue": "sweep"}
+    for task in (
+        *(job.function for job in jobs_of(POOL)),
+        *("clusters.tasks.watch_hosts", "clusters.tasks.watch_clusters"),
+    )
 }
+# A task that no worker takes within its interval expires: the next does the same.
 CELERY_BEAT_SCHEDULE = {
-    name: {
-        "task": f"clusters.tasks.{name}",
-        "schedule": seconds,
-        "options": {"expires": seconds},
+    job.name: {
+        "task": job.function,
+        "schedule": job.seconds,
+        "options": {"expires": job.seconds, "time_limit": job.hung_after},
     }
-    for name, seconds in PERIODIC.items()
+    for job in jobs_of(POOL)
 }
 # No state needs to survive a restart, so there is no schedule file to corrupt.
 CELERY_BEAT_SCHEDULER = "etcdpanel.beat_scheduler.SteadyScheduler"

@@ -1,4 +1,4 @@
-"""The process in which a worker runs health checks and the jobs of monitor_jobs.py.
+"""The process in which a worker runs health checks and its other periodic jobs.
 
 It is separate from Celery's pool, so that checks and operations never wait for each
 other, and from the worker's main process, which forks and so cannot use gRPC.
@@ -110,7 +110,7 @@ class MonitorProcess:
         threading.Thread(target=self._supervise, name="monitor", daemon=True).start()
 
     def stop(self) -> None:
-        """Kill the monitor. It holds no lease, and writes only in transactions."""
+        """Kill the monitor. Its leases expire, and it writes only in transactions."""
         with self._lock:
             self._stopping.set()
             (self._replacement or self._forked).kill()
@@ -139,9 +139,7 @@ def _has_exited(process: subprocess.Popen[bytes]) -> bool:
 
 def run(worker_pid: int, heartbeat_fd: int) -> None:
     """Run health checks until the worker is gone."""
-    # These need django.setup().
-    from clusters.engine.monitor.loop import Monitor
-    from etcdpanel.monitor_jobs import JobRunner, create_jobs
+    from etcdpanel.monitor_jobs import create_runner  # it needs django.setup()
 
     gc.set_threshold(_GC_THRESHOLD)
     sys.setswitchinterval(_SWITCH_SECONDS)
@@ -149,13 +147,9 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
     with suppress(OSError):  # the name in `top`; Linux only
         Path("/proc/self/comm").write_text(PROCESS_NAME)
     threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
-    monitor = Monitor(max_channels=_raise_open_files_limit() // 2)
-    jobs = JobRunner(create_jobs())
+    jobs = create_runner(max_channels=_raise_open_files_limit() // 2)
     gc.freeze()  # no collection needs to visit the modules again
-    jobs.start()
-    monitor.run_forever(
-        after_tick=partial(send_heartbeat_unless_hung, jobs, heartbeat_fd)
-    )
+    jobs.run_forever(partial(send_heartbeat_unless_hung, jobs, heartbeat_fd))
 
 
 def _exit_with(worker_pid: int) -> None:

@@ -1,119 +1,86 @@
-"""The periodic jobs that run beside the health checks, each in a thread of its own."""
+"""Run the health monitor's rows of the job table, each in a thread of its own."""
 
 import logging
-import math
 import socket
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
-from typing import NamedTuple
 
 from django.db import connection
+from django.utils.module_loading import import_string
 
-from clusters.actions.alerts import evaluation
 from clusters.actions.alerts.database_down import DatabaseAlert
-from clusters.actions.automatic_maintenance import start_due_defragmentation
+from clusters.actions.alerts.evaluation import Evaluator
 from clusters.actions.notifications.heartbeat import request_heartbeat
-from clusters.actions.outages import check_broker
-from clusters.actions.rollouts import runner
-from clusters.core.alerts.panel_outages import CHECK_SECONDS
+from clusters.core.jobs import MONITOR, Job, jobs_of
 from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
-from clusters.engine.monitor import worker_networks
+from clusters.engine.monitor.loop import Monitor
+from clusters.engine.monitor.worker_networks import join_missing_networks
 from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
-from etcdpanel import notifier
+from etcdpanel.notifier import Notifier
 
 log = logging.getLogger(__name__)
 
-HUNG_AFTER_SECONDS = 60.0
+# A job with this interval or a longer one keeps no PostgreSQL connection between calls.
+_DISCONNECT_SECONDS = 2.0
 
 
-class Job(NamedTuple):
-    """A function that is called every `seconds`, or at once if it took longer.
-
-    The job hangs if no call has returned for `hung_after` seconds.
-    """
-
-    name: str
-    seconds: float
-    tick: Callable[[], object]
-    hung_after: float = HUNG_AFTER_SECONDS
-
-
-def create_jobs() -> list[Job]:
-    scraper, requests = Scraper(), ReadRequestJob()
+def create_runner(max_channels: int) -> "JobRunner":
+    runner, scraper, requests = JobRunner(), Scraper(), ReadRequestJob()
     database = DatabaseAlert(socket.gethostname(), send)
-    jobs = [
-        # One call serves until the connection to the broker fails.
-        Job("live-reads", 1.0, LiveReadJob(requests.notify).run, hung_after=math.inf),
-        Job("read-requests", 0.02, requests.tick),
-        Job("scraper", scraper.tick_seconds, scraper.tick),
-        Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
-        Job("notifications", notifier.TICK_SECONDS, notifier.Notifier().tick),
-        Job("heartbeat-url", 5.0, partial(request_heartbeat, send)),
-        Job("broker-check", CHECK_SECONDS, partial(_run_and_close, check_broker)),
-        Job("database-check", CHECK_SECONDS, partial(_run_and_close, database.check)),
-        # Both wait for health checks, each for at most 10 seconds.
-        Job(
-            "rollouts",
-            runner.TICK_SECONDS,
-            partial(_run_and_close, runner.advance_rollouts),
-            math.inf,
-        ),
-        Job(
-            "defragmentation",
-            10.0,
-            partial(_run_and_close, start_due_defragmentation),
-            math.inf,
-        ),
-        # Each send has a deadline of its own.
-        Job(
-            "database-alert",
-            CHECK_SECONDS,
-            partial(_run_and_close, database.tick),
-            hung_after=math.inf,
-        ),
-    ]
-    if wiring.may_run_in_container():
-        join = partial(_run_and_close, worker_networks.join_missing_networks)
-        # Each call to an engine has a timeout.
-        jobs.append(Job("networks", worker_networks.TICK_SECONDS, join, math.inf))
-    return jobs
-
-
-def _run_and_close(tick: Callable[[], object]) -> None:
-    """Keep no PostgreSQL connection between calls. SQLite is slow to reopen."""
-    tick()
-    if connection.vendor != "sqlite":
-        connection.close()
+    functions: dict[str, Callable[[], object]] = {
+        "health-checks": Monitor(max_channels).tick,
+        "live-reads": LiveReadJob(requests.notify).run,
+        "read-requests": requests.tick,
+        "scraper": scraper.tick,
+        "alerts": Evaluator().tick,
+        "notifications": Notifier().tick,
+        "heartbeat-url": partial(request_heartbeat, send),
+        "database-check": database.check,
+        "database-alert": database.tick,
+        "networks": join_missing_networks,
+    }
+    jobs = {job.name: job for job in jobs_of(MONITOR)}
+    jobs["scraper"] = jobs["scraper"]._replace(seconds=scraper.tick_seconds)
+    if not wiring.may_run_in_container():
+        del jobs["networks"]
+    for name, job in jobs.items():
+        runner.add(job, functions.get(name) or import_string(job.function))
+    return runner
 
 
 class JobRunner:
     """Runs the jobs, and notices one that hangs or whose thread has died."""
 
-    def __init__(
-        self, jobs: Sequence[Job], clock: Callable[[], float] = time.monotonic
-    ) -> None:
-        self._jobs, self._clock = jobs, clock
-        self._returned_at = {job.name: clock() for job in jobs}
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self._clock = clock
+        self._functions: dict[Job, Callable[[], object]] = {}
+        self._returned_at: dict[Job, float] = {}
         self._hung: set[str] = set()
 
-    def start(self) -> None:
-        for job in self._jobs:
+    def add(self, job: Job, function: Callable[[], object]) -> None:
+        self._functions[job], self._returned_at[job] = function, self._clock()
+
+    def run_forever(self, after_tick: Callable[[], None]) -> None:
+        """Run the first job in this thread, and call `after_tick` after each run."""
+        first, *others = self._functions
+        for job in others:
             threading.Thread(
                 target=self._repeat, args=[job], name=job.name, daemon=True
             ).start()
+        self._repeat(first, after_tick)
 
     def is_responding(self) -> bool:
         """Return whether no job hangs, and log each one that has begun to."""
         hung = {
             job.name
-            for job in self._jobs
-            if self._clock() - self._returned_at[job.name] > job.hung_after
+            for job in self._functions
+            if self._clock() - self._returned_at[job] > job.hung_after
         }
         for name in hung - self._hung:
             log.error("The job %s is not responding.", name)
@@ -122,12 +89,16 @@ class JobRunner:
 
     def run_once(self, job: Job) -> None:
         with logged_errors(f"The job {job.name}"):
-            job.tick()
-        self._returned_at[job.name] = self._clock()
+            self._functions[job]()
+            # SQLite is slow to reopen.
+            if job.seconds >= _DISCONNECT_SECONDS and connection.vendor != "sqlite":
+                connection.close()
+        self._returned_at[job] = self._clock()
 
-    def _repeat(self, job: Job) -> None:
+    def _repeat(self, job: Job, after_tick: Callable[[], None] = lambda: None) -> None:
         pause = threading.Event()
         while True:
-            ends = time.monotonic() + job.seconds
+            began = self._clock()
             self.run_once(job)
-            pause.wait(ends - time.monotonic())
+            after_tick()
+            pause.wait(began + job.seconds - self._clock())

@@ -16,7 +16,6 @@ from clusters.notifications import sender
 
 log = logging.getLogger(__name__)
 
-TICK_SECONDS = 0.5
 # Each attempt is a process. Failing channels may hang, so they get only some of them.
 MAX_SENDING = 16
 MAX_SENDING_FAILING = 6

@@ -21,14 +21,14 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from kombu.exceptions import OperationalError
 
 from clusters import tasks
+from clusters.core.jobs import JOBS
 from etcdpanel.celery import app, touch_heartbeat
 from etcdpanel.home import ROOT
 
 log = logging.getLogger(__name__)
 
-POLL_SECONDS = 0.5
-# For everything except operations, which must resume promptly after a crash.
-SLOW_POLL_SECONDS = 5.0
+POLL_SECONDS = JOBS["operation-poll"].seconds
+SLOW_POLL_SECONDS = JOBS["slow-poll"].seconds
 # Time for a worker to pick up an overdue check before the fallback starts.
 PICKUP_TIMEOUT_SECONDS = 10.0
 # Starting the fallback costs more than keeping it running.

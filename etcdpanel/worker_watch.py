@@ -9,7 +9,7 @@ from django.db import InterfaceError, OperationalError, connection
 
 from clusters.actions.enqueue import has_external_broker
 from clusters.actions.outages import check_workers
-from clusters.core.alerts.panel_outages import CHECK_SECONDS
+from clusters.core.jobs import JOBS
 
 if TYPE_CHECKING:
     from etcdpanel.notifier import Notifier
@@ -40,7 +40,7 @@ class WorkerWatch:
 
     def _run(self) -> None:
         pause = threading.Event()
-        while not pause.wait(CHECK_SECONDS):
+        while not pause.wait(JOBS["worker-watch"].seconds):
             try:
                 self.tick()
             except (OperationalError, InterfaceError) as error:  # workers report this

@@ -8,6 +8,8 @@ from threading import Event
 import pytest
 
 from clusters import actions
+from clusters.actions import automatic_maintenance
+from clusters.actions.rollouts import runner
 from clusters.management.commands import reconcile
 from clusters.models import Operation
 
@@ -38,6 +40,16 @@ def test_stop_request_releases_the_claimed_operation(create, world):
 
 def test_nothing_queued_reports_zero_operations(manage, host):
     assert manage("reconcile", "--json").json() == {"operations": 0}
+
+
+def test_a_pass_runs_the_jobs_that_the_table_names(manage, host, monkeypatch):
+    ran = []
+    monkeypatch.setattr(runner, "advance_rollouts", lambda: ran.append("rollouts"))
+    monkeypatch.setattr(
+        automatic_maintenance, "start_due_defragmentation", lambda: ran.append("defrag")
+    )
+    assert manage("reconcile").code == 0
+    assert ran == ["rollouts", "defrag"]
 
 
 @pytest.mark.parametrize("ended_by", [signal.SIGTERM, signal.SIGINT])

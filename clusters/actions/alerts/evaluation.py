@@ -15,6 +15,7 @@ from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active
 from clusters.actions.audit.retention import delete_expired_entries
 from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import Findings
+from clusters.core.jobs import JOBS
 from clusters.models import Alert, AlertEvaluation, Cluster, Silence
 from clusters.models.alert import AlertState
 from clusters.models.clock_guard import may_delete_by_age
@@ -23,7 +24,7 @@ from clusters.queries.alerts.conditions.context import Context
 from clusters.queries.alerts.conditions.sources import find_conditions
 from clusters.queries.alerts.rules import effective_rules
 
-TICK_SECONDS = 1.0
+TICK_SECONDS = JOBS["alerts"].seconds
 # An evaluation that changes nothing is stored this often, to show that it runs.
 HEARTBEAT_SECONDS = 10.0
 # The interval of full evaluations grows with the number of clusters.

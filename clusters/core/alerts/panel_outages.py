@@ -5,11 +5,12 @@ from enum import StrEnum
 
 from clusters.core.alerts.conditions import Condition, join_sentences
 from clusters.core.alerts.rules import RuleName
+from clusters.core.jobs import JOBS
 from clusters.core.text import Text, say
 
 # A shorter failure is a restart, and is not reported.
 CONFIRM_SECONDS = 30
-CHECK_SECONDS = 5.0
+CHECK_SECONDS = JOBS["database-alert"].seconds
 
 
 class Component(StrEnum):

@@ -11,6 +11,7 @@ from functools import partial
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
+from clusters.core.jobs import JOBS
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.tracking import MemberState
 from clusters.engine import wiring
@@ -26,7 +27,7 @@ from clusters.models.compiled import compiled_once
 # The key is the cluster. Few scrapes are active, because health checks share the CPU.
 POOL = Limits(running_per_key=1, active_per_key=1, active=2, active_seconds=0.1)
 
-_MAX_TICK_SECONDS = 2.0
+_MAX_TICK_SECONDS = JOBS["scraper"].seconds
 _TICKS_PER_INTERVAL = 4
 _ENROLL_SECONDS = 10.0
 _CLEAN_UP_SECONDS = 600.0

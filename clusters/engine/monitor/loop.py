@@ -1,7 +1,6 @@
 """Claim due clusters, check them concurrently, and store the results in batches."""
 
 import math
-import threading
 import time
 import uuid
 from collections import deque
@@ -14,6 +13,7 @@ from django.db import DataError, IntegrityError
 from django.db.models import Model, Q, QuerySet
 from django.db.models.functions import Now
 
+from clusters.core.jobs import JOBS
 from clusters.drivers.base import Driver
 from clusters.engine import routing, sweep, wiring
 from clusters.engine.discovery import store_monitor
@@ -22,7 +22,7 @@ from clusters.engine.health import claims, full_check, results, superseded_data
 from clusters.engine.health.external_check import observe_external
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
-from clusters.engine.health.threads import database_slot, logged_errors
+from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
@@ -40,7 +40,7 @@ from clusters.models import (
 )
 from clusters.models.clock_guard import may_delete_by_age
 
-TICK_SECONDS = 0.5
+TICK_SECONDS = JOBS["health-checks"].seconds
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
 HOST_SECONDS = 8.5
 STORE_SECONDS = 4.0
@@ -100,15 +100,6 @@ class Monitor:
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = self._max_periodic = 0
-
-    def run_forever(self, after_tick: Callable[[], None]) -> None:
-        pause = threading.Event()
-        while True:
-            ends = time.monotonic() + TICK_SECONDS
-            with logged_errors():
-                self.tick()
-            after_tick()
-            pause.wait(ends - time.monotonic())
 
     def tick(self) -> None:
         """Start the checks that are due, and store the quick ones that end in time."""

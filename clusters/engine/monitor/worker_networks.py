@@ -14,8 +14,6 @@ from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.health.claims import monitored_clusters
 from clusters.models import Host
 
-TICK_SECONDS = 2.0
-
 
 def join_missing_networks() -> None:
     """Join every cluster network that this worker's container is not in."""

@@ -6,12 +6,12 @@ from argparse import Namespace
 from collections.abc import Callable
 
 from django.core.management.base import CommandParser
+from django.utils.module_loading import import_string
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.automatic_maintenance import start_due_defragmentation
-from clusters.actions.rollouts.runner import advance_rollouts
+from clusters.core.jobs import JOBS
 from clusters.management.base import ExitCode, PanelCommand
 
 PAUSE_SECONDS = 1.0
@@ -19,7 +19,7 @@ STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 
 class Command(PanelCommand):
-    """Does in this process the work that Celery tasks and beat would trigger."""
+    """Does in this process the work of the pool and of some periodic jobs."""
 
     help = gettext_noop("Run all waiting operations now, without a worker.")
     examples = ("", "--forever")
@@ -48,8 +48,9 @@ class Command(PanelCommand):
     def _once(
         self, args: Namespace, should_stop: Callable[[], bool], *, quiet: bool
     ) -> int:
-        advance_rollouts()
-        start_due_defragmentation()
+        for job in JOBS.values():
+            if job.in_reconcile:
+                import_string(job.function)()
         advanced = actions.reconcile_once(should_stop, background_copies=args.forever)
         if args.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)

@@ -129,7 +129,6 @@ HELPERS = {
         "COMMANDS",
         "OBSERVE_SECONDS",
     ),
-    *("advance_rollouts", "start_due_defragmentation"),  # for the local `reconcile`
     "find_repeated_copy",  # only the actor's own operation
     *("IncomingKeys", "discard_file"),  # only for a file that the actor has staged
     # Logging in; tests/web/accounts/ checks who may call them

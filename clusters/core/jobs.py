@@ -1,0 +1,80 @@
+"""The table of all periodic jobs. The settings import it, so it must stay light."""
+
+from enum import Enum, auto
+from math import inf
+from typing import NamedTuple
+
+
+class Process(Enum):
+    """Where a job runs, and so how many times a panel has it."""
+
+    POOL = auto()  # once per panel, as a Celery task
+    MONITOR = auto()  # once per worker, in a thread of its health monitor
+    WORKER = auto()  # once per worker, in its main process
+    WEB = auto()  # once per web process
+
+
+class Job(NamedTuple):
+    """A function that is called every `seconds`, or at once if it took longer.
+
+    `function` is a dotted path, or a task's name. A job that keeps state has none: its
+    process creates it. The process is replaced if a call takes over `hung_after`
+    seconds. With `in_reconcile`, each pass of `reconcile` calls the function too.
+    """
+
+    name: str
+    process: Process
+    seconds: float
+    function: str = ""
+    hung_after: float = 60
+    in_reconcile: bool = False
+
+
+POOL, MONITOR, WORKER, WEB = Process
+_TABLE = (
+    # `tasks.reconcile` does the work of these three in its own way, without messages.
+    Job("sweep", POOL, 5, "clusters.tasks.sweep", 90),
+    Job("snapshots", POOL, 10, "clusters.tasks.watch_snapshots", 90),
+    Job("checkup", POOL, 10, "clusters.tasks.collect_checkup_evidence", 90),
+    Job("health-checks", MONITOR, 0.5),
+    # One call serves until the connection to the broker fails.
+    Job("live-reads", MONITOR, 1, hung_after=inf),
+    Job("read-requests", MONITOR, 0.02),
+    # More often if the metrics interval is less than four times as long.
+    Job("scraper", MONITOR, 2),
+    Job("alerts", MONITOR, 1),
+    Job("notifications", MONITOR, 0.5),
+    Job("heartbeat-url", MONITOR, 5),
+    Job("broker-check", MONITOR, 5, "clusters.actions.outages.check_broker"),
+    Job("database-check", MONITOR, 5),
+    # It counts the intervals without a database check. Each send has its own deadline.
+    Job("database-alert", MONITOR, 5, hung_after=inf),
+    # Both wait for health checks, each for at most 10 seconds.
+    Job(
+        "rollouts",
+        MONITOR,
+        2,
+        "clusters.actions.rollouts.runner.advance_rollouts",
+        hung_after=inf,
+        in_reconcile=True,
+    ),
+    Job(
+        "defragmentation",
+        MONITOR,
+        10,
+        "clusters.actions.automatic_maintenance.start_due_defragmentation",
+        hung_after=inf,
+        in_reconcile=True,
+    ),
+    # Each call to an engine has a timeout.
+    Job("networks", MONITOR, 2, hung_after=inf),
+    # Operations must resume promptly after a crash; other lost work can wait.
+    Job("operation-poll", WORKER, 0.5, hung_after=inf),
+    Job("slow-poll", WORKER, 5, hung_after=inf),
+    Job("worker-watch", WEB, 5, hung_after=inf),
+)
+JOBS = {job.name: job for job in _TABLE}
+
+
+def jobs_of(process: Process) -> list[Job]:
+    return [job for job in _TABLE if job.process is process]

@@ -1,0 +1,33 @@
+"""The table of periodic jobs, and Celery's schedule that is made from it."""
+
+import subprocess
+import sys
+
+import pytest
+
+from clusters.core import jobs
+from etcdpanel.celery import app
+from etcdpanel.home import ROOT
+
+pytestmark = pytest.mark.quick
+
+
+def test_no_job_is_declared_twice():
+    functions = [job.function for job in jobs._TABLE if job.function]
+    assert len(jobs.JOBS) == len(jobs._TABLE)
+    assert len(set(functions)) == len(functions)
+
+
+def test_the_table_loads_no_framework():
+    code = "import sys, clusters.core.jobs; sys.exit('django' in sys.modules)"
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
+
+
+@pytest.mark.parametrize("job", jobs.jobs_of(jobs.POOL), ids=lambda job: job.name)
+def test_a_job_of_the_pool_is_a_scheduled_task_with_a_limit(job):
+    app.loader.import_default_modules()
+    entry = app.conf.beat_schedule[job.name]
+    assert entry["task"] in app.tasks
+    assert entry["schedule"] == entry["options"]["expires"] == job.seconds
+    assert entry["options"]["time_limit"] > app.conf.task_soft_time_limit
+    assert app.conf.task_routes[job.function] == {"queue": "sweep"}
