@@ -1,4 +1,4 @@
-"""A worker's poller, which finds work even without task messages or the scheduler.
+"""A worker's poller, which finds work even without task messages.
 
 It enqueues waiting work, and the checks of hosts and clusters when no periodic task has
 run for long. While there is no broker, or no pool process takes the messages (all may

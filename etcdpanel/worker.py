@@ -15,9 +15,11 @@ from billiard.util import get_pdeathsig  # type: ignore[attr-defined]  # no stub
 from celery import bootsteps
 from celery.signals import worker_init
 
+from clusters.core.jobs import POOL, jobs_of
 from etcdpanel import env
 from etcdpanel.celery import app
 from etcdpanel.frame_stack import with_large_frame_stack
+from etcdpanel.periodic_tasks import send_if_due
 
 
 class WorkPollerStep(bootsteps.StartStopStep):
@@ -29,6 +31,11 @@ class WorkPollerStep(bootsteps.StartStopStep):
         from etcdpanel.work_poller import WorkPoller  # Django is set up by now
 
         return WorkPoller(worker.concurrency)
+
+    def register_with_event_loop(self, _worker: Any, hub: Any) -> None:
+        """Send the periodic tasks. Celery calls this for each broker connection."""
+        for job in jobs_of(POOL):
+            hub.call_repeatedly(job.seconds, send_if_due, job)
 
 
 @worker_init.connect(weak=False)

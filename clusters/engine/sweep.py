@@ -164,7 +164,7 @@ def record_periodic_task() -> None:
 def are_tasks_stalled() -> bool:
     """Return whether periodic tasks are overdue.
 
-    Then the scheduler or the broker is down, or every pool process is busy.
+    Then the broker is down, no worker consumes, or every pool process is busy.
     """
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 

@@ -15,7 +15,7 @@ from etcdpanel.home import Home
 # Allowed difference between the recorded and the actual start time.
 START_TOLERANCE_SECONDS = 5.0
 # The broker stops last, so that the worker can return its unacknowledged messages.
-STOP_ORDER = ("web", "beat", "worker", "broker")
+STOP_ORDER = ("web", "worker", "broker")
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Commands and stop timeouts of the four panel processes."""
+"""Commands and stop timeouts of the three panel processes."""
 
 import socket
 
@@ -37,9 +37,3 @@ def worker_spec(home: Home) -> ProcessSpec:
     command = python_command("-m", "etcdpanel.worker")
     # Longer than the worker's soft shutdown timeout.
     return ProcessSpec("worker", command, home.logs / "worker.log", 25)
-
-
-def beat_spec(home: Home) -> ProcessSpec:
-    return ProcessSpec(
-        "beat", python_command("-m", "etcdpanel.beat"), home.logs / "beat.log", 3
-    )

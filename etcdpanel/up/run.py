@@ -68,9 +68,6 @@ class Launcher:
         self.gate.open()
         self.supervisor.start(process_specs.worker_spec(self.home))
         self.await_web()
-        # Started last: nothing needs it yet, and a small machine starts only two at a
-        # time.
-        self.supervisor.start(process_specs.beat_spec(self.home))
         return StartupInfo(
             address=self.address,
             tunnel=listener.ssh_tunnel_command(self.bind, self.port),

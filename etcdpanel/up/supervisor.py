@@ -96,11 +96,9 @@ class Supervisor:
         print_error(f"{child.spec.name} {message}. Log: {log}{last}")
 
     def restart_stuck_worker(self) -> None:
-        """Restart a worker that is alive but takes no tasks; beat sends one every 5
-        s.
-        """
+        """Restart a worker that is alive but takes not even its periodic tasks."""
         worker = self.children.get("worker")
-        if worker is None or worker.process is None or not self.is_scheduler_settled():
+        if worker is None or worker.process is None:
             return
         if self.heartbeat.seconds_idle(since=worker.started) > HEARTBEAT_TIMEOUT:
             print_error(
@@ -109,14 +107,6 @@ class Supervisor:
             worker.kill()
             worker.start()
             self.record_children()
-
-    def is_scheduler_settled(self) -> bool:
-        beat = self.children.get("beat")
-        return bool(
-            beat
-            and beat.process
-            and time.monotonic() - beat.started > HEARTBEAT_TIMEOUT
-        )
 
     def stop(self, after: dict[str, Callable[[], None]]) -> None:
         """Stop the children in order; `after` maps a name to a callback for its exit.

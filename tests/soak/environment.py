@@ -166,7 +166,7 @@ class SoakEnvironment:
         """Return whether all processes run and each worker has at least a full pool."""
         pids = self.leaders()
         return (
-            {"web", "worker", "beat", "broker"} <= set(pids)
+            {"web", "worker", "broker"} <= set(pids)
             and all(alive(pid) for pid in pids.values())
             and all(len(pool_of(pid)) >= self.size for pid in self.workers().values())
         )

@@ -31,7 +31,6 @@ WEIGHTS = {
     "frozen child": 2,
     "web": 2,
     "broker": 2,
-    "beat": 1,
 }
 WORKERS = ("pool child", "worker group", "frozen child")
 PAUSE = (0.2, 3.0)

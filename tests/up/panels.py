@@ -85,7 +85,7 @@ class Panel:
         until(lambda: "Ctrl-C" in self.output or self.process.poll() is not None)
         assert self.process.poll() is None, self.output
         own_broker = set() if "ETCDPANEL_REDIS_URL" in self.environment else {"broker"}
-        until(lambda: set(self.pids()) == {"web", "worker", "beat"} | own_broker)
+        until(lambda: set(self.pids()) == {"web", "worker"} | own_broker)
         return self
 
     def reserve_broker_port(self) -> None:

@@ -31,12 +31,13 @@ def test_reused_pid_is_left_alone(left):
     assert list(leftovers.find_process_group(left.pid, an_hour_ago)) == []
 
 
+@pytest.mark.parametrize("name", ["web", "beat"])  # earlier releases started beat
 def test_recorded_processes_are_stopped_and_the_record_removed(
-    left, tmp_path, monkeypatch
+    left, tmp_path, monkeypatch, name
 ):
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
     home = Home(tmp_path)
-    process_records.write(home, {"web": left.pid})
+    process_records.write(home, {name: left.pid})
 
     leftovers.main()
 

@@ -134,8 +134,8 @@ def test_next_start_stops_the_children_of_a_killed_supervisor(panel):
     assert "shown only now" not in panel.output
 
 
-def test_ctrl_c_stops_web_beat_worker_and_broker_in_order(panel):
-    pids = [panel.pids()[name] for name in ("broker", "worker", "beat", "web")]
+def test_ctrl_c_stops_web_worker_and_broker_in_order(panel):
+    pids = [panel.pids()[name] for name in ("broker", "worker", "web")]
 
     panel.process.send_signal(signal.SIGINT)
 

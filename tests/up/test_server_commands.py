@@ -68,7 +68,7 @@ def ask_health(panel):
     return None
 
 
-def test_the_scheduler_sends_tasks_to_the_worker_and_both_stop(panel, start):
+def test_a_worker_beside_a_scheduler_gets_tasks_and_both_stop(panel, start):
     broker = Broker().start()
     try:
         processes = [

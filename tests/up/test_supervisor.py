@@ -70,7 +70,6 @@ def make_spec(home, name, code=SLEEPS, stop_seconds=30.0):
 
 def test_worker_that_takes_no_messages_is_replaced(clock, parent, home):
     parent.start(make_spec(home, "worker"))
-    parent.start(make_spec(home, "beat"))
     silent = parent.children["worker"].pid
 
     clock.now += HEARTBEAT_TIMEOUT + 1
@@ -82,7 +81,6 @@ def test_worker_that_takes_no_messages_is_replaced(clock, parent, home):
 
 def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
     parent.start(make_spec(home, "worker"))
-    parent.start(make_spec(home, "beat"))
     busy = parent.children["worker"].pid
 
     for _ in range(4):
@@ -92,16 +90,6 @@ def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
         parent.check_children()
 
     assert parent.children["worker"].pid == busy
-
-
-def test_idle_worker_is_kept_while_beat_is_not_running(clock, parent, home):
-    parent.start(make_spec(home, "worker"))
-    idle = parent.children["worker"].pid
-
-    clock.now += HEARTBEAT_TIMEOUT + 1
-    parent.check_children()
-
-    assert parent.children["worker"].pid == idle
 
 
 def test_clock_jump_does_not_mark_a_worker_unresponsive(tmp_path):

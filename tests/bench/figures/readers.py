@@ -99,7 +99,7 @@ def _measure_under_reads(
         _worst(f"{CLIENTS} readers: oldest health check", AGE_SECONDS, "s", ages, []),
         *(
             _worst(f"PostgreSQL connections: {name}", None, "", [peaks[name]], [])
-            for name in ("web", "worker", "beat")
+            for name in ("web", "worker")
         ),
     ]
 

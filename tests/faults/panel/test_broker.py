@@ -178,7 +178,7 @@ def lose_task_message(panel):
         name, pids = unique("e"), panel.panel.pids()
         worker = pids["worker"]
         # Keep others from enqueuing or resuming the operation.
-        still = (pids["beat"], worker, *panel.substitutes())
+        still = (worker, *panel.substitutes())
         with frozen_without_locks(panel, *still), broker_of(panel) as broker:
             before = pushed(broker)
             operation = panel.begin(name)

@@ -62,7 +62,7 @@ def read_only(broker):
 
 
 def await_periodic_task(broker):
-    """Wait until a new message of the scheduler has been taken by a worker."""
+    """Wait until a new periodic task has been taken by a worker."""
     with redis.Redis.from_url(broker.url, socket_timeout=TIMEOUT) as client:
         client.delete("sweep")
         with client.monitor() as monitor:
@@ -202,7 +202,7 @@ def test_an_outage_of_postgres_is_reported(
     panel, broker, database, on_call, front_page
 ):
     assert components_down(panel) == []
-    # The worker reads its channels as often as the scheduler sends this task.
+    # The worker reads its channels at least as often as it sends this task.
     for _ in range(3):
         await_periodic_task(broker)
     with stopped(database):

@@ -1,4 +1,4 @@
-"""Two schedulers do nothing twice, and work continues without any."""
+"""A scheduler beside a worker does nothing twice, and work continues without one."""
 
 import os
 import signal
@@ -7,7 +7,6 @@ import time
 import pytest
 
 from tests.faults.panel.breakable_panel import TIMEOUT
-from tests.faults.panel.injection import frozen
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
@@ -31,7 +30,7 @@ def await_repair(panel, name, size):
 
 
 @pytest.mark.fault("F15")
-def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
+def test_a_worker_a_scheduler_and_a_reconciler_at_once_do_nothing_twice(
     either, record_property
 ):
     panel = either
@@ -60,16 +59,16 @@ def test_without_a_scheduler_operations_end_and_members_come_back(
     embedded, record_property
 ):
     panel, name = embedded, unique("l")
-    with frozen(panel.panel.pids()["beat"]):
-        submitted_at = time.monotonic()
-        operation = panel.begin(name, 3)
-        panel.succeeded(operation)
-        record_property("created_after", round(time.monotonic() - submitted_at, 1))
-        panel.assert_ran_once(operation, name, 3)
-        killed = time.monotonic()
-        others = stop_a_member(panel, name)
-        (repair,) = await_repair(panel, name, 3)
-        panel.succeeded(repair)
-        record_property("brought_back_after", round(time.monotonic() - killed, 1))
-        assert others.items() <= panel.etcds(name).items()
+    assert "beat" not in panel.panel.pids()
+    submitted_at = time.monotonic()
+    operation = panel.begin(name, 3)
+    panel.succeeded(operation)
+    record_property("created_after", round(time.monotonic() - submitted_at, 1))
+    panel.assert_ran_once(operation, name, 3)
+    killed = time.monotonic()
+    others = stop_a_member(panel, name)
+    (repair,) = await_repair(panel, name, 3)
+    panel.succeeded(repair)
+    record_property("brought_back_after", round(time.monotonic() - killed, 1))
+    assert others.items() <= panel.etcds(name).items()
     panel.remove(name)
