@@ -164,7 +164,8 @@ class FallbackProcess:
             log.warning("No worker takes tasks: a separate process does the work now.")
             self._started = time.monotonic()
             command = [sys.executable, "-m", "django", "reconcile", "--forever"]
-            self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
+            with _fork_lock:  # a new pool process would keep Popen's pipe open
+                self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
 
     def stop(self) -> None:
         """Stop the process; another worker resumes any operation that it held."""
@@ -180,7 +181,7 @@ class FallbackProcess:
 
 
 def is_busy(processes: int) -> bool:
-    """Return whether every pool process is busy, so no task can be consumed."""
+    """Return whether the pool is busy at its largest size, so it takes no task."""
     return len(state.active_requests) >= processes
 
 

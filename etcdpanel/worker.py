@@ -63,6 +63,7 @@ def main() -> int:
     # Django's checks load all URLs and thus web-only code; `migrate` already runs them
     # before each start of the panel.
     os.environ.setdefault("CELERY_SKIP_CHECKS", "1")
+    from etcdpanel.worker_pool import OnDemandAutoscaler
     from etcdpanel.worker_shutdown import Worker
 
     app.steps["worker"].add(WorkPollerStep)
@@ -72,6 +73,8 @@ def main() -> int:
     worker = Worker(
         pool_cls="prefork",
         concurrency=processes,
+        autoscale=(processes, 1),
+        autoscaler_cls=OnDemandAutoscaler,
         # Nothing uses worker-to-worker messages, and they would add a second to each
         # start.
         without_gossip=True,

@@ -21,7 +21,7 @@ from tests.up.panels import Panel, until
 
 # A worker logs this when it starts taking tasks.
 READY = " ready."
-CHILDREN = 2
+CHILDREN = 1
 DATABASES = range(1, 16)
 
 

@@ -112,7 +112,6 @@ class SoakEnvironment:
     ) -> None:
         self.panel = panel
         self.beside = extra_processes
-        self.size = int(panel.environment["ETCDPANEL_WORKER_PROCESSES"])
         # Members listen on an address that no other panel on this machine uses, so the
         # ports it chooses are free unless this test takes them.
         self.address = address
@@ -163,17 +162,17 @@ class SoakEnvironment:
         return False
 
     def whole(self) -> bool:
-        """Return whether all processes run and each worker has at least a full pool."""
+        """Return whether all processes run and each worker has a pool process."""
         pids = self.leaders()
         return (
             {"web", "worker", "broker"} <= set(pids)
             and all(alive(pid) for pid in pids.values())
-            and all(len(pool_of(pid)) >= self.size for pid in self.workers().values())
+            and all(pool_of(pid) for pid in self.workers().values())
         )
 
     def alone(self) -> bool:
-        """Return whether only the regular pool processes run."""
-        return len(self.pool()) == PROCESSES
+        """Return whether each worker is down to its one pool process."""
+        return len(self.pool()) == len(self.workers())
 
 
 def pool_of(worker: int) -> list[int]:

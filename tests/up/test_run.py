@@ -100,7 +100,7 @@ def test_request_waits_while_web_restarts(panel):
 
 def test_a_killed_worker_is_replaced_with_all_of_its_pool(panel):
     killed = panel.pids()["worker"]
-    until(lambda: len(psutil.Process(killed).children()) >= 3)  # with the monitor
+    until(lambda: len(psutil.Process(killed).children()) >= 2)  # with the monitor
     pool = psutil.Process(killed).children()
 
     os.kill(killed, signal.SIGKILL)

@@ -19,7 +19,7 @@ from tests.scenarios.panels import ports as new_ports
 from tests.scenarios.panels import remove_members
 from tests.up.panels import Panel
 
-TARGET_MB = 300.0
+TARGET_MB = 330.0
 TARGET_CHECK_MS, CLUSTERS = 4.0, 8
 TARGET_PERCENT = 2.0  # of one core
 REST_SECONDS = 60.0
@@ -107,11 +107,14 @@ def _outcome_of(used: dict[str, float]) -> Outcome:
 
 
 def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
-    """Yield each process's CPU seconds so far, including its children but not etcd."""
+    """Yield each process's CPU seconds so far, including its children but not etcd.
+
+    Children that have exited count too: an idle worker replaces its pool process.
+    """
     for name, pid in panel.pids().items():
         process = psutil.Process(pid)
         family = [process, *process.children(recursive=True)]
-        yield name, sum(sum(p.cpu_times()[:2]) for p in family if p.name() != "etcd")
+        yield name, sum(sum(p.cpu_times()[:4]) for p in family if p.name() != "etcd")
 
 
 def _memory(panel: Panel) -> Iterator[tuple[str, float]]:

@@ -153,9 +153,9 @@ class BreakablePanel(PanelClient):
         return []
 
     def is_worker_ready(self, but: int = 0) -> bool:
-        """Return whether a worker other than `but` is running with a full pool."""
+        """Return whether a worker other than `but` is running with its children."""
         is_other = self.panel.pids().get("worker") not in {None, but}
-        return is_other and len(self.pool()) == 2
+        return is_other and bool(self.monitors() and self.pool())
 
     def start_another(self, *command: str, **variables: str) -> subprocess.Popen[bytes]:
         """Start an extra process for this panel in its own session."""

@@ -103,7 +103,7 @@ def test_worker_frozen_beyond_its_lease_is_fenced_off(
 def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property):
     panel, name = on_postgres, unique("w")
     second = panel.start_another("-m", "etcdpanel.worker")
-    until(lambda: len(panel.pool(second.pid)) == 2)
+    until(lambda: len(panel.children(second.pid)) >= 2)  # monitor and pool
     both = {panel.panel.pids()["worker"], second.pid}
     panel.break_at(HELD)
     panel.break_at(BEFORE)

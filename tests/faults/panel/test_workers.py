@@ -184,6 +184,23 @@ def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
         panel.remove(name)
 
 
+@pytest.mark.extended
+def test_the_pool_grows_for_a_second_operation_and_is_renewed_when_quiet(panel):
+    held, beside = unique("h"), unique("b")
+    until(lambda: not panel.substitutes(), TIMEOUT)
+    panel.break_at(HELD)
+    operation = panel.begin(held)
+    panel.hold_at(HELD, operation)
+    panel.succeeded(panel.begin(beside))
+    grown = {child.pid for child in panel.pool()}
+    assert len(grown) == 2
+    panel.let_go(HELD)
+    panel.succeeded(operation)
+    until(lambda: not any(map(alive, grown)) and len(panel.pool()) == 1, TIMEOUT)
+    panel.remove(held)
+    panel.remove(beside)
+
+
 def kill_each_owner(panel, operation, times):
     """Kill each worker that reaches the held step, `times` times."""
     for left in reversed(range(times)):

@@ -25,7 +25,6 @@ from tests.up.panels import NEVER, is_monitor, until
 KILLS = 10
 RECOVERY_SECONDS = 10.0
 # Number of worker child processes that run operations.
-POOL_SIZE = 2
 # Longer than a test waits for an operation, so recovery cannot rely on its expiry.
 LEASE = 600
 NEWEST = "3.7"
@@ -48,7 +47,7 @@ def kill_group(driven):
     worker = driven.panel.pids()["worker"]
     os.killpg(worker, signal.SIGKILL)
     driven.panel.replaced("worker", worker)
-    until(lambda: len(children_of_worker(driven)) >= POOL_SIZE)
+    until(lambda: children_of_worker(driven))
 
 
 def kill_child(driven):

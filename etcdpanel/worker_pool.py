@@ -1,0 +1,59 @@
+"""The worker's pool has one process, and more only while tasks would wait."""
+
+import os
+import signal
+import time
+from typing import Any
+
+from celery.signals import worker_process_shutdown
+from celery.worker.autoscale import Autoscaler
+
+from clusters.core.jobs import POOL, jobs_of
+
+# Not a multiple of a job's interval, so that the pool is seldom busy when it ends.
+QUIET_SECONDS = 17.0
+# Periodic tasks arrive together, and usually end within this, even in a new process.
+PERIODIC_WAIT_SECONDS = 1.0
+_PERIODIC_TASKS = frozenset(job.function for job in jobs_of(POOL))
+
+
+class OnDemandAutoscaler(Autoscaler):
+    """Celery's own would grow for periodic tasks, and never shrink while they arrive.
+
+    It forks in the event loop, as Celery does to replace a process. The worker's main
+    process never uses gRPC, and work_poller.py closes the database before each fork.
+    """
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.keepalive = QUIET_SECONDS
+        self._busy_at: float | None = None
+
+    def maybe_scale(self, req: Any = None) -> None:
+        """Celery calls this for each task that arrives, and every `keepalive`."""
+        if req is not None:
+            wait = PERIODIC_WAIT_SECONDS if req.name in _PERIODIC_TASKS else 0
+            self.worker.hub.call_later(wait, self._grow_if_busy)
+        elif self._busy_at is not None and not self.qty:
+            self._renew_if_quiet(time.monotonic() - self._busy_at)
+
+    def _grow_if_busy(self) -> None:
+        if self.qty:
+            self._busy_at = time.monotonic()
+        if (missing := min(self.qty, self.max_concurrency) - self.processes) > 0:
+            self.scale_up(missing)
+            self.pool.maintain_pool()
+
+    def _renew_if_quiet(self, seconds: float) -> None:
+        """Replace all processes with a new one, which holds no operation's memory."""
+        if seconds >= self.keepalive:
+            self._busy_at = None
+            pool: Any = self.pool
+            pool.shrink(self.processes)
+            pool.grow(self.min_concurrency)  # it starts when the others have exited
+
+
+@worker_process_shutdown.connect(weak=False)
+def _exit_without_core_dump(exitcode: int, **_: Any) -> None:
+    """The pool signals an ending process twice; a second SIGQUIT would dump core."""
+    signal.signal(signal.SIGQUIT, lambda *_: os._exit(exitcode))
