@@ -99,8 +99,8 @@ services:
       - ${ETCDPANEL_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
     depends_on: *prepared
     healthcheck:
-      # Touched at each task, and the sweep runs every 5 s. Checked as the panel's
-      # user: root has no rights here.
+      # Touched at each task, and the sweep runs every 5 to 15 s. Checked as the
+      # panel's user: root has no rights here.
       test: [CMD, python, -m, etcdpanel.demote, sh, -c,
              'test -n "$$(find $$ETCDPANEL_HOME/run/worker_pulse -mmin -2)"']
       interval: 10s

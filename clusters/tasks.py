@@ -29,6 +29,7 @@ from clusters.models import (
     Host,
     LoginTrial,
     Operation,
+    Place,
     Store,
 )
 from clusters.models.credential_test import REQUEST_EXPIRES
@@ -237,6 +238,11 @@ def enqueue_health_checks() -> None:
 def is_overdue() -> bool:
     """Return whether host checks or periodic tasks are overdue."""
     return sweep.is_overdue() or sweep.are_tasks_stalled()
+
+
+def is_idle() -> bool:
+    """Return whether periodic tasks have no cluster and no destination to serve."""
+    return not (sweep.any_row(Cluster) or sweep.any_row(Place))
 
 
 def reconcile(

@@ -9,7 +9,9 @@ import logging
 import multiprocessing
 import os
 import resource
+import select
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -21,8 +23,10 @@ from typing import TYPE_CHECKING, Any
 
 import django
 from celery import bootsteps
+from celery.signals import task_received
 from django.db import connections
 
+from clusters.core.jobs import OPERATION
 from etcdpanel.home import ROOT
 
 if TYPE_CHECKING:
@@ -52,10 +56,10 @@ class MonitorStep(bootsteps.StartStopStep):
 
 
 class Watchdog:
-    """A pipe to which the monitor writes a heartbeat after each tick."""
+    """A socket pair: the monitor sends a heartbeat after each tick, and gets events."""
 
     def __init__(self) -> None:
-        self._read_fd, self.write_fd = os.pipe()
+        self._read_fd, self.write_fd = (s.detach() for s in socket.socketpair())
         os.set_blocking(self._read_fd, False)
         os.set_blocking(self.write_fd, False)
 
@@ -69,6 +73,11 @@ class Watchdog:
                 log.error("The health monitor is not responding; killing it.")
                 kill()
 
+    def announce_operation(self, request: Any, **_: Any) -> None:
+        """Wake the monitor for an operation, which may add the first cluster."""
+        if request.name == "clusters.tasks.run_operation":
+            send_heartbeat(self._read_fd)
+
     def _read_heartbeats(self) -> bytes:
         try:
             return os.read(self._read_fd, 65536)
@@ -77,7 +86,7 @@ class Watchdog:
 
 
 def send_heartbeat(fd: int) -> None:
-    with suppress(BlockingIOError, BrokenPipeError):  # the worker is frozen or gone
+    with suppress(BlockingIOError, ConnectionError):  # the other end is frozen or gone
         os.write(fd, b".")
 
 
@@ -107,6 +116,7 @@ class MonitorProcess:
         self._forked.start()
 
     def start(self) -> None:
+        task_received.connect(self._watchdog.announce_operation, weak=False)
         threading.Thread(target=self._supervise, name="monitor", daemon=True).start()
 
     def stop(self) -> None:
@@ -146,16 +156,19 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the worker
     with suppress(OSError):  # the name in `top`; Linux only
         Path("/proc/self/comm").write_text(PROCESS_NAME)
-    threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
     jobs = create_runner(max_channels=_raise_open_files_limit() // 2)
+    arguments = (worker_pid, heartbeat_fd, jobs)
+    threading.Thread(target=_follow_worker, args=arguments, daemon=True).start()
     gc.freeze()  # no collection needs to visit the modules again
     jobs.run_forever(partial(send_heartbeat_unless_hung, jobs, heartbeat_fd))
 
 
-def _exit_with(worker_pid: int) -> None:
-    pause = threading.Event()
+def _follow_worker(worker_pid: int, fd: int, jobs: "JobRunner") -> None:
+    """Pass the worker's events on to the jobs, and exit when it is gone."""
     while os.getppid() == worker_pid:
-        pause.wait(_POLL_SECONDS)
+        with suppress(OSError):  # the worker is exiting
+            if select.select([fd], [], [], _POLL_SECONDS)[0] and os.read(fd, 65536):
+                jobs.wake(OPERATION)
     os._exit(0)
 
 

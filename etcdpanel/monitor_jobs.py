@@ -13,7 +13,7 @@ from django.utils.module_loading import import_string
 from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.alerts.evaluation import Evaluator
 from clusters.actions.notifications.heartbeat import request_heartbeat
-from clusters.core.jobs import MONITOR, Job, jobs_of
+from clusters.core.jobs import CHECK, MONITOR, REQUEST, Job, jobs_of
 from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
@@ -31,12 +31,13 @@ _DISCONNECT_SECONDS = 2.0
 
 
 def create_runner(max_channels: int) -> "JobRunner":
-    runner, scraper, requests = JobRunner(), Scraper(), ReadRequestJob()
+    runner, scraper = JobRunner(), Scraper()
+    on_request = partial(runner.wake, REQUEST)
     database = DatabaseAlert(socket.gethostname(), send)
     functions: dict[str, Callable[[], object]] = {
-        "health-checks": Monitor(max_channels).tick,
-        "live-reads": LiveReadJob(requests.notify).run,
-        "read-requests": requests.tick,
+        "health-checks": Monitor(max_channels, partial(runner.wake, CHECK)).tick,
+        "live-reads": LiveReadJob(on_request).run,
+        "read-requests": ReadRequestJob(on_request).tick,
         "scraper": scraper.tick,
         "alerts": Evaluator().tick,
         "notifications": Notifier().tick,
@@ -58,13 +59,22 @@ class JobRunner:
     """Runs the jobs, and notices one that hangs or whose thread has died."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        self._clock = clock
+        self._clock, self._started_at = clock, clock()
         self._functions: dict[Job, Callable[[], object]] = {}
         self._returned_at: dict[Job, float] = {}
+        self._woken: dict[Job, threading.Event] = {}
+        self._has_work: dict[Job, bool] = {}
         self._hung: set[str] = set()
 
     def add(self, job: Job, function: Callable[[], object]) -> None:
         self._functions[job], self._returned_at[job] = function, self._clock()
+        self._woken[job] = threading.Event()
+
+    def wake(self, event: str) -> None:
+        """Run the jobs that this event wakes, as soon as their interval allows."""
+        for job, woken in self._woken.items():
+            if event in job.woken_by:
+                woken.set()
 
     def run_forever(self, after_tick: Callable[[], None]) -> None:
         """Run the first job in this thread, and call `after_tick` after each run."""
@@ -88,12 +98,20 @@ class JobRunner:
         return not hung
 
     def run_once(self, job: Job) -> None:
+        self._woken[job].clear()  # first, so that an event during the call is not lost
         with logged_errors(f"The job {job.name}"):
-            self._functions[job]()
+            self._has_work[job] = bool(self._functions[job]())
             # SQLite is slow to reopen.
             if job.seconds >= _DISCONNECT_SECONDS and connection.vendor != "sqlite":
                 connection.close()
         self._returned_at[job] = self._clock()
+        self.wake(job.name)
+
+    def sleep_if_idle(self, job: Job, began: float) -> None:
+        """Wait for an event or the next poll, which no event postpones."""
+        if job.idle_seconds and not self._has_work.get(job):
+            last_poll = began - (began - self._started_at) % job.idle_seconds
+            self._woken[job].wait(last_poll + job.idle_seconds - self._clock())
 
     def _repeat(self, job: Job, after_tick: Callable[[], None] = lambda: None) -> None:
         pause = threading.Event()
@@ -101,4 +119,5 @@ class JobRunner:
             began = self._clock()
             self.run_once(job)
             after_tick()
+            self.sleep_if_idle(job, began)
             pause.wait(began + job.seconds - self._clock())

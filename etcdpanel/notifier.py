@@ -5,13 +5,16 @@ import threading
 import time
 import uuid
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from django.db import InterfaceError, OperationalError
+from django.db.models import QuerySet
 
 from clusters.actions.notifications import attempts
 from clusters.core.notifications.message import Outgoing, SendResult
 from clusters.engine.health.threads import database_slot, logged_errors
+from clusters.models import Channel
+from clusters.models.compiled import compiled_once
 from clusters.notifications import sender
 
 log = logging.getLogger(__name__)
@@ -38,7 +41,8 @@ class Notifier:
         self._sending: dict[uuid.UUID, _Sending] = {}
         self._renewed_at = time.monotonic()
 
-    def tick(self) -> None:
+    def tick(self) -> bool:
+        """Start the due deliveries; return whether any is running or scheduled."""
         self._sending = {k: v for k, v in self._sending.items() if v.thread.is_alive()}
         if time.monotonic() - self._renewed_at >= _RENEW_SECONDS:
             attempts.renew_leases([each.token for each in self._sending.values()])
@@ -47,6 +51,7 @@ class Notifier:
             if channel.id not in self._sending and self._has_room(channel):
                 with logged_errors("Starting a delivery"):
                     self._start(channel)
+        return bool(self._sending or _any_scheduled_channel())
 
     def _has_room(self, channel: attempts.DueChannel) -> bool:
         failing = sum(each.is_failing for each in self._sending.values())
@@ -78,3 +83,8 @@ class Notifier:
                 log.warning("Channel %s: %s", attempt.channel_name, result.error)
             with database_slot():
                 attempts.finish_attempt(attempt, result)
+
+
+@compiled_once
+def _any_scheduled_channel() -> QuerySet[Channel, Any]:
+    return Channel.objects.exclude(due_at=None).order_by().values_list("pk")[:1]

@@ -21,9 +21,10 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from kombu.exceptions import OperationalError
 
 from clusters import tasks
-from clusters.core.jobs import JOBS
+from clusters.core.jobs import JOBS, Job
 from etcdpanel.celery import app, touch_heartbeat
 from etcdpanel.home import ROOT
+from etcdpanel.periodic_tasks import send_if_due
 
 log = logging.getLogger(__name__)
 
@@ -75,6 +76,8 @@ class WorkPoller:
         self._fallback = FallbackProcess()
         self._overdue_since: float | None = None
         self._last_slow_poll = -SLOW_POLL_SECONDS
+        self._is_idle = False
+        self._sleeps_until: dict[Job, float] = {}
 
     def start(self) -> None:
         self._thread.start()
@@ -83,6 +86,13 @@ class WorkPoller:
         self._stop.set()
         self._thread.join(STOP_SECONDS)
         self._fallback.stop()
+
+    def send_periodic_task(self, job: Job) -> None:
+        """Send it, less often in an idle panel. The event loop's thread calls this."""
+        now = time.monotonic()
+        if not self._is_idle or now >= self._sleeps_until.get(job, now):
+            self._sleeps_until[job] = now + job.idle_seconds - job.seconds / 2
+            send_if_due(job)
 
     def _run(self) -> None:
         self._run_safely(self._poll)  # first: a dead worker may have held an operation
@@ -106,6 +116,7 @@ class WorkPoller:
             self._slow_poll()
 
     def _slow_poll(self) -> None:
+        self._is_idle = tasks.is_idle()
         tasks.enqueue_pending_requests()
         if not tasks.is_overdue():
             self._overdue_since = None

@@ -19,7 +19,6 @@ from clusters.core.jobs import POOL, jobs_of
 from etcdpanel import env
 from etcdpanel.celery import app
 from etcdpanel.frame_stack import with_large_frame_stack
-from etcdpanel.periodic_tasks import send_if_due
 
 
 class WorkPollerStep(bootsteps.StartStopStep):
@@ -35,7 +34,7 @@ class WorkPollerStep(bootsteps.StartStopStep):
     def register_with_event_loop(self, _worker: Any, hub: Any) -> None:
         """Send the periodic tasks. Celery calls this for each broker connection."""
         for job in jobs_of(POOL):
-            hub.call_repeatedly(job.seconds, send_if_due, job)
+            hub.call_repeatedly(job.seconds, self.obj.send_periodic_task, job)
 
 
 @worker_init.connect(weak=False)

@@ -10,11 +10,14 @@ from django.db import InterfaceError, OperationalError, connection
 from clusters.actions.enqueue import has_external_broker
 from clusters.actions.outages import check_workers
 from clusters.core.jobs import JOBS
+from clusters.queries.outages import has_run_task_recently
 
 if TYPE_CHECKING:
     from etcdpanel.notifier import Notifier
 
 log = logging.getLogger(__name__)
+
+_JOB = JOBS["worker-watch"]
 
 
 class WorkerWatch:
@@ -24,13 +27,15 @@ class WorkerWatch:
         if has_external_broker():
             threading.Thread(target=self._run, name="worker-watch", daemon=True).start()
 
-    def tick(self) -> None:
+    def tick(self) -> bool:
+        """Return whether the workers could count as stopped before a sleep ends."""
         if check_workers():
-            return
+            return not has_run_task_recently(_JOB.idle_seconds)
         from clusters.actions.alerts.workers_down import evaluate_workers_down
 
         if evaluate_workers_down():
             self._notifier.tick()
+        return True
 
     @cached_property
     def _notifier(self) -> "Notifier":
@@ -39,10 +44,11 @@ class WorkerWatch:
         return Notifier()
 
     def _run(self) -> None:
-        pause = threading.Event()
-        while not pause.wait(JOBS["worker-watch"].seconds):
+        pause, has_work = threading.Event(), True
+        while not pause.wait(_JOB.seconds if has_work else _JOB.idle_seconds):
+            has_work = True  # after an error too
             try:
-                self.tick()
+                has_work = self.tick()
             except (OperationalError, InterfaceError) as error:  # workers report this
                 log.debug("Could not check the workers: %s", error)
             except Exception:

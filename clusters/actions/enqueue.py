@@ -50,7 +50,7 @@ def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
 
 
 def announce_read(_request_id: uuid.UUID) -> None:
-    """Tell the workers that a read is waiting in the database. Nothing is queued."""
+    """Tell the workers that a request is waiting in the database. Nothing is queued."""
     from clusters.log_notifications import broker_url
 
     if broker_url() is not None:

@@ -20,6 +20,10 @@ class Job(NamedTuple):
     `function` is a dotted path, or a task's name. A job that keeps state has none: its
     process creates it. The process is replaced if a call takes over `hung_after`
     seconds. With `in_reconcile`, each pass of `reconcile` calls the function too.
+
+    A job with `idle_seconds` returns whether it has more work. If not, it sleeps that
+    long, or until one of `woken_by` occurs: an event, or the end of another job's call.
+    For a job of the pool, the worker decides this; see `tasks.is_idle`.
     """
 
     name: str
@@ -28,22 +32,39 @@ class Job(NamedTuple):
     function: str = ""
     hung_after: float = 60
     in_reconcile: bool = False
+    idle_seconds: float = 0
+    woken_by: tuple[str, ...] = ()
 
+
+# The events in a health monitor. Any may be missed, which costs at most `idle_seconds`.
+REQUEST = "request"  # the broker announced a request that waits in the database
+OPERATION = "operation"  # the worker received an operation
+CHECK = "check"  # a full health check has ended
 
 POOL, MONITOR, WORKER, WEB = Process
 _TABLE = (
     # `tasks.reconcile` does the work of these three in its own way, without messages.
-    Job("sweep", POOL, 5, "clusters.tasks.sweep", 90),
-    Job("snapshots", POOL, 10, "clusters.tasks.watch_snapshots", 90),
-    Job("checkup", POOL, 10, "clusters.tasks.collect_checkup_evidence", 90),
-    Job("health-checks", MONITOR, 0.5),
+    Job("sweep", POOL, 5, "clusters.tasks.sweep", 90, idle_seconds=15),
+    Job("snapshots", POOL, 10, "clusters.tasks.watch_snapshots", 90, idle_seconds=30),
+    Job(
+        "checkup",
+        POOL,
+        10,
+        "clusters.tasks.collect_checkup_evidence",
+        90,
+        idle_seconds=60,
+    ),
+    Job("health-checks", MONITOR, 0.5, idle_seconds=3, woken_by=(OPERATION,)),
     # One call serves until the connection to the broker fails.
     Job("live-reads", MONITOR, 1, hung_after=inf),
-    Job("read-requests", MONITOR, 0.02),
+    # While the broker is down, the calls of live-reads end and make this poll.
+    Job(
+        "read-requests", MONITOR, 0.02, idle_seconds=5, woken_by=(REQUEST, "live-reads")
+    ),
     # More often if the metrics interval is less than four times as long.
-    Job("scraper", MONITOR, 2),
-    Job("alerts", MONITOR, 1),
-    Job("notifications", MONITOR, 0.5),
+    Job("scraper", MONITOR, 2, idle_seconds=10, woken_by=(OPERATION,)),
+    Job("alerts", MONITOR, 1, idle_seconds=5, woken_by=(CHECK,)),
+    Job("notifications", MONITOR, 0.5, idle_seconds=30, woken_by=(REQUEST, "alerts")),
     Job("heartbeat-url", MONITOR, 5),
     Job("broker-check", MONITOR, 5, "clusters.actions.outages.check_broker"),
     Job("database-check", MONITOR, 5),
@@ -67,11 +88,11 @@ _TABLE = (
         in_reconcile=True,
     ),
     # Each call to an engine has a timeout.
-    Job("networks", MONITOR, 2, hung_after=inf),
-    # Operations must resume promptly after a crash; other lost work can wait.
+    Job("networks", MONITOR, 2, hung_after=inf, idle_seconds=10, woken_by=(OPERATION,)),
+    # It never sleeps: no event tells of a worker's death. Other lost work can wait.
     Job("operation-poll", WORKER, 0.5, hung_after=inf),
     Job("slow-poll", WORKER, 5, hung_after=inf),
-    Job("worker-watch", WEB, 5, hung_after=inf),
+    Job("worker-watch", WEB, 5, hung_after=inf, idle_seconds=20),
 )
 JOBS = {job.name: job for job in _TABLE}
 

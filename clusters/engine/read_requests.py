@@ -18,27 +18,18 @@ from clusters.engine.health.threads import logged_errors
 from clusters.engine.preflight import check_runner
 from clusters.limits import Limit, Slot
 
-# Without a notification, such as while the broker is down.
-POLL_SECONDS = 2.0
-
 
 class ReadRequestJob:
     """Starts the waiting requests for which a thread is free; the rest stay rows."""
 
-    def __init__(self) -> None:
-        self._notified = threading.Event()
+    def __init__(self, on_answered: Callable[[], None] = lambda: None) -> None:
+        self._on_answered = on_answered  # a thread is free for the next request
         # Each thread has a database connection.
         self._checks = Limit(what=NOTHING, per_user=2, total=3)
         self._auth_reads = Limit(what=NOTHING, per_user=1, total=3)  # by cluster
         self._running: set[uuid.UUID] = set()
 
-    def notify(self) -> None:
-        self._notified.set()
-
     def tick(self) -> None:
-        """Wait for a notification, then start what is waiting."""
-        self._notified.wait(POLL_SECONDS)
-        self._notified.clear()
         for cluster_id in credential_tests.get_clusters_with_reads():
             answer = partial(credential_tests.answer_reads, cluster_id)
             self._start(self._auth_reads, cluster_id, cluster_id, answer)
@@ -73,4 +64,4 @@ class ReadRequestJob:
             slot.release()
             self._running.discard(subject)
         if has_answered:  # after a failure, the next poll is soon enough
-            self.notify()
+            self._on_answered()

@@ -169,6 +169,13 @@ def are_tasks_stalled() -> bool:
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 
 
+@compiled_once
+def any_row(model: Any) -> QuerySet[Any, Any]:
+    """Select one primary key of the model, if it has rows."""
+    rows: QuerySet[Any] = model.objects.order_by()
+    return rows.values_list("pk")[:1]
+
+
 def check_hosts(
     *, only_processes: bool = False, only_due: bool = False, host_id: int | None = None
 ) -> None:

@@ -12,7 +12,7 @@ from clusters.models import AlertEvaluation, Installation, Outage
 from clusters.models.compiled import compiled_once
 from clusters.queries.texts import translate
 
-# A worker stores an evaluation every 10 s, and runs a periodic task every 5 s.
+# A worker stores an evaluation every 10 s, and runs a periodic task every 5 to 15 s.
 WORKER_SILENCE = timedelta(seconds=45)
 _RECENT = (Now() - WORKER_SILENCE, Now() + WORKER_SILENCE)
 
@@ -57,5 +57,9 @@ def have_workers_stopped() -> bool:
     return is_overdue and not has_run_task_recently()
 
 
-def has_run_task_recently() -> bool:
-    return Installation.objects.filter(last_task_at__range=_RECENT).exists()
+def has_run_task_recently(seconds_ahead: float = 0) -> bool:
+    """With `seconds_ahead`, return whether the last task will still be recent then."""
+    oldest = Now() - (WORKER_SILENCE - timedelta(seconds=seconds_ahead))
+    return Installation.objects.filter(
+        last_task_at__range=(oldest, _RECENT[1])
+    ).exists()

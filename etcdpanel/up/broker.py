@@ -25,6 +25,8 @@ appendfsync everysec
 save ""
 # A message is refused rather than dropped silently.
 maxmemory-policy noeviction
+# Housekeeping twice a second, not ten times, which is most of an idle broker's work.
+hz 2
 daemonize no
 """
 

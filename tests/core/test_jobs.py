@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from importlib import import_module
 
 import pytest
 
@@ -18,6 +19,13 @@ def test_no_job_is_declared_twice():
     assert len(set(functions)) == len(functions)
 
 
+@pytest.mark.parametrize("job", jobs.JOBS.values(), ids=lambda job: job.name)
+def test_a_job_is_woken_by_known_events_and_its_sleep_is_no_hang(job):
+    assert set(job.woken_by) <= {jobs.REQUEST, jobs.OPERATION, jobs.CHECK, *jobs.JOBS}
+    assert job.idle_seconds or not job.woken_by
+    assert max(job.seconds, job.idle_seconds) < job.hung_after
+
+
 def test_the_table_loads_no_framework():
     code = "import sys, clusters.core.jobs; sys.exit('django' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
@@ -25,7 +33,7 @@ def test_the_table_loads_no_framework():
 
 @pytest.mark.parametrize("job", jobs.jobs_of(jobs.POOL), ids=lambda job: job.name)
 def test_a_job_of_the_pool_is_a_scheduled_task_with_a_limit(job):
-    app.loader.import_default_modules()
+    import_module("clusters.tasks")
     entry = app.conf.beat_schedule[job.name]
     assert entry["task"] in app.tasks
     assert entry["schedule"] == entry["options"]["expires"] == job.seconds

@@ -3,14 +3,16 @@
 import subprocess
 import sys
 import threading
+from datetime import timedelta
 from functools import partial
 
 import psutil
 import pytest
+from django.utils import timezone
 
 from clusters.actions.notifications import attempts
 from clusters.actions.notifications.outbox import enqueue_notifications
-from clusters.models import ChannelAlert
+from clusters.models import Channel, ChannelAlert
 from clusters.notifications.sender import send
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from etcdpanel import notifier
@@ -90,3 +92,10 @@ def test_a_message_that_cannot_be_prepared_makes_its_channel_fail(db, caplog):
     assert channel.failing_since is not None
     assert "could not prepare the message" in channel.error
     assert "KeyError" in caplog.text
+
+
+def test_the_job_sleeps_unless_a_delivery_is_scheduled(db):
+    store_channel()
+    for due_at in (None, timezone.now() + timedelta(minutes=1)):
+        Channel.objects.update(due_at=due_at)
+        assert notifier.Notifier(pytest.fail).tick() == bool(due_at)

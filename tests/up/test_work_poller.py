@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import pytest
 from django.db import connection, connections
 
+from clusters.core.jobs import JOBS
 from etcdpanel import home, work_poller
 from tests.up.panels import NEVER, until
 
@@ -35,6 +36,7 @@ def silent(monkeypatch, substitute, tmp_path):
     monkeypatch.setattr(work_poller.tasks, "enqueue_operations", lambda: None)
     monkeypatch.setattr(work_poller.tasks, "enqueue_pending_requests", lambda: None)
     monkeypatch.setattr(work_poller.tasks, "is_overdue", lambda: False)
+    monkeypatch.setattr(work_poller.tasks, "is_idle", lambda: False)
     monkeypatch.setattr(work_poller, "SLOW_POLL_SECONDS", 0.0)
     poller = work_poller.WorkPoller(2)
     poller._fallback = substitute
@@ -128,6 +130,19 @@ def test_completed_health_check_resets_the_timeout(
         silent._poll()
     assert len(overdue) == 2
     assert not substitute.is_running
+
+
+@pytest.mark.parametrize(("is_idle", "count"), [(False, 6), (True, 2)])
+def test_an_idle_panel_gets_fewer_periodic_tasks(silent, monkeypatch, is_idle, count):
+    send, clock, sweep = Mock(), Mock(), JOBS["sweep"]
+    monkeypatch.setattr(work_poller, "send_if_due", send)
+    monkeypatch.setattr(work_poller, "time", clock)
+    monkeypatch.setattr(work_poller.tasks, "is_idle", lambda: is_idle)
+    for number in range(6):
+        clock.monotonic.return_value = number * sweep.seconds
+        silent._poll()
+        silent.send_periodic_task(sweep)
+    assert send.call_count == count
 
 
 def test_fully_occupied_pool_is_busy(monkeypatch):

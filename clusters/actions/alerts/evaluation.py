@@ -6,6 +6,7 @@ so any number of workers may evaluate at once.
 
 import time
 from datetime import datetime, timedelta
+from typing import Any
 
 from django.db import transaction
 from django.db.models import F, QuerySet
@@ -43,14 +44,22 @@ class Evaluator:
     def __init__(self) -> None:
         self._resumes_at = 0.0
 
-    def tick(self) -> None:
+    def tick(self) -> bool:
+        """Evaluate; return whether an alert is active or the evaluation was put off."""
         began, cpu_before = time.monotonic(), time.thread_time()
         if began < self._resumes_at:
-            return
+            return True
         was_full = evaluate_alerts()
         if not was_full:
             pause = (time.thread_time() - cpu_before) / _MAX_CPU_SHARE
             self._resumes_at = began + min(pause, _MAX_PAUSE_SECONDS)
+        return bool(_any_active_alert())
+
+
+@compiled_once
+def _any_active_alert() -> QuerySet[Alert, Any]:
+    rows = Alert.objects.filter(state__in=(AlertState.PENDING, AlertState.FIRING))
+    return rows.order_by().values_list("pk")[:1]
 
 
 def evaluate_alerts() -> bool:

@@ -57,8 +57,11 @@ class Scraper:
         self._enrolled_at = self._cleaned_at = self._busy_until = -math.inf
         self._started_at = time.monotonic()
 
-    def tick(self) -> None:
-        """Start the scrapes that are due, and store those that end in time."""
+    def tick(self) -> bool:
+        """Start the scrapes that are due, and store those that end in time.
+
+        Return whether the panel has a cluster.
+        """
         began = time.monotonic()
         if began - self._enrolled_at >= min(self.schedule.configured, _ENROLL_SECONDS):
             self._enrolled_at, self._fleet = began, claims.enroll()
@@ -71,6 +74,7 @@ class Scraper:
             self._cleaned_at = began
             self._loader.forget_connections()
             history.delete_expired(now.timestamp())
+        return now is not None
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running scrapes and store them; return False on a timeout."""

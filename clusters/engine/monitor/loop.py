@@ -64,6 +64,8 @@ DELIVERY_POOL = Limits(
 )
 
 _POLL_SECONDS = 1.0
+# An idle monitor polls less often, so it takes hosts earlier and checks none later.
+_IDLE_HOST_SECONDS = HOST_SECONDS + _POLL_SECONDS - JOBS["health-checks"].idle_seconds
 _COUNT_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 60.0
 # Claims are limited to spread the checks over the interval and over the workers.
@@ -85,7 +87,10 @@ class Monitor:
     neither a hung host nor hung clusters delay them.
     """
 
-    def __init__(self, max_channels: int) -> None:
+    def __init__(
+        self, max_channels: int, on_checked: Callable[[], None] = lambda: None
+    ) -> None:
+        self._on_checked = on_checked
         self.channels = ChannelPool(max_channels)
         self._listings = ListingCache()
         self._healthy_pool = KeyedThreadPool(HEALTHY_POOL)
@@ -101,21 +106,31 @@ class Monitor:
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = self._max_periodic = 0
 
-    def tick(self) -> None:
-        """Start the checks that are due, and store the quick ones that end in time."""
+    def tick(self) -> bool:
+        """Start the checks that are due, and store the quick ones that end in time.
+
+        Return whether there is more to check than hosts.
+        """
         ends = time.monotonic() + TICK_SECONDS
         if self._record_run_if_due("count", _COUNT_SECONDS):
             self._cluster_count = Cluster.objects.count()
             ownership.review_foreign_hosts()
-        if self._record_run_if_due("poll", _POLL_SECONDS - TICK_SECONDS / 2):
+        has_work = bool(
+            self._cluster_count or sweep.any_row(Cluster) or sweep.any_row(Store)
+        )
+        if not has_work:
+            self._start_due(_due_hosts, _IDLE_HOST_SECONDS, self._check_host)
+        elif self._record_run_if_due("poll", _POLL_SECONDS - TICK_SECONDS / 2):
             self._start_due(_due_hosts, HOST_SECONDS, self._check_host)
             self._start_due(_due_stores, STORE_SECONDS, self._check_store)
             self._start_due_deliveries()
-        self._start_due_clusters()
+        if has_work:
+            self._start_due_clusters()
         self._healthy_pool.wait(max(ends - time.monotonic(), 0))
         self._store_results()
         if self._record_run_if_due("clean up", _CLEAN_UP_SECONDS):
             self._clean_up()
+        return has_work
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running checks and store them; return False on a timeout."""
@@ -254,6 +269,7 @@ class Monitor:
                 check()
         finally:
             self._running.discard(subject)
+            self._on_checked()
 
     def _store_results(self) -> None:
         batch = [self._results.popleft() for _ in range(len(self._results))]

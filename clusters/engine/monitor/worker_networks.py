@@ -15,12 +15,17 @@ from clusters.engine.health.claims import monitored_clusters
 from clusters.models import Host
 
 
-def join_missing_networks() -> None:
-    """Join every cluster network that this worker's container is not in."""
+def join_missing_networks() -> bool:
+    """Join every cluster network that this worker's container is not in.
+
+    Return whether any usable host has networks.
+    """
     kinds = [kind for kind in HostKind if kind.capabilities.networks]
-    for host in Host.objects.filter(kind__in=kinds, observation__status="usable"):
+    hosts = Host.objects.filter(kind__in=kinds, observation__status="usable")
+    for host in hosts:
         with suppress(BackendError):  # the host's check reports it
             _join_on_host(host)
+    return bool(hosts)
 
 
 def _join_on_host(host: Host) -> None:

@@ -70,6 +70,14 @@ def test_tick_without_a_change_only_reads(alerts, degraded, monkeypatch):
     assert {sql.lstrip("(").split()[0] for sql in statements} == {"SELECT"}
 
 
+def test_the_job_stays_awake_while_an_alert_is_active(alerts, degraded):
+    assert evaluation.Evaluator().tick()
+
+
+def test_the_job_sleeps_without_an_alert(alerts):
+    assert not evaluation.Evaluator().tick()
+
+
 def test_many_failures_take_as_many_queries_and_one_batch(alerts, degraded):
     override("member_down", hold_seconds=0)
     AlertEvaluation.objects.create(first_evaluated_at=ago(), evaluated_at=ago())

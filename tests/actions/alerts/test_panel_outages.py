@@ -8,14 +8,22 @@ from django.utils import timezone
 from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.outages import check_workers
 from clusters.core.alerts.panel_outages import CHECK_SECONDS, CONFIRM_SECONDS
-from clusters.models import Alert, AlertEvaluation, Outage
+from clusters.models import Alert, AlertEvaluation, Installation, Outage
 from clusters.queries.outages import current_outages
+from etcdpanel.worker_watch import WorkerWatch
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
 def test_a_new_panel_awaits_its_first_worker():
     assert check_workers()
+
+
+@pytest.mark.parametrize(("age", "is_awake"), [(0, False), (30, True)])
+def test_the_watch_sleeps_only_if_that_delays_no_alert(age, is_awake):
+    Installation.mark()
+    Installation.objects.update(last_task_at=timezone.now() - timedelta(seconds=age))
+    assert WorkerWatch().tick() == is_awake
 
 
 def test_workers_get_time_to_start_after_the_panel_was_stopped(admin_client):

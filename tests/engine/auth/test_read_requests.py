@@ -68,7 +68,6 @@ def test_hanging_checks_of_one_user_leave_a_thread_for_another(ann, bob, monkeyp
     job = ReadRequestJob()
     try:
         for _ in range(2):
-            job.notify()
             job.tick()
         until(lambda: len(started) == 3)
         assert job._running == set(started) == {*checks[:2], checks[-1]}

@@ -55,7 +55,7 @@ def test_hung_clusters_do_not_delay_another(monitor, tmp_path, monkeypatch):
     monkeypatch.setattr(external_check, "survey_cluster", hang)
     with running_etcd(tmp_path) as etcd:
         try:
-            until(lambda: monitor.tick() or len(waiting) == 8)
+            until(lambda: monitor.tick() and len(waiting) == 8)
             store_external("prod", etcd.settings)
             check_until_healthy(monitor, "prod")
         finally:

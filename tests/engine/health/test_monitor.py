@@ -460,7 +460,7 @@ def test_hung_checks_delay_no_other_cluster(cluster, monitor, monkeypatch):
 
     monkeypatch.setattr(full_check, "probe_etcd", hang)
     try:
-        until(lambda: monitor.tick() or len(waiting) == hung)
+        until(lambda: monitor.tick() and len(waiting) == hung)
         for _ in range(3):
             moment = stored().seen_at
             until(lambda moment=moment: is_checked_after(moment))
@@ -489,7 +489,7 @@ def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
 
     requester = threading.Thread(target=request)
     requester.start()
-    until(lambda: monitor.tick() or answers)
+    until(lambda: monitor.tick() and answers)
     requester.join()
     assert monitor.finish(TIMEOUT_SECONDS)
     assert (answers, stored().status) == ([True], "degraded")
@@ -502,6 +502,27 @@ def test_a_host_is_checked_when_its_observation_is_old(host, run_round):
     assert sweep.is_overdue()
     run_round()
     assert not sweep.is_overdue()
+
+
+def test_an_idle_monitor_checks_hosts_before_its_next_poll_would_be_late(
+    host, monitor, monkeypatch
+):
+    checks = calls_of(monkeypatch, full_check, "observe_host")
+    Observation.objects.filter(host=host).update(seen_at=Now() - timedelta(seconds=7))
+    assert tasks.is_idle()
+    assert not monitor.tick()
+    assert monitor.finish(TIMEOUT_SECONDS)
+    assert len(checks) == 1
+
+
+def test_a_cluster_keeps_the_monitor_awake_and_its_full_check_is_announced(cluster):
+    checked = threading.Event()
+    monitor = loop.Monitor(10, checked.set)
+    make_due()
+    assert not tasks.is_idle()
+    assert monitor.tick()
+    assert monitor.finish(TIMEOUT_SECONDS)
+    assert checked.is_set()
 
 
 def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):

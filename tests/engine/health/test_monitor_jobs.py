@@ -2,8 +2,11 @@
 
 import os
 from types import SimpleNamespace
+from unittest.mock import Mock
 
-from clusters.core.jobs import JOBS, MONITOR, jobs_of
+import pytest
+
+from clusters.core.jobs import CHECK, JOBS, MONITOR, jobs_of
 from etcdpanel import monitor_jobs
 from etcdpanel.monitor import send_heartbeat_unless_hung
 from etcdpanel.monitor_jobs import JobRunner
@@ -50,3 +53,25 @@ def test_every_row_of_the_monitor_gets_a_function_and_health_checks_come_first(
     names = [job.name for job in monitor_jobs.create_runner(10)._functions]
     assert names == [job.name for job in jobs_of(MONITOR)]
     assert names[0] == "health-checks", "the monitor's heartbeat follows this job"
+
+
+@pytest.mark.parametrize(("has_work", "sleeps"), [(False, [(3,)]), (True, [])])
+def test_only_an_idle_job_sleeps_and_an_event_does_not_move_its_poll(has_work, sleeps):
+    clock = SimpleNamespace(now=100)
+    runner = JobRunner(lambda: clock.now)
+    runner.add(ALERTS, lambda: has_work)
+    woken = runner._woken[ALERTS] = Mock()
+    clock.now += 2 * ALERTS.idle_seconds - 3
+    runner.run_once(ALERTS)
+    runner.sleep_if_idle(ALERTS, clock.now)
+    assert [call.args for call in woken.wait.call_args_list] == sleeps
+
+
+def test_a_check_wakes_the_alerts_even_during_a_call_and_they_wake_the_notifier():
+    runner = JobRunner()
+    runner.add(ALERTS, lambda: runner.wake(CHECK))
+    runner.add(JOBS["notifications"], lambda: None)
+    runner.add(SCRAPER, lambda: None)
+    runner.run_once(ALERTS)
+    woken = [job.name for job, event in runner._woken.items() if event.is_set()]
+    assert woken == ["alerts", "notifications"]

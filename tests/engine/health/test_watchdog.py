@@ -1,6 +1,7 @@
 """The worker kills a health monitor only when its heartbeats stop."""
 
 import os
+from types import SimpleNamespace
 
 import pytest
 
@@ -39,3 +40,10 @@ def test_only_a_tick_beyond_the_limit_is_fatal(
 def test_a_worker_that_reads_no_heartbeats_does_not_block_the_monitor(watchdog):
     for _ in range(100_000):  # more than the pipe holds
         send_heartbeat(watchdog.write_fd)
+
+
+def test_only_an_operation_wakes_the_monitor(watchdog):
+    for task in ("sweep", "run_operation"):
+        request = SimpleNamespace(name=f"clusters.tasks.{task}")
+        watchdog.announce_operation(request=request, sender=None)
+    assert os.read(watchdog.write_fd, 100) == b"."

@@ -1,4 +1,4 @@
-"""The rules that follow from health checks. They are evaluated every second."""
+"""The rules that follow from health checks. They are evaluated up to every second."""
 
 from collections.abc import Sequence
 from dataclasses import replace
