@@ -120,9 +120,8 @@ def get_claimable_checks() -> list[tuple[uuid.UUID, int | None]]:
 
 
 def _claimable_checks() -> QuerySet[Check]:
-    abandoned = Q(state=CheckState.RUNNING, lease_until__lt=Now())
-    free = Q(state=CheckState.QUEUED) | abandoned
-    return Check.objects.filter(free, expires_at__gt=Now())
+    free = Check.objects.filter(Check.is_free(wiring.get_lease_duration()))
+    return free.exclude(state=CheckState.DONE).filter(expires_at__gt=Now())
 
 
 @compiled_once

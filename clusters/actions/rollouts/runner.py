@@ -56,7 +56,6 @@ from clusters.queries.rollouts.starts import describe_wait
 
 logger = logging.getLogger(__name__)
 
-TICK_SECONDS = 2.0
 # Longer than a step can take: it waits for two health checks at most.
 LEASE = timedelta(seconds=45)
 # After an operation, health checks need a moment to find the cluster healthy.
