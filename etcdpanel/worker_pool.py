@@ -42,7 +42,8 @@ class OnDemandAutoscaler(Autoscaler):
             self._busy_at = time.monotonic()
         if (missing := min(self.qty, self.max_concurrency) - self.processes) > 0:
             self.scale_up(missing)
-            self.pool.maintain_pool()
+        # Also without growth: Celery may miss a process's exit for up to 5 seconds.
+        self.pool.maintain_pool()
 
     def _renew_if_quiet(self, seconds: float) -> None:
         """Replace all processes with a new one, which holds no operation's memory."""

@@ -64,6 +64,11 @@ def test_a_second_operation_gets_a_process_at_once_and_a_third_does_not(worker):
         worker.receive(OPERATION)
         sizes.append(worker.num_processes)
     assert sizes == [1, 2, 2]
+
+
+def test_a_task_replaces_a_process_whose_exit_was_missed(worker):
+    worker.receive(OPERATION)
+    assert worker.num_processes == 1
     worker.maintain_pool.assert_called_once()
 
 
