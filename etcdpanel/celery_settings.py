@@ -82,7 +82,13 @@ CELERY_BEAT_SCHEDULE = {
     job.name: {
         "task": job.function,
         "schedule": job.seconds,
-        "options": {"expires": job.seconds, "time_limit": job.hung_after},
+        "options": {
+            "expires": job.seconds,
+            "soft_time_limit": (
+                job.hung_after * CELERY_TASK_SOFT_TIME_LIMIT / CELERY_TASK_TIME_LIMIT
+            ),
+            "time_limit": job.hung_after,
+        },
     }
     for job in jobs_of(POOL)
 }

@@ -4,12 +4,14 @@ The claim is a key in the broker, since the scheduler has no database connection
 """
 
 import logging
+import time
 from functools import cache
 from typing import Any
 
 from celery import current_app
 from redis import Redis
 from redis.backoff import NoBackoff
+from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import RedisError
 from redis.retry import Retry
 
@@ -18,9 +20,13 @@ from clusters.log_notifications import broker_url
 
 log = logging.getLogger(__name__)
 
-_TIMEOUT_SECONDS = 5.0
+# A claim blocks the worker's event loop, so it is brief, and pauses after a failure.
+_TIMEOUT_SECONDS = 1.0
+_PAUSE_SECONDS = 5.0
 # A claim is shorter than the interval, so that it has expired by its sender's next try.
 _CLAIMED_SHARE = 0.9
+
+_paused_until: dict[str, float] = {}  # by the broker's URL
 
 
 def send_if_due(job: Job) -> None:
@@ -33,6 +39,8 @@ def claim_run(job: Job) -> bool:
     """Return whether the caller is the first to send the task in this interval."""
     if (url := broker_url()) is None:
         return True
+    if time.monotonic() < _paused_until.get(url, 0):
+        return False
     key = f"etcdpanel:periodic:{job.name}"
     milliseconds = int(1000 * _CLAIMED_SHARE * job.seconds)
     try:
@@ -44,6 +52,7 @@ def claim_run(job: Job) -> bool:
     except (TypeError, ValueError):  # the URL has an option that only Celery knows
         return True
     except (RedisError, OSError) as error:
+        _paused_until[url] = time.monotonic() + _PAUSE_SECONDS
         log.warning("The broker did not take the task of %s: %s", job.name, error)
         return False
 
@@ -54,5 +63,6 @@ def _get_client(url: str) -> Any:
         url,
         socket_timeout=_TIMEOUT_SECONDS,
         socket_connect_timeout=_TIMEOUT_SECONDS,
-        retry=Retry(NoBackoff(), 1),  # reconnect at once after a broker restart
+        # Reconnect at once after a broker restart, but do not retry a timeout.
+        retry=Retry(NoBackoff(), 1, (RedisConnectionError,)),
     )

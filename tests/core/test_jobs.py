@@ -37,5 +37,6 @@ def test_a_job_of_the_pool_is_a_scheduled_task_with_a_limit(job):
     entry = app.conf.beat_schedule[job.name]
     assert entry["task"] in app.tasks
     assert entry["schedule"] == entry["options"]["expires"] == job.seconds
-    assert entry["options"]["time_limit"] > app.conf.task_soft_time_limit
+    assert entry["options"]["time_limit"] == job.hung_after
+    assert job.hung_after / 2 < entry["options"]["soft_time_limit"] < job.hung_after
     assert app.conf.task_routes[job.function] == {"queue": "sweep"}

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+import redis
 from celery import Celery
 from celery.beat import Scheduler
 
@@ -24,6 +25,12 @@ def broker():
     broker = Broker().start()
     yield broker
     broker.stop()
+
+
+@pytest.fixture(autouse=True)
+def patient_claims(monkeypatch):
+    monkeypatch.setattr(periodic_tasks, "_paused_until", {})
+    monkeypatch.setattr(periodic_tasks, "_TIMEOUT_SECONDS", 60)  # for a loaded machine
 
 
 @pytest.fixture
@@ -67,6 +74,18 @@ def test_nothing_is_claimed_while_the_broker_is_down(monkeypatch, caplog):
     monkeypatch.setattr(periodic_tasks, "broker_url", lambda: url)
     assert not claim_run(SWEEP)
     assert "The broker did not take the task of sweep" in caplog.text
+
+
+def test_a_hung_broker_is_not_called_again_until_a_pause_has_passed(monkeypatch):
+    hung, clock = Mock(), Mock()
+    hung.pttl.side_effect = redis.TimeoutError
+    monkeypatch.setattr(periodic_tasks, "broker_url", lambda: "hung")
+    monkeypatch.setattr(periodic_tasks, "_get_client", lambda _: hung)
+    monkeypatch.setattr(periodic_tasks, "time", clock)
+    for seconds, calls in ((0, 1), (4, 1), (5, 2)):
+        clock.monotonic.return_value = 100 + seconds
+        assert not claim_run(SWEEP)
+        assert hung.pttl.call_count == calls
 
 
 def test_tasks_are_still_sent_if_only_celery_understands_the_url(broker, monkeypatch):
