@@ -59,9 +59,9 @@ class Watchdog:
     """A socket pair: the monitor sends a heartbeat after each tick, and gets events."""
 
     def __init__(self) -> None:
-        self._read_fd, self.write_fd = (s.detach() for s in socket.socketpair())
-        os.set_blocking(self._read_fd, False)
-        os.set_blocking(self.write_fd, False)
+        self._worker_fd, self.monitor_fd = (s.detach() for s in socket.socketpair())
+        os.set_blocking(self._worker_fd, False)
+        os.set_blocking(self.monitor_fd, False)
 
     def watch(self, has_exited: Callable[[], bool], kill: Callable[[], None]) -> None:
         """Wait until the monitor has exited, and kill it if its heartbeats stop."""
@@ -76,16 +76,17 @@ class Watchdog:
     def announce_operation(self, request: Any, **_: Any) -> None:
         """Wake the monitor for an operation, which may add the first cluster."""
         if request.name == "clusters.tasks.run_operation":
-            send_heartbeat(self._read_fd)
+            notify_peer(self._worker_fd)
 
     def _read_heartbeats(self) -> bytes:
         try:
-            return os.read(self._read_fd, 65536)
+            return os.read(self._worker_fd, 65536)
         except BlockingIOError:
             return b""
 
 
-def send_heartbeat(fd: int) -> None:
+def notify_peer(fd: int) -> None:
+    """Write one byte: a heartbeat for the worker, or an event for the monitor."""
     with suppress(BlockingIOError, ConnectionError):  # the other end is frozen or gone
         os.write(fd, b".")
 
@@ -93,7 +94,7 @@ def send_heartbeat(fd: int) -> None:
 def send_heartbeat_unless_hung(jobs: "JobRunner", fd: int) -> None:
     """Let the worker replace the process if a job hangs: a thread cannot be ended."""
     if jobs.is_responding():
-        send_heartbeat(fd)
+        notify_peer(fd)
 
 
 class MonitorProcess:
@@ -108,7 +109,7 @@ class MonitorProcess:
         self._lock = threading.Lock()
         self._replacement: subprocess.Popen[bytes] | None = None
         self._watchdog = Watchdog()
-        self._arguments = (os.getpid(), self._watchdog.write_fd)
+        self._arguments = (os.getpid(), self._watchdog.monitor_fd)
         connections.close_all()
         self._forked = multiprocessing.get_context("fork").Process(
             target=run, args=self._arguments, name=PROCESS_NAME, daemon=True
@@ -128,17 +129,19 @@ class MonitorProcess:
     terminate = stop
 
     def _supervise(self) -> None:
+        from etcdpanel.work_poller import fork_lock  # it needs django.setup()
+
         self._watchdog.watch(lambda: not self._forked.is_alive(), self._forked.kill)
         while not self._stopping.wait(RESTART_SECONDS):
             log.warning("The health monitor has ended; starting it again.")
             command = [sys.executable, "-P", "-m", __name__, *map(str, self._arguments)]
             paths = filter(None, (str(ROOT), os.environ.get("PYTHONPATH")))
             environment = os.environ | {"PYTHONPATH": os.pathsep.join(paths)}
-            with self._lock:
+            with fork_lock, self._lock:  # a new pool process would keep Popen's pipe
                 if self._stopping.is_set():
                     return
                 process = self._replacement = subprocess.Popen(  # noqa: S603 (this module)
-                    command, env=environment, pass_fds=[self._watchdog.write_fd]
+                    command, env=environment, pass_fds=[self._watchdog.monitor_fd]
                 )
             self._watchdog.watch(partial(_has_exited, process), process.kill)
 
@@ -147,7 +150,7 @@ def _has_exited(process: subprocess.Popen[bytes]) -> bool:
     return process.poll() is not None
 
 
-def run(worker_pid: int, heartbeat_fd: int) -> None:
+def run(worker_pid: int, monitor_fd: int) -> None:
     """Run health checks until the worker is gone."""
     from etcdpanel.monitor_jobs import create_runner  # it needs django.setup()
 
@@ -157,10 +160,10 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
     with suppress(OSError):  # the name in `top`; Linux only
         Path("/proc/self/comm").write_text(PROCESS_NAME)
     jobs = create_runner(max_channels=_raise_open_files_limit() // 2)
-    arguments = (worker_pid, heartbeat_fd, jobs)
+    arguments = (worker_pid, monitor_fd, jobs)
     threading.Thread(target=_follow_worker, args=arguments, daemon=True).start()
     gc.freeze()  # no collection needs to visit the modules again
-    jobs.run_forever(partial(send_heartbeat_unless_hung, jobs, heartbeat_fd))
+    jobs.run_forever(partial(send_heartbeat_unless_hung, jobs, monitor_fd))
 
 
 def _follow_worker(worker_pid: int, fd: int, jobs: "JobRunner") -> None:

@@ -38,13 +38,13 @@ STOP_SECONDS = 5.0
 
 # A pool child forked during a poll, or while its connection is open, would inherit
 # SQLite's open files and locks as its own, and bypass the locking of other processes.
-_fork_lock = threading.RLock()
+fork_lock = threading.RLock()
 _open_connections: set[BaseDatabaseWrapper] = set()
 
 
 def _close_connections() -> None:
     """Close what polls have left open. Any thread may call this."""
-    with _fork_lock:
+    with fork_lock:
         while _open_connections:
             database = _open_connections.pop()
             database.inc_thread_sharing()
@@ -55,14 +55,14 @@ def _close_connections() -> None:
 
 
 def _prepare_fork() -> None:
-    _fork_lock.acquire()
+    fork_lock.acquire()
     _close_connections()
 
 
 os.register_at_fork(
     before=_prepare_fork,
-    after_in_parent=_fork_lock.release,
-    after_in_child=_fork_lock.release,
+    after_in_parent=fork_lock.release,
+    after_in_child=fork_lock.release,
 )
 
 
@@ -144,7 +144,7 @@ def run_without_forking(poll: Callable[[], None]) -> None:
     A SQLite connection stays open until a fork or an error, because each new one parses
     the whole schema.
     """
-    with _fork_lock:
+    with fork_lock:
         database, may_stay_open = connections[DEFAULT_DB_ALIAS], False
         _open_connections.add(database)
         try:
@@ -175,7 +175,7 @@ class FallbackProcess:
             log.warning("No worker takes tasks: a separate process does the work now.")
             self._started = time.monotonic()
             command = [sys.executable, "-m", "django", "reconcile", "--forever"]
-            with _fork_lock:  # a new pool process would keep Popen's pipe open
+            with fork_lock:  # a new pool process would keep Popen's pipe open
                 self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
 
     def stop(self) -> None:

@@ -220,7 +220,7 @@ def test_fork_waits_for_the_poll_and_a_closed_database(database):
 
 def test_forked_child_can_take_the_poll_lock():
     if not (child := os.fork()):
-        os._exit(0 if work_poller._fork_lock.acquire(timeout=60) else 1)
+        os._exit(0 if work_poller.fork_lock.acquire(timeout=60) else 1)
     assert os.waitpid(child, 0)[1] == 0
 
 
