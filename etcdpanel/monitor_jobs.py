@@ -26,8 +26,11 @@ from etcdpanel.notifier import Notifier
 
 log = logging.getLogger(__name__)
 
-# A job with this interval or a longer one keeps no PostgreSQL connection between calls.
+# A job with this interval or a longer one keeps no PostgreSQL connection between calls,
+# unless it reports more work.
 _DISCONNECT_SECONDS = 2.0
+# After an error, a job that can sleep is called again this soon.
+_RETRY_SECONDS = 1.0
 
 
 def create_runner(max_channels: int) -> "JobRunner":
@@ -63,7 +66,7 @@ class JobRunner:
         self._functions: dict[Job, Callable[[], object]] = {}
         self._returned_at: dict[Job, float] = {}
         self._woken: dict[Job, threading.Event] = {}
-        self._has_work: dict[Job, bool] = {}
+        self._has_work: dict[Job, bool | None] = {}  # None after an error
         self._hung: set[str] = set()
 
     def add(self, job: Job, function: Callable[[], object]) -> None:
@@ -99,19 +102,24 @@ class JobRunner:
 
     def run_once(self, job: Job) -> None:
         self._woken[job].clear()  # first, so that an event during the call is not lost
+        self._has_work[job] = None
         with logged_errors(f"The job {job.name}"):
-            self._has_work[job] = bool(self._functions[job]())
-            # SQLite is slow to reopen.
-            if job.seconds >= _DISCONNECT_SECONDS and connection.vendor != "sqlite":
+            has_work = bool(self._functions[job]() and job.idle_seconds)
+            self._has_work[job] = has_work
+            is_pausing = job.seconds >= _DISCONNECT_SECONDS and not has_work
+            if is_pausing and connection.vendor != "sqlite":  # which is slow to reopen
                 connection.close()
         self._returned_at[job] = self._clock()
         self.wake(job.name)
 
     def sleep_if_idle(self, job: Job, began: float) -> None:
         """Wait for an event or the next poll, which no event postpones."""
-        if job.idle_seconds and not self._has_work.get(job):
-            last_poll = began - (began - self._started_at) % job.idle_seconds
-            self._woken[job].wait(last_poll + job.idle_seconds - self._clock())
+        if not job.idle_seconds or self._has_work[job]:
+            return
+        last_poll = began - (began - self._started_at) % job.idle_seconds
+        has_failed = self._has_work[job] is None
+        ends = began + _RETRY_SECONDS if has_failed else last_poll + job.idle_seconds
+        self._woken[job].wait(ends - self._clock())
 
     def _repeat(self, job: Job, after_tick: Callable[[], None] = lambda: None) -> None:
         pause = threading.Event()

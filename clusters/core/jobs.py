@@ -17,9 +17,10 @@ class Process(Enum):
 class Job(NamedTuple):
     """A function that is called every `seconds`, or at once if it took longer.
 
-    `function` is a dotted path, or a task's name. A job that keeps state has none: its
-    process creates it. The process is replaced if a call takes over `hung_after`
-    seconds. With `in_reconcile`, each pass of `reconcile` calls the function too.
+    `function` is a dotted path, or a task's name. It is empty if the job's process
+    supplies the function, as for a job that keeps state. The process is replaced if a
+    call takes over `hung_after` seconds. With `in_reconcile`, each pass of `reconcile`
+    calls the function too.
 
     A job with `idle_seconds` returns whether it has more work. If not, it sleeps that
     long, or until one of `woken_by` occurs: an event, or the end of another job's call.
@@ -43,7 +44,7 @@ CHECK = "check"  # a full health check has ended
 
 POOL, MONITOR, WORKER, WEB = Process
 _TABLE = (
-    # `tasks.reconcile` does the work of these three in its own way, without messages.
+    # These three are not `in_reconcile`: `tasks.reconcile` does their work inline.
     Job("sweep", POOL, 5, "clusters.tasks.sweep", 90, idle_seconds=15),
     Job("snapshots", POOL, 10, "clusters.tasks.watch_snapshots", 90, idle_seconds=30),
     Job(
@@ -57,11 +58,12 @@ _TABLE = (
     Job("health-checks", MONITOR, 0.5, idle_seconds=3, woken_by=(OPERATION,)),
     # One call serves until the connection to the broker fails.
     Job("live-reads", MONITOR, 1, hung_after=inf),
-    # While the broker is down, the calls of live-reads end and make this poll.
+    # While the broker is down, live-reads returns every second, which wakes this job.
+    # If an announcement is lost, the poll must come within `BRIEF_WAIT_SECONDS`.
     Job(
-        "read-requests", MONITOR, 0.02, idle_seconds=5, woken_by=(REQUEST, "live-reads")
+        "read-requests", MONITOR, 0.02, idle_seconds=2, woken_by=(REQUEST, "live-reads")
     ),
-    # More often if the metrics interval is less than four times as long.
+    # The scraper runs more often if needed, at least four times per metrics interval.
     Job("scraper", MONITOR, 2, idle_seconds=10, woken_by=(OPERATION,)),
     Job("alerts", MONITOR, 1, idle_seconds=5, woken_by=(CHECK,)),
     Job("notifications", MONITOR, 0.5, idle_seconds=30, woken_by=(REQUEST, "alerts")),

@@ -6,6 +6,7 @@ from importlib import import_module
 
 import pytest
 
+from clusters.actions.authentication import BRIEF_WAIT_SECONDS
 from clusters.core import jobs
 from etcdpanel.celery import app
 from etcdpanel.home import ROOT
@@ -24,6 +25,10 @@ def test_a_job_is_woken_by_known_events_and_its_sleep_is_no_hang(job):
     assert set(job.woken_by) <= {jobs.REQUEST, jobs.OPERATION, jobs.CHECK, *jobs.JOBS}
     assert job.idle_seconds or not job.woken_by
     assert max(job.seconds, job.idle_seconds) < job.hung_after
+
+
+def test_a_read_whose_announcement_is_lost_starts_while_its_page_waits():
+    assert jobs.JOBS["read-requests"].idle_seconds < BRIEF_WAIT_SECONDS
 
 
 def test_the_table_loads_no_framework():

@@ -75,3 +75,30 @@ def test_a_check_wakes_the_alerts_even_during_a_call_and_they_wake_the_notifier(
     runner.run_once(ALERTS)
     woken = [job.name for job, event in runner._woken.items() if event.is_set()]
     assert woken == ["alerts", "notifications"]
+
+
+@pytest.mark.parametrize("had_work", [False, True])
+@pytest.mark.parametrize("name", ["notifications", "read-requests"])
+def test_a_job_that_fails_is_retried_after_a_second(name, had_work):
+    runner, job = JobRunner(lambda: 100), JOBS[name]
+    runner.add(job, Mock(side_effect=[had_work, RuntimeError]))
+    woken = runner._woken[job] = Mock()
+    runner.run_once(job)
+    runner.run_once(job)
+    runner.sleep_if_idle(job, 100)
+    woken.wait.assert_called_once_with(1)
+
+
+@pytest.mark.parametrize(
+    ("name", "result", "is_closed"),
+    [("scraper", True, False), ("scraper", False, True), ("rollouts", True, True)],
+)
+def test_a_slow_job_keeps_its_connection_only_while_it_reports_work(
+    monkeypatch, name, result, is_closed
+):
+    connection = Mock(vendor="postgresql")
+    monkeypatch.setattr(monitor_jobs, "connection", connection)
+    runner = JobRunner()
+    runner.add(JOBS[name], lambda: result)
+    runner.run_once(JOBS[name])
+    assert connection.close.called == is_closed
