@@ -45,7 +45,7 @@ class Evaluator:
         self._resumes_at = 0.0
 
     def tick(self) -> bool:
-        """Evaluate; return whether an alert is active or the evaluation was put off."""
+        """Evaluate; return whether the job must run again before its next poll."""
         began, cpu_before = time.monotonic(), time.thread_time()
         if began < self._resumes_at:
             return True
@@ -53,7 +53,17 @@ class Evaluator:
         if not was_full:
             pause = (time.thread_time() - cpu_before) / _MAX_CPU_SHARE
             self._resumes_at = began + min(pause, _MAX_PAUSE_SECONDS)
-        return bool(_any_active_alert())
+        return bool(_any_active_alert()) or _is_full_due_before_poll()
+
+
+def _is_full_due_before_poll() -> bool:
+    """Return False in a small panel, where each poll is a full evaluation."""
+    poll_seconds = JOBS["alerts"].idle_seconds
+    if _full_interval() <= poll_seconds:
+        return False
+    last, now = _read_last_evaluation()
+    elapsed = last.elapsed + (now - last.evaluated_at).total_seconds()
+    return last.next_full_at < elapsed + poll_seconds
 
 
 @compiled_once
@@ -114,9 +124,12 @@ def _evaluations() -> QuerySet[AlertEvaluation]:
 
 
 def _next_full_at(clock: Clock) -> float:
+    return clock.elapsed + _full_interval() - TICK_SECONDS / 2
+
+
+def _full_interval() -> float:
     seconds = Cluster.objects.count() / CLUSTERS_PER_SECOND
-    interval = min(max(seconds, MIN_FULL_SECONDS), MAX_FULL_SECONDS)
-    return clock.elapsed + interval - TICK_SECONDS / 2
+    return min(max(seconds, MIN_FULL_SECONDS), MAX_FULL_SECONDS)
 
 
 def _claim(

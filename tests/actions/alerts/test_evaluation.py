@@ -78,6 +78,19 @@ def test_the_job_sleeps_without_an_alert(alerts):
     assert not evaluation.Evaluator().tick()
 
 
+@pytest.mark.parametrize(
+    ("interval", "due_in", "is_awake"), [(5, 2, False), (7, 2, True), (60, 59, False)]
+)
+def test_the_job_stays_awake_for_a_full_evaluation_between_two_polls(
+    alerts, monkeypatch, interval, due_in, is_awake
+):
+    evaluation.evaluate_alerts()
+    AlertEvaluation.objects.update(next_full_at=F("elapsed") + due_in)
+    monkeypatch.setattr(evaluation, "_full_interval", lambda: interval)
+    monkeypatch.setattr(evaluation, "evaluate_alerts", lambda: False)
+    assert evaluation.Evaluator().tick() == is_awake
+
+
 def test_many_failures_take_as_many_queries_and_one_batch(alerts, degraded):
     override("member_down", hold_seconds=0)
     AlertEvaluation.objects.create(first_evaluated_at=ago(), evaluated_at=ago())
