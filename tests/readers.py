@@ -14,7 +14,7 @@ from itertools import cycle, islice
 import psutil
 
 from etcdpanel.home import ROOT
-from tests.up.panels import TIMEOUT_SECONDS, Panel
+from tests.up.panels import TIMEOUT_SECONDS, Panel, descendants
 
 _NEW_VIEWER = """
 import uuid
@@ -80,10 +80,7 @@ def count_connections(pids: dict[str, int], port: int) -> Counter[str]:
     owners = {
         process.pid: name
         for name, pid in pids.items()
-        for process in (
-            psutil.Process(pid),
-            *psutil.Process(pid).children(recursive=True),
-        )
+        for process in (psutil.Process(pid), *descendants(pid))
     }
     return Counter(
         owners[each.pid]

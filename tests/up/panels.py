@@ -13,6 +13,7 @@ from pathlib import Path
 
 import psutil
 
+from clusters.engine.backups.background_process import find_background_processes
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.monitor import PROCESS_NAME
 from tests.offline import OFFLINE
@@ -85,7 +86,8 @@ class Panel:
         until(lambda: "Ctrl-C" in self.output or self.process.poll() is not None)
         assert self.process.poll() is None, self.output
         own_broker = set() if "ETCDPANEL_REDIS_URL" in self.environment else {"broker"}
-        until(lambda: set(self.pids()) == {"web", "worker"} | own_broker)
+        # Earlier releases also start beat.
+        until(lambda: set(self.pids()) - {"beat"} == {"web", "worker"} | own_broker)
         return self
 
     def reserve_broker_port(self) -> None:
@@ -108,6 +110,19 @@ class Panel:
         except FileNotFoundError:
             return {}
         return {row["name"]: row["pid"] for row in rows}
+
+    def processes(self) -> list[psutil.Process]:
+        """Return all processes of the panel except the launcher."""
+        return descendants(self.process.pid, worker=self.pids().get("worker", 0))
+
+    def find_running(self, module: str) -> list[psutil.Process]:
+        """Return the live processes of the panel that run this module."""
+        found = []
+        for process in self.processes():
+            with contextlib.suppress(psutil.NoSuchProcess):
+                if module in process.cmdline():
+                    found.append(process)
+        return found
 
     def replaced(self, name: str, old: int) -> int:
         return until(lambda: {self.pids().get(name)} - {None, old}).pop()
@@ -137,6 +152,12 @@ def alive(pid: int) -> bool:
     with contextlib.suppress(psutil.NoSuchProcess):
         return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     return False
+
+
+def descendants(pid: int, worker: int = 0) -> list[psutil.Process]:
+    """Include the recorders and syncs of `worker` or `pid`, whose parents may exit."""
+    children = psutil.Process(pid).children(recursive=True)
+    return list(dict.fromkeys(children + find_background_processes(worker or pid)))
 
 
 def is_monitor(process: psutil.Process) -> bool:

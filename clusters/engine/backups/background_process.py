@@ -36,16 +36,19 @@ def start_background_process(module: str, supervisor: int, *arguments: object) -
     threading.Thread(target=process.wait, name="reap", daemon=True).start()
 
 
-def stop_background_processes(supervisor: int) -> None:
-    """Wait for their exit, so that a stopped worker leaves the database unused.
-
-    They need not be descendants, since the pool process that started one is recycled.
-    """
+def find_background_processes(supervisor: int) -> list[psutil.Process]:
+    """They need not be descendants: the pool process that started one is recycled."""
     own = []
     for process in psutil.process_iter(["cmdline"]):
         match process.info["cmdline"]:
             case [_, "-P", "-m", module, pid, *_] if pid == str(supervisor):
                 own += [process] if module.startswith("clusters.engine.") else []
+    return own
+
+
+def stop_background_processes(supervisor: int) -> None:
+    """Wait for their exit, so that a stopped worker leaves the database unused."""
+    own = find_background_processes(supervisor)
     for process in own:
         with suppress(psutil.Error):
             process.terminate()

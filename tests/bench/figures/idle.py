@@ -17,7 +17,7 @@ from tests.bench.panel import running
 from tests.ports import free_ports
 from tests.scenarios.panels import ports as new_ports
 from tests.scenarios.panels import remove_members
-from tests.up.panels import Panel
+from tests.up.panels import Panel, descendants
 
 TARGET_MB = 330.0
 TARGET_CHECK_MS, CLUSTERS = 4.0, 8
@@ -113,7 +113,7 @@ def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
     """
     for name, pid in panel.pids().items():
         process = psutil.Process(pid)
-        family = [process, *process.children(recursive=True)]
+        family = [process, *descendants(pid)]
         yield name, sum(sum(p.cpu_times()[:4]) for p in family if p.name() != "etcd")
 
 
@@ -124,6 +124,6 @@ def _memory(panel: Panel) -> Iterator[tuple[str, float]]:
     for name, pid in parents.items():
         process = psutil.Process(pid)
         yield name, process.memory_full_info().pss / _MB
-        children = [] if name == "parent" else process.children(recursive=True)
+        children = [] if name == "parent" else descendants(pid)
         for number, child in enumerate(children, 1):
             yield f"{name}, child {number}", child.memory_full_info().pss / _MB

@@ -91,13 +91,12 @@ def _find_verified(api: PanelApi) -> Any:
 @contextmanager
 def _peak_memory(panel: Panel) -> Iterator[list[float]]:
     """Sample the resident MiB of the panel's processes."""
-    assert panel.process is not None
-    root, samples, done = psutil.Process(panel.process.pid), [], threading.Event()
+    samples, done = [], threading.Event()
 
     def sample() -> None:
         while not done.wait(0.25):
             with suppress(psutil.Error):
-                processes = root.children(recursive=True)
+                processes = panel.processes()
                 samples.append(max(p.memory_info().rss for p in processes) / 1024**2)
 
     thread = threading.Thread(target=sample)

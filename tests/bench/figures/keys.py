@@ -10,8 +10,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-import psutil
-
 from clusters.core.keyspace.encoding import prefix_end
 from clusters.core.keyspace.limits import PAGE_SIZE
 from clusters.etcd.compat import etcdrpc, open_client
@@ -141,7 +139,5 @@ def _list_folders(client: Any) -> None:
 
 
 def resident_mib(panel: Panel) -> dict[int, float]:
-    assert panel.process is not None
-    processes = psutil.Process(panel.process.pid).children(recursive=True)
-    found = (process.as_dict(["pid", "memory_info"]) for process in processes)
+    found = (process.as_dict(["pid", "memory_info"]) for process in panel.processes())
     return {each["pid"]: each["memory_info"].rss / 1024**2 for each in found}

@@ -31,7 +31,7 @@ class SkewedWorker:
             LD_PRELOAD=str(dependencies.clock_library()),
             CLOCK_AHEAD=str(file),
         )
-        until(lambda: len(panel.pool(self.pid)) == 2, TIMEOUT)
+        until(lambda: len(panel.children(self.pid)) >= 2, TIMEOUT)  # monitor and pool
 
     @property
     def pid(self):

@@ -16,7 +16,7 @@ from tests.faults.panel.private_servers import own_postgres, own_redis
 from tests.ports import free_port
 from tests.scenarios.alerts.on_call import receiving_alerts
 from tests.scenarios.panels import PASSWORD, unique
-from tests.up.panels import until
+from tests.up.panels import descendants, until
 
 
 @pytest.fixture(scope="module")
@@ -162,7 +162,7 @@ def backdate(database, table, column):
 def frozen_worker(panel):
     worker = psutil.Process(panel.panel.pids()["worker"])
     worker.suspend()
-    processes = [worker, *worker.children(recursive=True)]
+    processes = [worker, *descendants(worker.pid)]
     signal_all(processes, signal.SIGSTOP)
     try:
         yield

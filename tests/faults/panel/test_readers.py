@@ -22,7 +22,6 @@ def test_a_burst_of_reads_queues_nothing_and_lets_an_operation_run(production):
     panel.succeeded(panel.begin(name))
     port, token = panel.panel.port, readers.viewer_token(panel.panel)
     paths = [f"/clusters/{name}/auth/users/"]
-    pool = [child.pid for child in panel.children() if not is_monitor(child)]
     worker = panel.panel.pids()["worker"]
     broker = redis.Redis.from_url(panel.panel.environment["ETCDPANEL_REDIS_URL"])
     with ThreadPoolExecutor(20) as threads:  # an ordinary script is not refused
@@ -30,6 +29,7 @@ def test_a_burst_of_reads_queues_nothing_and_lets_an_operation_run(production):
         sent = threads.map(lambda path: readers.send(port, token, path)[0], script)
         assert 429 not in list(sent)
     with broker, readers.reading(port, token, paths, clients=160) as statuses:
+        pool = [child.pid for child in panel.children() if not is_monitor(child)]
         with frozen_without_locks(panel, worker, *pool):
             answered = statuses.count(200)
             until(lambda: statuses.count(200) > answered + 64, TIMEOUT)

@@ -3,8 +3,6 @@
 import os
 import signal
 
-import psutil
-
 from tests.continuous_writer import ContinuousWriter
 from tests.s3 import s3_server
 from tests.scenarios.backups.test_destinations import add_destination, another_panel
@@ -26,12 +24,7 @@ def window(driven, name):
 
 
 def find_recorders(panel):
-    return [
-        process
-        for process in psutil.Process(panel.pids()["worker"]).children(recursive=True)
-        if process.status() != psutil.STATUS_ZOMBIE
-        and "clusters.engine.change_log.process" in process.cmdline()
-    ]
+    return panel.find_running("clusters.engine.change_log.process")
 
 
 def test_writes_after_the_last_snapshot_are_recovered_and_restored_on_a_new_panel(

@@ -14,7 +14,7 @@ from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
 
-DESTINATIONS = ("one", "two")  # as many as the worker has processes
+DESTINATIONS = ("one", "two")  # as many as the pool's largest size
 
 
 def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
@@ -50,11 +50,8 @@ def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
         assert len(parts) == len(DESTINATIONS)
 
         worker = psutil.Process(driven.panel.pids()["worker"])
-        copiers = [
-            child.pid
-            for child in worker.children(recursive=True)
-            if "clusters.engine.backups.sync_process" in child.cmdline()
-        ]
+        syncs = driven.panel.find_running("clusters.engine.backups.sync_process")
+        copiers = [process.pid for process in syncs]
         assert len(copiers) == len(DESTINATIONS)
         worker.kill()
         until(lambda: not any(map(alive, copiers)), 60)

@@ -24,7 +24,6 @@ from tests.up.panels import NEVER, is_monitor, until
 
 KILLS = 10
 RECOVERY_SECONDS = 10.0
-# Number of worker child processes that run operations.
 # Longer than a test waits for an operation, so recovery cannot rely on its expiry.
 LEASE = 600
 NEWEST = "3.7"
