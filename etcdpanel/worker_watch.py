@@ -28,7 +28,7 @@ class WorkerWatch:
             threading.Thread(target=self._run, name="worker-watch", daemon=True).start()
 
     def tick(self) -> bool:
-        """Return whether the workers could count as stopped before a sleep ends."""
+        """Check the workers; return whether an outage could begin during a sleep."""
         if check_workers():
             return not has_run_task_recently(_JOB.idle_seconds)
         from clusters.actions.alerts.workers_down import evaluate_workers_down

@@ -5,7 +5,7 @@ from contextlib import suppress
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.decorators import Arguments
-from clusters.actions.enqueue import announce_read, enqueue_credentials_test
+from clusters.actions.enqueue import announce_request, enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -122,7 +122,7 @@ def _request_from_worker(
         request.sealed_login = encrypt_login(login)
     if change.kind == ChangeKind.READ:
         with count_waiting_read():
-            found = ask_worker(request, announce_read, seconds, withdraw=False)
+            found = ask_worker(request, announce_request, seconds, withdraw=False)
     else:
         found = ask_worker(request, enqueue_credentials_test, seconds)
     if found.state == CredentialTestState.KEPT:

@@ -49,13 +49,13 @@ def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
     return _enqueue("watch_cluster", cluster_id)
 
 
-def announce_read(_request_id: uuid.UUID) -> None:
+def announce_request(_subject_id: uuid.UUID) -> None:
     """Tell the workers that a request is waiting in the database. Nothing is queued."""
     from clusters.log_notifications import broker_url
 
     if broker_url() is not None:
         publish = partial(_publish_stored, Installation.mark())
-        _send_briefly(publish, "a read", _announcer_slots)
+        _send_briefly(publish, "an announcement", _announcer_slots)
 
 
 def enqueue_store_check(store_id: int) -> None:

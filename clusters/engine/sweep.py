@@ -120,7 +120,7 @@ def get_claimable_checks() -> list[tuple[uuid.UUID, int | None]]:
 
 
 def _claimable_checks() -> QuerySet[Check]:
-    free = Check.objects.filter(Check.is_free(wiring.get_lease_duration()))
+    free = Check.objects.filter(Check.where_free(wiring.get_lease_duration()))
     return free.exclude(state=CheckState.DONE).filter(expires_at__gt=Now())
 
 

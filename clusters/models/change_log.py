@@ -92,7 +92,7 @@ class ChangeRecorder(Leased):
     def hold(
         cls, rows: models.QuerySet[Self], lasts: timedelta, **state: object
     ) -> bool:
-        """Extend the leases, whoever has them. Earlier releases exported it."""
+        """Extend the leases regardless of their owner. Kept only for compatibility."""
         return bool(rows.update(busy_until=Now() + lasts, **state))
 
 

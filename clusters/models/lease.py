@@ -36,7 +36,7 @@ class Leased(models.Model):
         abstract = True
 
     @classmethod
-    def is_free(cls, duration: timedelta, replacing: Iterable[Owner] = ()) -> Q:
+    def where_free(cls, duration: timedelta, replacing: Iterable[Owner] = ()) -> Q:
         """Select the rows that nobody holds, or only one of the owners to replace.
 
         A lease with more than its duration left is void: the clock was set back.
@@ -56,7 +56,7 @@ class Leased(models.Model):
         **values: Any,
     ) -> bool:
         """Lease those of the rows that are free."""
-        free = rows.filter(cls.is_free(duration, replacing))
+        free = rows.filter(cls.where_free(duration, replacing))
         return cls._store_lease(free, owner, Now() + duration, values)
 
     @classmethod

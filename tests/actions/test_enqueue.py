@@ -95,7 +95,7 @@ def test_announced_reads_leave_the_senders_to_operations(
     monkeypatch.setattr(enqueue, "_publish_stored", lambda _: may_end.wait(120))
     try:
         for _ in range(2 * enqueue.MAX_SENDER_THREADS):
-            enqueue.announce_read(7)
+            enqueue.announce_request(7)
         assert enqueue._enqueue("run_operation", 7)
         until(lambda: app.sent_tasks)
     finally:

@@ -62,7 +62,7 @@ def _get_lease() -> timedelta:
 
 @compiled_once
 def _free_channels(lease: timedelta) -> QuerySet[Channel, Any]:
-    rows = Channel.objects.exclude(due_at=None).filter(Channel.is_free(lease))
+    rows = Channel.objects.exclude(due_at=None).filter(Channel.where_free(lease))
     return rows.order_by("due_at").values_list("pk", "failing_since", "due_at", Now())
 
 

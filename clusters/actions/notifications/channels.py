@@ -12,7 +12,7 @@ from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
 
 from clusters.actions.audit import record_settings, subjects
-from clusters.actions.enqueue import announce_read
+from clusters.actions.enqueue import announce_request
 from clusters.actions.notifications.completion import cancel_pending
 from clusters.actions.notifications.composition import create_test_delivery
 from clusters.actions.policy import Policy, action, atomic_action
@@ -135,7 +135,7 @@ def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
     with _locked(reference) as channel:
         row = Channel.objects.filter(pk=channel.pk)
         row.update(due_at=Now())
-        transaction.on_commit(partial(announce_read, channel.pk))
+        transaction.on_commit(partial(announce_request, channel.pk))
         waiting = channel.deliveries.filter(is_test=True, state=DeliveryState.PENDING)
         return waiting.first() or create_test_delivery(channel, database_now(row))
 

@@ -5,7 +5,7 @@ from functools import partial
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.actions.enqueue import announce_read
+from clusters.actions.enqueue import announce_request
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
@@ -36,5 +36,5 @@ def start_check(
     check = Check.objects.create(
         spec=spec.as_json(), actor=actor.user, ports_may_move=ports_may_move
     )
-    transaction.on_commit(partial(announce_read, check.pk))
+    transaction.on_commit(partial(announce_request, check.pk))
     return check

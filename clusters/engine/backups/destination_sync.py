@@ -57,7 +57,7 @@ def get_due_destinations() -> tuple[int, ...]:
     """Return the IDs of the destinations that need a sync now."""
     now = timezone.now()
     rows = Place.objects.all()
-    free = rows.filter(Place.is_free(LEASE, find_dead_owners(rows)))
+    free = rows.filter(Place.where_free(LEASE, find_dead_owners(rows)))
     return tuple(destination.pk for destination in free if _is_due(destination, now))
 
 

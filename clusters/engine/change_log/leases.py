@@ -20,7 +20,7 @@ def start_recorder(supervisor: int) -> None:
     if not rows.exists() or not _find_free(dead := find_dead_owners(rows)).exists():
         return
     worker, reservation = owner_of(supervisor), f"starting-{uuid.uuid4()}"
-    held = rows.filter(worker=worker).exclude(ChangeRecorder.is_free(LEASE_DURATION))
+    held = rows.filter(worker=worker).exclude(ChangeRecorder.where_free(LEASE_DURATION))
     if any(not is_dead(row.owner) for row in held):
         return  # that process takes further clusters by itself
     if wiring.get_snapshot_catalog().is_usable() and ChangeRecorder.acquire(
@@ -40,4 +40,4 @@ def claim_clusters(owner: str, worker: str, reservation: str) -> list[ChangeReco
 
 def _find_free(replacing: list[str]) -> QuerySet[ChangeRecorder]:
     rows = ChangeRecorder.objects.exclude(routing.on_foreign_host("schedule__cluster"))
-    return rows.filter(ChangeRecorder.is_free(LEASE_DURATION, replacing))
+    return rows.filter(ChangeRecorder.where_free(LEASE_DURATION, replacing))

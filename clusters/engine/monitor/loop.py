@@ -64,7 +64,7 @@ DELIVERY_POOL = Limits(
 )
 
 _POLL_SECONDS = 1.0
-# An idle monitor polls less often, so it takes hosts earlier and checks none later.
+# An idle monitor polls less often, so hosts are due earlier to keep their interval.
 _IDLE_HOST_SECONDS = HOST_SECONDS + _POLL_SECONDS - JOBS["health-checks"].idle_seconds
 _COUNT_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 60.0

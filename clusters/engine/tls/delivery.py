@@ -74,7 +74,7 @@ def due_deliveries(overdue_by: timedelta = timedelta()) -> QuerySet[TlsDelivery]
     )
     own = TlsDelivery.objects.exclude(routing.on_foreign_host("member__cluster"))
     managed = own.filter(member__cluster__taken_over_by="")
-    return managed.filter(is_due, TlsDelivery.is_free(LEASE))
+    return managed.filter(is_due, TlsDelivery.where_free(LEASE))
 
 
 def deliver_due(overdue_by: timedelta = timedelta()) -> None:
@@ -127,7 +127,8 @@ def _release(row: TlsDelivery, **fields: Any) -> None:
     """End the claim. A request or write that came meanwhile is checked at once."""
     if not TlsDelivery.release(_unchanged(row), row.owner, **fields):
         rows = TlsDelivery.objects.filter(pk=row.pk)
-        rows.update(due_at=Now())  # also after a takeover: this may have written late
+        # Also after a takeover: this worker may have overwritten the new owner's files.
+        rows.update(due_at=Now())
         TlsDelivery.release(rows, row.owner)
 
 

@@ -11,7 +11,7 @@ from clusters.models import LoginTrial
 def _answering_worker(monkeypatch):
     for module in (authentication, credentials):
         monkeypatch.setattr(module, "enqueue_credentials_test", run_credential_test)
-    monkeypatch.setattr(authentication, "announce_read", _answer_reads)
+    monkeypatch.setattr(authentication, "announce_request", _answer_reads)
 
 
 def _answer_reads(request_id):
@@ -24,7 +24,7 @@ def no_worker(monkeypatch):
 
     def stop():
         monkeypatch.setattr(authentication, "enqueue_credentials_test", lambda _: None)
-        monkeypatch.setattr(authentication, "announce_read", lambda _: None)
+        monkeypatch.setattr(authentication, "announce_request", lambda _: None)
         monkeypatch.setattr(authentication, "MAX_WAIT_SECONDS", 0.0)
         monkeypatch.setattr(authentication, "BRIEF_WAIT_SECONDS", 0.0)
 
