@@ -57,7 +57,7 @@ def test_no_pool_process_is_forked_while_a_replacement_starts(monkeypatch):
     monkeypatch.setattr(monitor, "subprocess", SimpleNamespace(Popen=calls.start))
     monkeypatch.setattr(monitor, "RESTART_SECONDS", 0)
     process = Mock(_stopping=threading.Event(), _lock=threading.Lock(), _arguments=())
-    calls.start.side_effect = lambda *_, **__: process._stopping.set()
+    calls.start.side_effect = lambda *_, **__: process._stopping.set() or Mock()
     monitor.MonitorProcess._supervise(process)
     names = [name for name, *_ in calls.mock_calls]
     assert names == ["lock.__enter__", "start", "lock.__exit__"]
