@@ -16,6 +16,7 @@ from clusters.live_reads.protocol import Connection, MessageType
 from clusters.live_reads.reader import LiveReader
 from clusters.live_reads.server import MAX_READS_PER_HOST, LiveReadServer
 from tests.api.servers import Broker
+from tests.interrupts import interrupted
 from tests.member_logs import (
     count_workers,
     disconnect_subscribers,
@@ -95,6 +96,16 @@ def hang(reader, worker, count):
         lambda: reader.wait(0.1) or len(worker.calls) >= min(count, MAX_READS_PER_HOST)
     )
     return reads
+
+
+def test_ctrl_c_ends_the_wait_for_a_read(add_worker, reader):
+    worker = add_worker()
+    read = reader.start("hang", "a", {})
+
+    with interrupted(when=lambda: worker.calls):
+        reader.wait(TIMEOUT)
+
+    assert not read.is_done
 
 
 def test_exactly_one_worker_answers_and_the_broker_stores_nothing(

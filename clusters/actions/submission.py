@@ -17,6 +17,7 @@ from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.login_retries import retry_rejected_logins
 from clusters.actions.lookup import cluster_not_found_error, require_current_definition
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
+from clusters.core.interrupts import raise_if_interrupted
 from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
@@ -256,6 +257,7 @@ def start_operation(
     For an operation without a cluster row, pass a name as `cluster`. `details` follow
     the first line of the log.
     """
+    raise_if_interrupted()
     name = cluster if isinstance(cluster, str) else cluster.name
     if isinstance(cluster, Cluster) and not actor.scope.includes(cluster.pk):
         raise limited_token_error()

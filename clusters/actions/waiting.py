@@ -2,11 +2,10 @@
 
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Callable
 
 from clusters.connection_limit import current_client, release_connection
+from clusters.core.interrupts import raise_if_interrupted
 from clusters.core.text import say
 from clusters.limits import Limit, Slot
 
@@ -16,17 +15,6 @@ WAITING_READS = Limit(what=say("reads that wait for a worker"), per_user=32, tot
 _KEEP_CONNECTION_SECONDS = 0.1
 _MIN_POLL_SECONDS = 0.02
 _MAX_POLL_SECONDS = 0.5
-_pause: ContextVar[Callable[[float], object]] = ContextVar("pause")
-
-
-@contextmanager
-def pausing_with(pause: Callable[[float], object]) -> Iterator[None]:
-    """Make `wait_until` pause with a function that a client's Ctrl-C can end."""
-    previous = _pause.set(pause)
-    try:
-        yield
-    finally:
-        _pause.reset(previous)
 
 
 def count_waiting_read() -> Slot:
@@ -44,5 +32,6 @@ def wait_until(is_done: Callable[[], bool], seconds: float) -> bool:
         if waited >= _KEEP_CONNECTION_SECONDS:
             release_connection()
         pause = min(max(waited / 4, _MIN_POLL_SECONDS), _MAX_POLL_SECONDS)
-        _pause.get(threading.Event().wait)(min(pause, seconds - waited))
+        raise_if_interrupted()
+        threading.Event().wait(min(pause, seconds - waited))
     return True

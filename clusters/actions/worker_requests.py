@@ -11,6 +11,7 @@ from django.db import transaction
 
 from clusters.actions.lookup import cluster_not_found_error
 from clusters.actions.waiting import wait_until
+from clusters.core.interrupts import raise_if_interrupted
 from clusters.models import LoginTrial
 from clusters.models.credential_test import CredentialTestState
 
@@ -33,12 +34,15 @@ def ask_worker(
     rows = LoginTrial.objects.filter(pk=request.pk)
     waiting = rows.filter(state=CredentialTestState.ASKED)
     running = rows.filter(state=CredentialTestState.RUNNING)
+    raise_if_interrupted()
     with transaction.atomic():
         request.save()
         transaction.on_commit(partial(enqueue, request.pk))
-    wait_until(lambda: not waiting.exists(), seconds)
-    if withdraw:
-        waiting.update(state=CredentialTestState.REFUSED)
+    try:
+        wait_until(lambda: not waiting.exists(), seconds)
+    finally:  # also after Ctrl-C
+        if withdraw:
+            waiting.update(state=CredentialTestState.REFUSED)
     wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
     found = rows.first()
     if found is None and request.cluster is None:  # expired

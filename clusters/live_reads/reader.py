@@ -10,6 +10,7 @@ from typing import Any
 from clusters.connection_limit import release_connection
 from clusters.core.error_json import error_from_json
 from clusters.core.errors import PanelError
+from clusters.core.interrupts import raise_if_interrupted
 from clusters.live_reads import errors
 from clusters.live_reads.protocol import BROKER_ERRORS, Connection, Message, MessageType
 
@@ -89,6 +90,7 @@ class LiveReader:
         deadline = time.monotonic() + seconds
         try:
             while self._attempts and time.monotonic() < deadline:
+                raise_if_interrupted()
                 self._advance()
         except BROKER_ERRORS as error:
             log.debug("The broker of live reads failed: %s", error)

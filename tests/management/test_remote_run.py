@@ -2,27 +2,31 @@
 
 import json
 import uuid
+from unittest.mock import Mock
 
 import pytest
 from django.contrib.auth.models import User
 from django.db import OperationalError
 
 from clusters.actions import Actor
+from clusters.actions.submission import start_operation
 from clusters.actions.waiting import wait_until
 from clusters.connection_limit import current_client
 from clusters.management.base import ExitCode
 from clusters.management.files import read_text_file
 from clusters.management.remote import run as remote_run
 from clusters.management.remote.catalog import load_remote_command
+from clusters.management.remote.channel import Channel
 from clusters.management.remote.terminal import TerminalSettings
-from clusters.models import Cluster
-from clusters.models.operation import Via
+from clusters.models import Cluster, Operation
+from clusters.models.operation import OperationKind, Via
 from tests.builders import cluster_row
 from tests.limited_tokens import token_actor
 from tests.up.panels import FOREVER
 
 pytestmark = pytest.mark.django_db(transaction=True)  # a run closes its connections
 LOCAL = Actor(user=None, via=Via.COMMAND)
+FORWARDED = TerminalSettings(is_remote=False)
 
 
 @pytest.fixture
@@ -40,7 +44,7 @@ def run_instead(actor, body, given=None):
     command = load_remote_command("set-credentials")
     command.run = lambda _args: body(command)
     argv = ["etcdpanel", "set-credentials", "shop"]
-    settings = TerminalSettings(is_remote=actor.user is not None)
+    settings = TerminalSettings() if actor.user else FORWARDED
     run = remote_run.CommandRun(uuid.uuid4(), command, actor, argv, settings)
     if given:
         run.channel.on_change = lambda: run.channel.deliver(given)
@@ -125,3 +129,22 @@ def test_ctrl_c_ends_the_wait_for_a_worker(admin):
     code, _ = run_instead(LOCAL, wait, {"input": "interrupt"})
 
     assert code == ExitCode.INTERRUPTED
+
+
+@pytest.mark.parametrize(
+    "cancel", [lambda channel: channel.deliver({"input": "interrupt"}), Channel.close]
+)
+def test_command_starts_no_operation_after_ctrl_c_or_without_its_client(admin, cancel):
+    def start(_args):
+        cancel(run.channel)
+        start_operation(LOCAL, OperationKind.SNAPSHOT, Cluster.objects.get(), {})
+
+    command = load_remote_command("set-credentials")
+    command.run = Mock(side_effect=start)
+    argv = ["etcdpanel", "set-credentials", "shop"]
+    run = remote_run.CommandRun(uuid.uuid4(), command, LOCAL, argv, FORWARDED)
+
+    run.execute()
+
+    assert command.run.called
+    assert not Operation.objects.exists()

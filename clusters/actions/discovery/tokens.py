@@ -91,12 +91,14 @@ def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
 
 def _wait_for_token(token: DiscoveryToken) -> DiscoveryToken:
     pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
-    wait_until(lambda: not pending.exists(), MAX_WAIT_SECONDS)
-    token.refresh_from_db()
-    reason = Text.from_json(token.problem) or say("No worker responded in time.")
-    # The client has stopped waiting, so a late worker must not create the token.
-    if not pending.update(state=TokenState.REFUSED, problem=reason.as_json()):
+    try:
+        wait_until(lambda: not pending.exists(), MAX_WAIT_SECONDS)
+    finally:  # also after Ctrl-C
         token.refresh_from_db()
+        reason = Text.from_json(token.problem) or say("No worker responded in time.")
+        # The client has stopped waiting, so a late worker must not create the token.
+        if not pending.update(state=TokenState.REFUSED, problem=reason.as_json()):
+            token.refresh_from_db()
     if token.state == TokenState.FRESH:
         return token
     raise PanelError(

@@ -26,6 +26,7 @@ from clusters.core.errors import (
     field_problem,
 )
 from clusters.core.etcd.releases import NEWEST
+from clusters.core.interrupts import raise_if_interrupted
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.rollouts.fields import MAX_CLUSTERS
 from clusters.core.rollouts.file import Definition, read_definitions
@@ -234,6 +235,7 @@ def _start(
         )
         for plan in changing
     ]
+    raise_if_interrupted()
     try:
         with transaction.atomic():
             rollout.save()

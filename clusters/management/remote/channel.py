@@ -61,11 +61,15 @@ class Channel:
             return self._reply or {}
 
     def pause(self, seconds: float) -> None:
-        """Wait; raise KeyboardInterrupt once per interrupt, and always if closed."""
+        """Wait, unless the command is interrupted."""
         self._before_wait()
+        self.raise_if_interrupted(seconds)
+
+    def raise_if_interrupted(self, within_seconds: float = 0) -> None:
+        """Raise KeyboardInterrupt once per interrupt, and always if closed."""
         with self._changed:
             if self._changed.wait_for(
-                lambda: self._is_interrupted or self.is_closed, seconds
+                lambda: self._is_interrupted or self.is_closed, within_seconds
             ):
                 self._is_interrupted = False
                 raise KeyboardInterrupt
@@ -98,7 +102,7 @@ class Channel:
             self._changed.notify_all()
 
     def close(self) -> None:
-        """Accept no more events, and end the command when it next waits."""
+        """Accept no more events, and end the command at its next wait or change."""
         with self._changed:
             if not self.is_closed:
                 self.is_closed = True

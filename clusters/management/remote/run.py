@@ -14,9 +14,9 @@ from django.utils import timezone, translation
 from django.utils.translation import gettext as _
 
 from clusters.actions.submission import Actor, authorize
-from clusters.actions.waiting import pausing_with
 from clusters.connection_limit import NoFreeConnectionError, release_connection, serving
 from clusters.core.errors import PanelError
+from clusters.core.interrupts import interruptible
 from clusters.management.base import ExitCode, PanelCommand, shell_language
 from clusters.management.remote.channel import Channel
 from clusters.management.remote.terminal import (
@@ -62,7 +62,7 @@ class CommandRun:
             with (
                 # A local command has no user, and so no limit on its connections.
                 serving(getattr(self.actor.user, "pk", None), is_change=True),
-                pausing_with(self.channel.pause),
+                interruptible(self.channel.raise_if_interrupted),
                 use_terminal(terminal),
                 translation.override(shell_language()),
             ):

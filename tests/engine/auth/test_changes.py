@@ -18,6 +18,8 @@ from clusters.models import AuthEvent, Cluster, LoginTrial, Operation, Snapshot
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from tests.engine.conftest import ACTOR
 from tests.etcd_auth import ENABLING_WARNINGS
+from tests.interrupts import interrupted
+from tests.up.panels import FOREVER
 
 
 class Killed(BaseException):
@@ -185,6 +187,17 @@ def test_a_change_that_nobody_waits_for_is_not_made(cluster, no_worker):
     with pytest.raises(ConflictError, match="No worker"):
         change("add_role", "b")
     assert not LoginTrial.objects.exists()
+
+
+def test_ctrl_c_withdraws_a_change(cluster, no_worker):
+    no_worker()
+    with interrupted():
+        change("add_role", "b")
+    assert not LoginTrial.objects.exists()
+
+    with interrupted(when=LoginTrial.objects.exists):
+        worker_requests.ask_worker(LoginTrial(cluster=cluster), lambda _: None, FOREVER)
+    assert LoginTrial.objects.get().state == "refused"
 
 
 def test_a_change_waits_for_the_running_one_of_its_cluster(cluster):

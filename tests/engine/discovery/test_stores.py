@@ -15,6 +15,7 @@ from clusters.engine import sweep, wiring
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
 from tests.engine.conftest import ACTOR
+from tests.interrupts import interrupted
 
 V2 = {"bootstrap": "discovery_v2", "version": "3.5.36"}
 V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
@@ -125,6 +126,13 @@ def test_a_token_is_written_into_its_store(create_store, world, protocol, mode):
     url = f"http://127.0.0.1:{store.to_offer().client_port}"
     v2 = f"{url}/v2/keys/_etcd/registry/{key}"
     assert token.address == (v2 if protocol == "v2" else key)
+
+
+@pytest.mark.usefixtures("store")
+def test_ctrl_c_withdraws_a_token_request():
+    with interrupted():
+        actions.new_token(ACTOR, size=3)
+    assert DiscoveryToken.objects.get().state == "refused"
 
 
 @pytest.mark.usefixtures("store", "impatient")

@@ -32,6 +32,7 @@ from tests.alert_evaluation import Evaluations
 from tests.engine.conftest import ACTOR
 from tests.engine.move_helpers import add_targets, get_layout
 from tests.engine.rollouts.conftest import file_of
+from tests.interrupts import interrupted
 from tests.limited_tokens import token_actor
 
 OLD = "3.5.36"
@@ -514,3 +515,12 @@ def test_a_failed_create_is_repeated_once_its_cluster_is_deleted(run, world, fin
         finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
     requests.control_rollout(ACTOR, plan.rollout, "continue")
     assert (run(plan).state, Cluster.objects.get().size) == ("succeeded", 1)
+
+
+def test_ctrl_c_during_the_planning_stores_no_rollout(fleet):
+    fleet("a")
+
+    with interrupted():
+        upgrade("a")
+
+    assert not Rollout.objects.exists()
