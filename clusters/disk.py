@@ -46,18 +46,26 @@ _ERRNO_ADVICE = {
 
 
 def current_user() -> str:
-    """Return the name of this process's user, or the ID if it has no name."""
+    return _get_user_name(os.geteuid())
+
+
+def _get_user_name(uid: int) -> str:
+    """Return the user's name, or the ID if it has no name."""
     try:
-        return pwd.getpwuid(os.geteuid()).pw_name
+        return pwd.getpwuid(uid).pw_name
     except KeyError:  # as in containers
-        return str(os.geteuid())
+        return str(uid)
 
 
-def describe_os_error(error: OSError) -> Text:
-    """Name the user who lacks a permission: a wrapper script may have changed it."""
+def describe_os_error(error: OSError, uid: int | None = None) -> Text:
+    """Name the user who lacks a permission: a wrapper script may have changed it.
+
+    Pass `uid` for an error of another process.
+    """
     reason = quote(error.strerror or str(error))
     if isinstance(error, PermissionError):
-        return say("{why} for the user {user}", why=reason, user=current_user())
+        user = current_user() if uid is None else _get_user_name(uid)
+        return say("{why} for the user {user}", why=reason, user=user)
     return reason
 
 

@@ -96,7 +96,7 @@ class CommandListener:
         start = next(messages)
         argv = [start["program"], offer["command"], *offer["arguments"]]
         terminal = TerminalSettings(
-            **start["terminal"], is_remote=False, search_path=start["path"]
+            **start["terminal"], has_token=False, uid=uid, search_path=start["path"]
         )
         actor = Actor(user=None, via=Via.COMMAND, uid=uid)
         run = CommandRun(uuid.uuid4(), command, actor, argv, terminal)

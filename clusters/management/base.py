@@ -213,7 +213,7 @@ class PanelCommand(EntryPoint, BaseCommand):
         except PanelError as panel_error:
             code = self.report_error(parsed, panel_error)
         except (OperationalError, ProgrammingError) as error:
-            if self.terminal.is_remote:  # the error can name the database's address
+            if self.terminal.has_token:  # the error can name the database's address
                 raise
             self.print_error(_("Cannot use the panel's database: %s") % error)
             self.print_error(_("Start the panel once to set up its database."))

@@ -111,6 +111,7 @@ def _unwritable(path: Path, field: str, error: OSError) -> SpecError:
 
 
 def _reason(error: Exception) -> Text | str:
-    if isinstance(error, PermissionError) and not current_terminal().is_remote:
-        return describe_os_error(error)
+    terminal = current_terminal()
+    if isinstance(error, PermissionError) and not terminal.has_token:
+        return describe_os_error(error, terminal.uid)
     return str(error)

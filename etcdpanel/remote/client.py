@@ -144,7 +144,8 @@ class RemoteCommand:
         except OSError as error:
             reply["error"] = str(error)[:1000].encode(errors="replace").decode()
             if isinstance(error, PermissionError):
-                reply["value"] = error.strerror
+                # In `value`, because earlier panels refuse a field of its own.
+                reply["value"] = {"permission_denied": error.strerror}
         except KeyboardInterrupt:
             self._interrupt()
             return

@@ -26,7 +26,7 @@ from tests.up.panels import FOREVER
 
 pytestmark = pytest.mark.django_db(transaction=True)  # a run closes its connections
 LOCAL = Actor(user=None, via=Via.COMMAND)
-FORWARDED = TerminalSettings(is_remote=False)
+FORWARDED = TerminalSettings(has_token=False, uid=1_234_567)  # a user without a name
 
 
 @pytest.fixture
@@ -115,11 +115,12 @@ def test_forwarded_command_shows_the_database_error(admin):
 
 
 def test_forwarded_command_names_the_user_who_lacks_a_permission(admin):
-    denied = {"input": "reply", "id": 1, "error": "13", "value": "Permission denied"}
+    details = {"permission_denied": "Permission denied"}
+    denied = {"input": "reply", "id": 1, "error": "13", "value": details}
 
     _, errors = run_instead(LOCAL, lambda _: read_text_file("a", field="f"), denied)
 
-    assert " for the user " in errors
+    assert "Permission denied for the user 1234567" in errors
 
 
 def test_ctrl_c_ends_the_wait_for_a_worker(admin):

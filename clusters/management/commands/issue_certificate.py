@@ -65,7 +65,7 @@ class Command(PanelCommand):
             return ExitCode.DONE
         # Locally, no certificate is recorded without its files. A transaction must not
         # wait for a remote client, because it blocks every other writer.
-        with nullcontext() if self.terminal.is_remote else transaction.atomic():
+        with nullcontext() if self.terminal.has_token else transaction.atomic():
             issued, paths = self._issue_files(args)
         if args.json:
             public = {k: v for k, v in asdict(issued).items() if k != "key"}
@@ -87,7 +87,7 @@ class Command(PanelCommand):
             files = client_bundle(args.name, issued)
             return issued, write_files(folder, files, is_private=True)
         except (SpecError, KeyboardInterrupt):
-            if self.terminal.is_remote:
+            if self.terminal.has_token:
                 revoke_certificate(self.actor, args.name, issued.serial)
             raise
 

@@ -48,7 +48,7 @@ class CommandRun:
         self.id = run_id
         self.actor = actor
         self.token_id = str(getattr(actor.token, "pk", ""))
-        self.channel = Channel(release_connection, may_time_out=settings.is_remote)
+        self.channel = Channel(release_connection, may_time_out=settings.has_token)
         self._command = command
         self._argv = list(argv)
         self._settings = settings
@@ -116,7 +116,7 @@ class CommandRun:
     def _check_access(self) -> None:
         """End the run if the token was revoked, or its user lost the needed role."""
         is_due = time.monotonic() - self._checked_at >= ACCESS_CHECK_SECONDS
-        if not (is_due and self._settings.is_remote):
+        if not (is_due and self._settings.has_token):
             return
         self._checked_at = time.monotonic()
         if not self._reauthorize():

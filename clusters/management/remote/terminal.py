@@ -27,7 +27,8 @@ class TerminalSettings:
     columns: int = 80
     locale: str = ""
     # Only the home's socket sets these.
-    is_remote: bool = True
+    has_token: bool = True
+    uid: int | None = None
     search_path: str | None = None
 
 
@@ -62,7 +63,8 @@ class RemoteTerminal:
         settings: TerminalSettings,
         check_access: Callable[[], None],
     ) -> None:
-        self.is_remote = settings.is_remote
+        self.has_token = settings.has_token
+        self.uid = settings.uid
         self._channel = channel
         self._settings = settings
         self._check_access = check_access
@@ -149,11 +151,13 @@ class RemoteTerminal:
     def _receive(self, kind: type[_Value]) -> _Value:
         reply = self._channel.await_reply()
         self.wait(0)  # a prompt may have been open for minutes
-        if reply["error"] and reply["value"] and not self.is_remote:
-            raise PermissionError(reply["value"])
-        if reply["error"]:
-            raise OSError(reply["error"])
-        return _expect(kind, reply["value"])
+        if not reply["error"]:
+            return _expect(kind, reply["value"])
+        match reply["value"]:
+            case {"permission_denied": str(reason)} if not self.has_token:
+                raise PermissionError(reason)
+            case _:
+                raise OSError(reply["error"])
 
 
 def _expect(kind: type[_Value], value: object) -> _Value:

@@ -31,8 +31,10 @@ class Terminal(Protocol):
     """
 
     is_in_web_process: bool
-    # The user has a token. A local command that was forwarded to the panel has none.
-    is_remote: bool
+    # True for a remote client. A local command has none, even if the panel runs it.
+    has_token: bool
+    # The operating system user of a local command that the panel runs
+    uid: int | None
 
     def is_interactive(self) -> bool:
         """Return whether standard input is a terminal."""

@@ -26,7 +26,8 @@ class LocalTerminal:
     """Implements `Terminal` with this process's streams, files and environment."""
 
     is_in_web_process = False
-    is_remote = False
+    has_token = False
+    uid: int | None = None
 
     def is_interactive(self) -> bool:
         return bool(sys.stdin and sys.stdin.isatty())
