@@ -70,6 +70,8 @@ class RemoteCommand:
                 signal.signal(signal.SIGINT, self._on_interrupt)
             try:
                 return self._follow()
+            except UnicodeError as error:  # of this machine's standard streams
+                raise _encoding_error(error) from error
             except (LookupError, TypeError, ValueError) as error:
                 raise self._connection.invalid_event_error() from error
             finally:
@@ -100,7 +102,7 @@ class RemoteCommand:
                 raise self._connection.lost_error() from error
             if not line.endswith(b"\n"):
                 raise self._connection.lost_error()
-            yield json.loads(line)
+            yield json.loads(line.decode(errors="replace"))
 
     def _follow(self) -> int:
         for event in self._events:
@@ -200,3 +202,12 @@ class RemoteCommand:
                 threading.Event().wait(pauses.pop(0))
             else:
                 return
+
+
+def _encoding_error(error: UnicodeError) -> ClientError:
+    return ClientError(
+        f"The command's input or output does not fit the shell's encoding: {error}",
+        "Use UTF-8 for the locale and the input. An operation that has started "
+        "continues. Check it with: etcdpanel list-operations",
+        code="client_encoding",
+    )

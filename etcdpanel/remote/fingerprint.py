@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import sys
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -10,7 +11,8 @@ from etcdpanel import __version__
 from etcdpanel.home import Home, read_lines
 from etcdpanel.installation import PACKAGE, ROOT
 
-# `run` and `web` also take these as options, so they count only if a command has them.
+# `--bind` and `--port` of `run` and `web` set these in the panel, but not in the shell.
+# So they are not in the hash, and are compared only if the command's shell sets them.
 ADDRESS_VARIABLES = ("ETCDPANEL_BIND", "ETCDPANEL_PORT")
 # libpq completes the database's URL from the variables that begin with PG.
 _PREFIXES = ("ETCDPANEL_", "DJANGO_", "PG")
@@ -34,8 +36,10 @@ def compute_fingerprint(home: Home) -> str:
             if name.startswith(_PREFIXES) and name not in _IGNORED
         }
         files = map(read_lines, (home.secret_key, home.previous_keys, home.broker_url))
-        parts = [str(ROOT), code, str(home.path.resolve()), variables, *files]
-    except (OSError, ValueError):
+        # The Python environment, `sys.prefix`, decides the versions of the libraries.
+        folders = [str(path.resolve()) for path in (ROOT, Path(sys.prefix), home.path)]
+        parts = [*folders, code, variables, *files]
+    except (OSError, RuntimeError, ValueError):  # RuntimeError: an unknown `~user`
         return ""
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()
 
@@ -58,6 +62,9 @@ def compute_code_stamp(sources: Iterable[Path]) -> str:
 def _read_variable(name: str) -> str:
     """Return what a variable stands for, which may depend on more than its text."""
     value = os.environ[name]
+    if name == "ETCDPANEL_ETCD_DIRS":
+        folders = map(Path, filter(None, value.split(os.pathsep)))
+        return os.pathsep.join(str(each.expanduser().absolute()) for each in folders)
     if value and name.endswith("_FILE"):
         if not Path(value).is_file():  # a pipe can be read only once
             raise FileNotFoundError(value)

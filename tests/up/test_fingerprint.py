@@ -1,6 +1,7 @@
 """What must be equal for the panel to run a local command."""
 
 import os
+import sys
 
 import pytest
 
@@ -80,11 +81,27 @@ def test_secret_in_a_pipe_is_left_for_the_command(home, tmp_path, monkeypatch):
     assert compute_fingerprint(home) == ""
 
 
-def test_relative_database_depends_on_the_folder(home, monkeypatch):
-    monkeypatch.setenv("ETCDPANEL_DATABASE_URL", "sqlite:///panel.sqlite3")
+@pytest.mark.parametrize(
+    ("name", "value", "matters"),
+    [
+        ("ETCDPANEL_DATABASE_URL", "sqlite:///panel.sqlite3", True),
+        ("ETCDPANEL_ETCD_DIRS", "/opt/etcd:bin", True),
+        ("ETCDPANEL_ETCD_DIRS", "/opt/etcd:", False),
+    ],
+)
+def test_relative_path_depends_on_the_folder(home, monkeypatch, name, value, matters):
+    monkeypatch.setenv(name, value)
     before = compute_fingerprint(home)
 
     monkeypatch.chdir(home.path)
+
+    assert (compute_fingerprint(home) != before) == matters
+
+
+def test_python_environment_matters(home, tmp_path, monkeypatch):
+    before = compute_fingerprint(home)
+
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
 
     assert compute_fingerprint(home) != before
 

@@ -1,6 +1,7 @@
 """The remote client's choice of a panel, and its answers to a scripted server."""
 
 import base64
+import io
 import json
 import signal
 import ssl
@@ -198,6 +199,15 @@ def test_failure_is_explained(server, capsys, status, events, message):
 
     assert message in capsys.readouterr().err
     assert len(server.received) == 1
+
+
+def test_output_that_the_shell_cannot_encode_is_explained(server, monkeypatch):
+    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BytesIO(), "ascii"))
+    server.script = 200, (START, {"event": "stdout", "text": "规则"}, EXIT)
+    connection = Connection(select_target(None, "list-alert-rules"))
+
+    with pytest.raises(ClientError, match="shell's encoding"):
+        client.RemoteCommand(connection, "list-alert-rules", []).run("etcdpanel")
 
 
 def test_url_of_a_page_is_explained(server, capsys, monkeypatch):
