@@ -9,14 +9,17 @@ import json
 import logging
 import os
 import secrets
+import signal
 import socket
 import struct
 import sys
 import threading
 import uuid
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ExitStack, suppress
 from typing import Any
+
+from uvicorn import Server
 
 from clusters.actions.submission import Actor
 from clusters.api.command_stream import PING, PING_SECONDS
@@ -33,6 +36,9 @@ from etcdpanel.remote.forwarding import ACCEPTED, socket_address
 log = logging.getLogger(__name__)
 
 MAX_COMMANDS = 16
+RETRY_SECONDS = 1.0
+# A command that waits for hours must outlast a restart of the panel, and hold no slot.
+_WAITING_OPTIONS = ("--wait", "--follow")
 if sys.platform == "linux":
     _PEER_CREDENTIALS = (socket.SOL_SOCKET, socket.SO_PEERCRED)
 else:
@@ -56,7 +62,7 @@ class CommandListener:
             with self._home.command_lock.open("w") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 self._listen()
-        except (OSError, RuntimeError) as error:  # the latter with too many threads
+        except OSError as error:
             log.warning("Local commands will run in their own processes: %s", error)
 
     def _listen(self) -> None:
@@ -68,14 +74,20 @@ class CommandListener:
             path.chmod(0o600)  # nobody can connect before `listen`
             listener.listen()
             while True:
-                with suppress(ConnectionAbortedError):
-                    self._admit(listener.accept()[0])
+                self._admit_next(listener)
 
-    def _admit(self, connection: socket.socket) -> None:
-        if self._slots.acquire(blocking=False):
-            _start_thread(self._serve, connection)
-        else:
-            connection.close()
+    def _admit_next(self, listener: socket.socket) -> None:
+        """Pass a connection and a slot to a new thread, or else give up both."""
+        try:
+            with suppress(ConnectionAbortedError), ExitStack() as cleanup:
+                connection = cleanup.enter_context(listener.accept()[0])
+                if self._slots.acquire(blocking=False):
+                    cleanup.callback(self._slots.release)
+                    _start_thread(self._serve, connection)
+                    cleanup.pop_all()
+        except (OSError, RuntimeError) as error:  # too many open files, or threads
+            log.warning("Cannot accept a local command at the moment: %s", error)
+            threading.Event().wait(RETRY_SECONDS)
 
     def _serve(self, connection: socket.socket) -> None:
         try:
@@ -89,7 +101,9 @@ class CommandListener:
     def _converse(self, connection: socket.socket, messages: Iterator[Message]) -> None:
         uid, offer = read_peer_uid(connection), next(messages)
         # Root could as well run the command in its own process.
-        if uid not in {os.geteuid(), 0} or not self._is_equivalent(offer):
+        if uid not in {os.geteuid(), 0} or not self._has_same_settings(offer):
+            return
+        if _needs_own_process(offer["arguments"]) or not _is_serving():
             return
         command = load_remote_command(offer["command"])
         connection.sendall(ACCEPTED)
@@ -102,15 +116,33 @@ class CommandListener:
         run = CommandRun(uuid.uuid4(), command, actor, argv, terminal)
         _execute(run, connection, messages)
 
-    def _is_equivalent(self, offer: Message) -> bool:
-        """Return whether the command would do the same here as in its own process."""
-        words = (argument.partition("=")[0] for argument in offer.get("arguments", ()))
-        options = [word for word in words if word.strip("-")]  # may be abbreviated
-        return (
-            secrets.compare_digest(offer.get("fingerprint", ""), self._fingerprint)
-            and all(os.environ.get(k) == v for k, v in offer["variables"].items())
-            and not any(name.startswith(o) for name in LOCAL_OPTIONS for o in options)
-        )
+    def _has_same_settings(self, offer: Message) -> bool:
+        """Compare the fingerprints, and the address variables that the command sets."""
+        if not secrets.compare_digest(offer.get("fingerprint", ""), self._fingerprint):
+            return False
+        return all(os.environ.get(k) == v for k, v in offer["variables"].items())
+
+
+def _needs_own_process(arguments: Iterable[str]) -> bool:
+    """Return whether an argument may be an option that is not for a web process."""
+    names = (*LOCAL_OPTIONS, *_WAITING_OPTIONS)
+    words = (argument.partition("=")[0] for argument in arguments)
+    # argparse takes `--fol` for `--follow`, and `-fn5` for `-f -n 5`.
+    return any(
+        word.startswith("-f") or any(name.startswith(word) for name in names)
+        for word in words
+        if word.strip("-")
+    )
+
+
+def _is_serving() -> bool:
+    """Return whether uvicorn has started, and has not been asked to stop.
+
+    It has no hook for that, and replaces any signal handler that the application sets.
+    Its own handler is a method of the server.
+    """
+    server = getattr(signal.getsignal(signal.SIGTERM), "__self__", None)
+    return isinstance(server, Server) and server.started and not server.should_exit
 
 
 def read_peer_uid(connection: socket.socket) -> int:

@@ -29,9 +29,10 @@ _MAX_ADDRESS_BYTES = 100
 
 def forward(program: str, command: str, arguments: Sequence[str]) -> int | None:
     """Return the exit code, or None if the command is to run in this process."""
-    # An invalid value is reported by the settings. A closed stream is None.
+    # With an invalid value, the command runs here, so that the settings report it.
     is_enabled = env.text("ETCDPANEL_FORWARD_COMMANDS", default="True") == "True"
-    if not (is_enabled and all((sys.stdout, sys.stderr))):
+    has_output = all((sys.stdout, sys.stderr))  # Python sets a closed stream to None
+    if not (is_enabled and has_output):
         return None
     with ExitStack() as cleanup:
         try:
@@ -68,32 +69,46 @@ class SocketLink:
 
     def offer(self, panel: home.Home, command: str, arguments: Sequence[str]) -> bool:
         """Return whether the panel accepts the command. It does not run yet."""
-        if not (fingerprint := compute_fingerprint(panel)):
-            return False
         self._connection.settimeout(ACCEPT_SECONDS)
         with socket_address(panel.command_socket) as address:
             self._connection.connect(address)
+        # Only now, because it examines every source file, and no panel may be running.
+        if not (fingerprint := compute_fingerprint(panel)):
+            return False
         given = {name: env.text(name) for name in ADDRESS_VARIABLES if env.is_set(name)}
         line = {"command": command, "arguments": list(arguments)}
-        self.post("", {"fingerprint": fingerprint, "variables": given, **line})
+        self._send({"fingerprint": fingerprint, "variables": given, **line})
         return self.events.readline() == ACCEPTED
 
     def start(self, description: Mapping[str, Any]) -> BufferedIOBase:
         self._connection.settimeout(TIMEOUT_SECONDS)
-        self.post("", {**description, "path": os.environ.get("PATH", os.defpath)})
+        self._send({**description, "path": os.environ.get("PATH", os.defpath)})
         return self.events
 
     def post(self, _run_id: str, body: Mapping[str, Any], /) -> None:
-        # The handler of Ctrl-C can call this in the middle of another line.
-        is_sending = bool(self._unsent)
-        self._unsent.append(json.dumps(body).encode() + b"\n")
-        while self._unsent and not is_sending:
-            with suppress(OSError):  # the events show how the command ended
-                self._connection.sendall(self._unsent[0])
-            del self._unsent[0]
+        self._send(body)  # the connection identifies the run
 
     def lost_error(self) -> ClientError:
         return connection_lost_error("the panel")
 
     def invalid_event_error(self) -> ClientError:
         return self.lost_error()
+
+    def _send(self, message: Mapping[str, Any]) -> None:
+        # The handler of Ctrl-C can call this in the middle of another line.
+        is_sending = bool(self._unsent)
+        self._unsent.append(json.dumps(message).encode() + b"\n")
+        while self._unsent and not is_sending:
+            self._send_line(self._unsent[0])
+            del self._unsent[0]
+
+    def _send_line(self, line: bytes) -> None:
+        rest = memoryview(line)
+        try:
+            while rest:  # the timeout of `sendall` would apply to the whole line
+                rest = rest[self._connection.send(rest) :]
+        except OSError:
+            # The panel would wait forever for the rest. This ends the command, and the
+            # events show how.
+            with suppress(OSError):
+                self._connection.shutdown(socket.SHUT_WR)

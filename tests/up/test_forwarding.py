@@ -112,6 +112,7 @@ def test_folder_language_and_width_are_those_of_the_shell(local, tmp_path):
         ("migrate", {}),
         ("whoami --traceback", {}),
         ("whoami --sett=other", {}),
+        ("snapshot-cluster absent --wait", {}),
         ("whoami", {"ETCDPANEL_FORWARD_COMMANDS": "False"}),
         ("whoami", {"ETCDPANEL_SECRET_KEY": "other"}),
         ("whoami", {"ETCDPANEL_PORT": "1"}),
