@@ -11,7 +11,7 @@ from django.db import transaction
 
 from clusters.actions.lookup import cluster_not_found_error
 from clusters.actions.waiting import wait_until
-from clusters.core.interrupts import raise_if_interrupted
+from clusters.core.interrupts import interruptible, raise_if_interrupted
 from clusters.models import LoginTrial
 from clusters.models.credential_test import CredentialTestState
 
@@ -43,7 +43,9 @@ def ask_worker(
     finally:  # also after Ctrl-C
         if withdraw:
             waiting.update(state=CredentialTestState.REFUSED)
-    wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
+    # A change that has begun cannot be withdrawn, and the caller has yet to audit it.
+    with interruptible(None):
+        wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
     found = rows.first()
     if found is None and request.cluster is None:  # expired
         return request

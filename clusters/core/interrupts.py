@@ -8,8 +8,11 @@ _check: ContextVar[Callable[[], None] | None] = ContextVar("check", default=None
 
 
 @contextmanager
-def interruptible(check: Callable[[], None]) -> Iterator[None]:
-    """Make `raise_if_interrupted` call `check`, which may raise KeyboardInterrupt."""
+def interruptible(check: Callable[[], None] | None) -> Iterator[None]:
+    """Make `raise_if_interrupted` call `check`, which may raise KeyboardInterrupt.
+
+    With None, an interrupt stays pending until after the block.
+    """
     previous = _check.set(check)
     try:
         yield

@@ -12,6 +12,7 @@ from clusters.actions.tls.client_certificates import issue_certificate
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.permissions import FULL_ACCESS, build_permission
 from clusters.core.errors import ConflictError, PanelError, SpecError
+from clusters.core.interrupts import interruptible
 from clusters.engine import credential_tests, sweep
 from clusters.etcd.fake_auth_store import FakeAuthStore
 from clusters.models import AuthEvent, Cluster, LoginTrial, Operation, Snapshot
@@ -198,6 +199,18 @@ def test_ctrl_c_withdraws_a_change(cluster, no_worker):
     with interrupted(when=LoginTrial.objects.exists):
         worker_requests.ask_worker(LoginTrial(cluster=cluster), lambda _: None, FOREVER)
     assert LoginTrial.objects.get().state == "refused"
+
+
+def test_ctrl_c_does_not_abandon_a_change_that_has_begun(cluster, monkeypatch):
+    monkeypatch.setattr(worker_requests, "MAX_RUNNING_SECONDS", 0.1)
+    request = LoginTrial(cluster=cluster)
+
+    def check():
+        assert not LoginTrial.objects.exists()
+
+    with interruptible(check):
+        found = worker_requests.ask_worker(request, lambda _: request.begin(), FOREVER)
+    assert found.state == "running"
 
 
 def test_a_change_waits_for_the_running_one_of_its_cluster(cluster):
