@@ -104,7 +104,7 @@ def test_unreachable_broker_does_not_fail_the_request(
         with time_limits.measure("answered_after", limit=5):
             operation = create("a")
             actions.start_check(make_actor(), spec())
-        for subject in ("clusters.tasks.run_operation", "a read"):
+        for subject in ("clusters.tasks.run_operation", "an announcement"):
             message = f"The broker did not take {subject}"
             until(lambda words=message: words in caplog.text)
     assert list(Operation.claimable()) == [operation]
