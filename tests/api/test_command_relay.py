@@ -278,6 +278,7 @@ def test_ctrl_c_ends_a_command_while_the_broker_is_down(
             broker.start()
 
 
+@pytest.mark.extended
 def test_death_of_the_web_process_is_reported(remote, broker, balancer, impatient):
     with running(Web(broker)) as doomed:
         balancer.backends[:] = [doomed.url]

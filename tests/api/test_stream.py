@@ -178,6 +178,7 @@ def test_reconnecting_readers_get_each_line_once_and_in_order(
         assert numbers == [*range(1, last + 1)]
 
 
+@pytest.mark.extended
 def test_fifty_readers_get_the_same_lines(web, log, token, broker_notifications):
     readers = [partial(follow, web, log, token) for _ in range(50)]
 
@@ -213,6 +214,7 @@ def latencies(web, log, token, count):
     )
 
 
+@pytest.mark.extended
 def test_a_line_arrives_within_milliseconds(
     web, log, token, broker_notifications, time_limits, record_property
 ):

@@ -187,6 +187,7 @@ def test_no_page_has_serious_accessibility_violations(
     assert not found, "\n".join(f"{page} {finding}" for finding, page in found.items())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )

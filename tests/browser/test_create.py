@@ -109,6 +109,7 @@ def test_field_error_appears_while_typing(page):
     expect(page.locator("#id_name")).not_to_have_attribute("aria-invalid", "true")
 
 
+@pytest.mark.extended
 def test_updates_do_not_interrupt_typing(page):
     field = page.locator("#id_name")
     field.fill("")
@@ -132,6 +133,7 @@ def test_even_size_requires_accepting_the_warning(page):
     assert Cluster.objects.get().accepted == ["size_even"]
 
 
+@pytest.mark.extended
 def test_versions_follow_the_chosen_host(page):
     builders.host_row("local", "process", versions=("3.5.36",))
     page.reload(wait_until="domcontentloaded")
@@ -149,6 +151,7 @@ def test_versions_follow_the_chosen_host(page):
     expect(plan(page)).to_contain_text("http://127.0.0.1:23801")
 
 
+@pytest.mark.extended
 def test_hosts_are_checked_when_typing_stops(page):
     page.fill("#id_name", "orders")
     check = until(lambda: Check.objects.filter(spec__name="orders").first())
@@ -168,6 +171,7 @@ def test_hosts_are_checked_when_typing_stops(page):
     until(lambda: Check.objects.filter(spec__name="orders").exclude(pk__in=known))
 
 
+@pytest.mark.extended
 def test_host_check_survives_dropped_requests(page):
     dropper = CheckRequestDropper(page)
     dropper.left = 2
@@ -239,6 +243,7 @@ def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     page.wait_for_url("**/operations/**", wait_until="domcontentloaded")
 
 
+@pytest.mark.extended
 def test_hosts_that_appear_later_are_offered_without_a_reload(tab, web):
     from clusters.models import Host
 

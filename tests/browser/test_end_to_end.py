@@ -151,6 +151,7 @@ def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     expect(page.locator("#log li").last).to_contain_text("succeeded")
 
 
+@pytest.mark.extended
 def test_rejected_create_shows_the_reason_and_leaves_nothing(tab, panel, name):
     """A foreign process takes the port after the plan was shown."""
     log_in(tab)

@@ -145,6 +145,7 @@ def test_failures_banner_expands_stays_open_and_can_be_dismissed(
     expect(line).to_be_empty()
 
 
+@pytest.mark.extended
 def test_filter_search_and_sort_can_be_combined(tab, thirty_clusters):
     page = tab.open("/")
     page.get_by_role("link", name="27 healthy").click()

@@ -158,6 +158,7 @@ def test_escape_closes_a_menu_and_restores_focus(tab, web):
     page.wait_for_url("**/accounts/login/**", wait_until="domcontentloaded")
 
 
+@pytest.mark.extended
 def test_cluster_list_updates_live(tab, web, docker):
     page = tab.open("/")
     expect(page.get_by_text("No clusters yet")).to_be_visible()
@@ -226,6 +227,7 @@ def test_create_and_cancel_work_without_javascript(tab_with, web, docker):
     expect(page.locator("#log-search")).to_be_hidden()
 
 
+@pytest.mark.extended
 def test_the_api_page_is_filtered_and_its_links_still_work(tab):
     page = tab.open("/api/v1/docs/")
     calls = page.locator(".call:visible > summary")

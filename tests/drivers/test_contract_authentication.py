@@ -45,6 +45,7 @@ def locked(site, member):
     return revision
 
 
+@pytest.mark.extended
 def test_verification_needs_no_credentials(site, member, locked, tmp_path):
     access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
     etcd = site.host_setup.connect(lambda _: access)

@@ -84,6 +84,7 @@ def test_log_is_followed_through_restart_stop_and_replacement(site, member):
     assert log.count("starting an etcd server") == 2
 
 
+@pytest.mark.extended
 @pytest.mark.django_db
 @pytest.mark.parametrize("host_setup", REAL_HOSTS, indirect=True)
 def test_log_outlives_its_instance(site, member, monkeypatch):

@@ -81,6 +81,7 @@ def test_trusted_cas_are_read_at_the_start(site, member):
     site.await_service(member)
 
 
+@pytest.mark.extended
 def test_a_member_may_serve_both_schemes_on_one_port(site, member):
     mixed = with_tls(site, replace(INITIAL_TLS, mode=TlsMode.MIXED))
     config = site.driver.instance_config(start(mixed, member))
@@ -92,6 +93,7 @@ def test_a_member_may_serve_both_schemes_on_one_port(site, member):
     )
 
 
+@pytest.mark.extended
 def test_a_member_without_its_files_exits(site, member):
     site = with_tls(site)
     known = Site.make(site, member)

@@ -231,6 +231,7 @@ def test_a_watch_misses_nothing_and_reports_what_it_leaves_out(etcd):
     assert poll(etcd, b"w/", 2**40).has_gap
 
 
+@pytest.mark.extended
 def test_a_watch_passes_a_delete_of_100_000_keys(tmp_path):
     with running_etcd(tmp_path, line=LINES[-1], flags=FLAGS) as etcd:
         for group in range(100):
@@ -287,6 +288,7 @@ def test_a_full_database_refuses_puts_and_accepts_deletes(tmp_path):
         assert call(etcd, writes.delete_key, b"b", revision).count == 1
 
 
+@pytest.mark.extended
 def test_another_member_answers_until_the_quorum_is_lost(tmp_path):
     def outcome():
         try:

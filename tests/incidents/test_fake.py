@@ -35,7 +35,7 @@ OPERATIONS = {
 MIDWAY = {StepKind.AWAIT_MEMBER, StepKind.AWAIT_HEALTH}
 # Every incident is in one of these pairs.
 HALF = len(INCIDENTS) // 2
-PAIRS_FOR_CI = list(zip(INCIDENTS, list(INCIDENTS)[HALF:], strict=False))
+PAIRS_FOR_CI = list(zip(INCIDENTS, list(INCIDENTS)[HALF:], strict=False))[::4]
 DURING_OPERATIONS_FOR_CI = [
     {"operation": "upgrade", "name": "dead machine"},
     {"operation": "options", "name": "hung majority"},

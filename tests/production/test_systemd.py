@@ -111,6 +111,7 @@ def test_no_log_has_a_password_link(server):
     assert link.split("/")[-2] not in logs
 
 
+@pytest.mark.extended
 def test_remote_files_and_prompts_work_in_round_robin(server, panel, tmp_path):
     remote = panel.command_line(tmp_path)
     etcdctl = dependencies.etcd_dir(RELEASES[0]) / "etcdctl"
@@ -218,6 +219,7 @@ def test_killed_processes_come_back_and_members_keep_running(server, panel):
     assert server.member_pids() == members
 
 
+@pytest.mark.extended
 def test_the_upgrade_of_the_panel_restarts_no_member(server, panel):
     members = server.member_pids()
     before = {server.show(unit, "MainPID") for unit in PROCESSES}

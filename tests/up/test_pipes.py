@@ -48,6 +48,7 @@ def database(tmp_path):
     return path
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 def test_command_succeeds_quietly_with_a_closed_pipe(unread, database, unbuffered):
     how = {"PYTHONUNBUFFERED": unbuffered}

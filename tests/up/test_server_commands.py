@@ -84,6 +84,7 @@ def test_a_worker_beside_a_scheduler_gets_tasks_and_both_stop(panel, start):
         broker.stop()
 
 
+@pytest.mark.extended
 def test_web_processes_collect_static_files_into_a_new_home(panel, start, tmp_path):
     elsewhere = {
         "ETCDPANEL_HOME": str(tmp_path / "new"),
@@ -99,6 +100,7 @@ def test_web_processes_collect_static_files_into_a_new_home(panel, start, tmp_pa
         assert web.ask("/static/admin/css/base.css")[0] == 200
 
 
+@pytest.mark.extended
 def test_healthz_fails_if_static_files_cannot_be_collected(panel, start, tmp_path):
     (tmp_path / "new").mkdir()
     (tmp_path / "new/run").touch()  # unlike permissions, this also stops root

@@ -32,6 +32,7 @@ services:
 """  # noqa: E501 (as people write it)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("which", ["old", "new"])
 def test_suggested_override_lets_a_client_reach_the_cluster(which, tmp_path):
     with docker_world(which) as world:

@@ -43,6 +43,7 @@ def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
         assert build_spec(requested, host_candidates(host_candidate())) == left.spec
 
 
+@pytest.mark.extended
 def test_stopped_panel_containers_do_not_conflict(world, tmp_path):
     left = ExportedCluster(world, tmp_path, definition(world, size=1))
     left.form(static_bootstrap)

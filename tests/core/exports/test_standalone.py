@@ -168,6 +168,7 @@ def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
         }
 
 
+@pytest.mark.extended
 def test_unit_replaces_the_container_of_a_killed_docker_client(tmp_path):
     with docker_world("old") as world:
         exported = Units(world, tmp_path, build_spec(world, size=1))

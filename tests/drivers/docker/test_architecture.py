@@ -69,6 +69,7 @@ def log_of(world, image):
     return world.driver.log_tail(launch.name, 10)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("declared_architecture", ["arm64", "amd64"])
 def test_mismatch_is_detected_regardless_of_image_metadata(
     world, declared_architecture

@@ -188,6 +188,7 @@ def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
         assert driver.is_inside(network) is False
 
 
+@pytest.mark.extended
 def test_a_network_is_removed_despite_running_and_stopped_workers(world, monkeypatch):
     service = {"com.docker.compose.project": "p", "com.docker.compose.service": "w"}
     launches = (world.launch(f"w{n}", labels=world.labels | service) for n in range(3))

@@ -14,6 +14,7 @@ from tests.builders import make_actor
 from tests.offline import REPOSITORY
 
 
+@pytest.mark.extended
 @pytest.mark.django_db
 def test_a_requested_check_ends_the_delay(machine, monkeypatch, tmp_path):
     monkeypatch.setattr(rejections, "time", SimpleNamespace(time=lambda: 0))

@@ -238,6 +238,7 @@ def test_etcd_of_someone_else_is_reported_and_never_touched(site, member, machin
         )
 
 
+@pytest.mark.extended
 def test_two_panels_share_a_machine(make_site, machine, open_driver):
     ours, theirs = make_site(1), make_site(1)
     theirs.installation, theirs.driver = "another-panel", open_driver(user="root")

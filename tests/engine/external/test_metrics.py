@@ -81,6 +81,7 @@ def test_each_version_gives_its_series_and_a_restart_no_spike(
             assert set(stored(cluster, "node-1", series)) == {0}
 
 
+@pytest.mark.extended
 def test_members_are_told_apart_behind_a_balancer_but_not_behind_a_proxy(tmp_path):
     with (
         running_etcd(tmp_path, 3) as etcd,

@@ -224,6 +224,12 @@ def test_a_failure_after_the_commit_finishes_the_move(spread, world, finish):
     assert_settled()
 
 
+@pytest.mark.extended(
+    unless=[
+        {"failpoint": "join_cluster.after_call"},
+        {"failpoint": "leave_cluster.after_call"},
+    ]
+)
 @pytest.mark.parametrize(
     "failpoint",
     [

@@ -66,6 +66,7 @@ def test_a_recovery_uses_the_new_addresses(revision, world, finish, hosts):
     assert_settled()
 
 
+@pytest.mark.extended(unless={"is_rebooted": False})
 @pytest.mark.parametrize("is_rebooted", [True, False])
 def test_a_replacement_uses_the_new_address(revision, world, finish, is_rebooted):
     if is_rebooted:

@@ -159,6 +159,7 @@ def test_a_downgrade_ends(form_on, cut_power, cure, world, finish):
     assert get_settings(world) == {(NEW, False)}
 
 
+@pytest.mark.extended(unless={"kind": "rotate_ca"})
 @pytest.mark.parametrize("kind", ["enable_tls", "rotate_ca"])
 def test_a_tls_stage_ends_and_can_be_repeated(form_on, cut_power, cure, finish, kind):
     form_on(tls=kind == "rotate_ca")

@@ -57,6 +57,7 @@ OPERATIONS = [
 ]
 
 
+@pytest.mark.extended(unless=[{"seed": 0}, {"seed": 1}])
 @pytest.mark.parametrize("seed", range(8))
 def test_an_export_survives_operations_and_recreates_its_cluster(seed, run, finish):
     rng = random.Random(seed)

@@ -133,6 +133,7 @@ def test_finishing_a_rotation_lists_the_certificates_that_stop_working(form, suc
     assert MemberCertificate.objects.count() == 3
 
 
+@pytest.mark.extended(unless=lambda case: case["change_of_state"][0] == "rotate_ca")
 @pytest.mark.parametrize(
     "change_of_state",
     [
@@ -166,6 +167,7 @@ def test_other_operations_go_on_between_the_stages(
     assert_state(after, size=5)
 
 
+@pytest.mark.extended(unless=lambda case: case["stage"][0] == "finish_tls")
 @pytest.mark.parametrize(
     "stage",
     [

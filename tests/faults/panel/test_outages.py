@@ -90,6 +90,7 @@ def held_operation(panel, broker):
     panel.remove(name)
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F19")
 def test_no_process_ends_when_redis_restarts_during_an_operation(panel, broker):
     with held_operation(panel, broker):

@@ -112,6 +112,7 @@ def test_grpc_only_client_port_with_mutual_tls(panel, name, tmp_path):
     assert restore_and_read(panel, snapshot) == written
 
 
+@pytest.mark.extended
 def test_password_protected_cluster(panel, name, tmp_path):
     with running_etcd(tmp_path) as etcd:
         etcd.enable_auth()

@@ -241,6 +241,7 @@ def is_scraped_after(site, moment):
     return len(site.prometheus.values(query, "member")) == len(MEMBERS)
 
 
+@pytest.mark.extended
 def test_with_authentication_the_certificate_reads_metrics_but_no_keys(site):
     accept = [*ENABLING_WARNINGS, "certificates_refused"]
     enable_auth(site.panel, "shop", create_users=False, accept=accept)

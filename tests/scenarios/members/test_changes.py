@@ -61,6 +61,7 @@ def _running(driven, name):
     )
 
 
+@pytest.mark.extended(unless={"host": "local"})
 @pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)

@@ -15,7 +15,7 @@ FULL_PATH = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
 PARTIAL_PATHS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
 
 
-@pytest.mark.extended(unless={"way": PARTIAL_PATHS[-1]})
+@pytest.mark.extended(unless={"way": PARTIAL_PATHS[-1], "host": "local"})
 @pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize(
     "way", [FULL_PATH] if is_full_run() else PARTIAL_PATHS, ids="-".join

@@ -71,7 +71,7 @@ def assert_processes(driven, count, name=""):
     until(lambda: len(find(with_temporary=True)) == count)
 
 
-@pytest.mark.extended(unless={"attempt": 0, "kill": kill_group})
+@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_create_finishes_by_itself(embedded, dice, kill, attempt, time_limits):

@@ -18,6 +18,7 @@ def version(line):
     return dependencies.etcd_dir(line).name
 
 
+@pytest.mark.extended(unless={"driven": "embedded"})
 @pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.5", "3.7"])
 def test_process_cluster_is_created_and_fully_deleted(driven, name, line):

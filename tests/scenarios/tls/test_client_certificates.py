@@ -63,6 +63,7 @@ def check_authentication(driven, name, line, folder):
     until(lambda: "permission denied" in without_password(), explain=without_password)
 
 
+@pytest.mark.extended(unless={"host": "local"})
 @pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("line", LINES)
 @pytest.mark.parametrize("host", ["local", "docker"])

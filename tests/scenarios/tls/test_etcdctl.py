@@ -114,6 +114,7 @@ def test_a_viewer_gets_no_certificate(panel, clusters, remote):
     assert remote.run("etcdctl", clusters[False], "get", "a", **viewer)[0] == 0
 
 
+@pytest.mark.extended
 def test_cluster_names_are_completed(clusters, local, remote):
     remote.environment["XDG_CACHE_HOME"] = local.environment["XDG_CACHE_HOME"]
 
