@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from typing import NamedTuple
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -28,6 +29,7 @@ from clusters.core.notifications.message import Outgoing, SendResult
 from clusters.core.text import say
 from clusters.models import Alert, Channel, ChannelAlert, Silence
 from clusters.models.alert import AlertState
+from clusters.models.compiled import compiled_once
 from clusters.queries.alerts.rules import effective_rules
 from clusters.queries.notifications.channels import read_secrets
 
@@ -72,14 +74,8 @@ class DatabaseAlert:
         self._recipients: list[_Recipient] = []
 
     def check(self) -> None:
-        silences = Silence.objects.filter(
-            rule__in=("", _RULE), cluster=None, host=None, ends_at__gt=Now()
-        )
-        self._latest = _Settings(
-            effective_rules()[_RULE],
-            list(Channel.objects.filter(is_enabled=True)),
-            list(silences.values_list("starts_at", "ends_at")),
-        )
+        rule = effective_rules()[_RULE]
+        self._latest = _Settings(rule, _enabled_channels(), _silences())
 
     def tick(self) -> None:
         latest = self._latest
@@ -184,3 +180,16 @@ class DatabaseAlert:
         )
         ended = replace(event, kind=EventKind.RESOLVED, resolved_at=now.timestamp())
         enqueue_notifications([ended])
+
+
+@compiled_once
+def _enabled_channels() -> QuerySet[Channel]:
+    return Channel.objects.filter(is_enabled=True)
+
+
+@compiled_once
+def _silences() -> QuerySet[Silence, tuple[datetime, datetime]]:
+    rows = Silence.objects.filter(
+        rule__in=("", _RULE), cluster=None, host=None, ends_at__gt=Now()
+    )
+    return rows.values_list("starts_at", "ends_at")

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from django.db import transaction
-from django.db.models import F, QuerySet
+from django.db.models import F, Func, IntegerField, QuerySet
 from django.db.models.functions import Now
 
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
@@ -100,9 +100,6 @@ def evaluate_alerts() -> bool:
         with transaction.atomic():
             if _claim(last, now, clock, next_full_at=next_full_at):
                 changes.save()
-    if is_full and may_delete_by_age():
-        _delete_expired(now)
-        delete_expired_entries(now)
     return is_full
 
 
@@ -128,8 +125,14 @@ def _next_full_at(clock: Clock) -> float:
 
 
 def _full_interval() -> float:
-    seconds = Cluster.objects.count() / CLUSTERS_PER_SECOND
+    seconds = _count_clusters()[0] / CLUSTERS_PER_SECOND
     return min(max(seconds, MIN_FULL_SECONDS), MAX_FULL_SECONDS)
+
+
+@compiled_once
+def _count_clusters() -> QuerySet[Cluster, int]:
+    count = Func("pk", function="COUNT", output_field=IntegerField())
+    return Cluster.objects.order_by().values_list(count, flat=True)
 
 
 def _claim(
@@ -160,11 +163,17 @@ def _move_silences_back(last: AlertEvaluation, now: datetime, clock: Clock) -> N
         ).update(starts_at=F("starts_at") - jump, ends_at=F("ends_at") - jump)
 
 
-def _delete_expired(now: datetime) -> None:
+def delete_expired_history() -> bool:
+    """Delete some old alerts, silences and audit entries; return False if none."""
+    if not may_delete_by_age():
+        return False
+    _, now = _read_last_evaluation()
+    count = delete_expired_entries(now)
     resolved = Alert.objects.filter(state=AlertState.RESOLVED)
     for rows in (
         resolved.filter(resolved_at__lt=now - RETENTION),
         Silence.objects.filter(ends_at__lt=now - RETENTION),
     ):
         if ids := list(rows.values_list("pk", flat=True)[:_DELETE_BATCH]):
-            rows.filter(pk__in=ids).delete()
+            count += rows.filter(pk__in=ids).delete()[0]
+    return count > 0

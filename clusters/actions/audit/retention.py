@@ -11,11 +11,16 @@ from clusters.queries.audit.retention import (
 _BATCH = 500
 
 
-def delete_expired_entries(now: datetime) -> None:
-    """Delete one batch; a backlog takes several calls, each with a short write lock."""
+def delete_expired_entries(now: datetime) -> int:
+    """Delete one batch, and return its size.
+
+    A backlog takes several calls, each with a short write lock.
+    """
     entries = AuditEntry.objects.all()
-    for rows, days in (
-        (entries, get_retention_days()),
-        (entries.filter(user_name=""), ANONYMOUS_RETENTION_DAYS),
-    ):
+    return sum(
         rows.delete_before(now - timedelta(days=days), limit=_BATCH)
+        for rows, days in (
+            (entries, get_retention_days()),
+            (entries.filter(user_name=""), ANONYMOUS_RETENTION_DAYS),
+        )
+    )

@@ -38,6 +38,7 @@ from clusters.models import (
     RolloutTurn,
     StateTransition,
 )
+from clusters.models.compiled import compiled_once
 from clusters.models.lease import new_owner
 from clusters.models.operation import OperationState, Via
 from clusters.models.panel_state import get_panel_state
@@ -76,11 +77,15 @@ class _WaitError(Exception):
 
 def advance_rollouts() -> None:
     """Take each running rollout as far as it can go without waiting."""
-    for pk in list(
-        Rollout.objects.filter(state=RolloutState.RUNNING).values_list("pk", flat=True)
-    ):
+    for pk in _running_rollouts():
         while _take_step(pk):
             pass
+
+
+@compiled_once
+def _running_rollouts() -> QuerySet[Rollout, uuid.UUID]:
+    rows = Rollout.objects.filter(state=RolloutState.RUNNING)
+    return rows.values_list("pk", flat=True)
 
 
 def _take_step(pk: uuid.UUID) -> bool:

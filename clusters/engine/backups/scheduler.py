@@ -174,8 +174,10 @@ def _verify_one(schedules: list[SnapshotSchedule]) -> int:
     if active.exclude(routing.foreign_operations()).exists():
         return 0
     now = timezone.now()
-    for row in schedules:
-        newest = _find_snapshot_to_verify(row.cluster, now)
+    verified = _find_verified_clusters(now)
+    local = Snapshot.taken.filter(deleted_at=None, is_here=True)
+    for row in (row for row in schedules if str(row.cluster.pk) not in verified):
+        newest = local.filter(cluster_uuid=str(row.cluster.pk)).first()
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
         request = _build_verification_request(row.cluster, newest)
@@ -214,13 +216,11 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
     return _is_serving(cluster) and _may_try(cluster, OperationKind.SNAPSHOT, now)
 
 
-def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
-    """Return the newest local snapshot, unless one was verified within a day."""
-    snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+def _find_verified_clusters(now: datetime) -> set[str]:
+    """Return the IDs of the clusters with a snapshot that was verified within a day."""
     recent = (now - _VERIFY_INTERVAL, now + timedelta(seconds=MAX_SKEW))
-    if snapshots.filter(proven_at__range=recent).exists():
-        return None
-    return snapshots.filter(is_here=True).first()
+    rows = Snapshot.taken.filter(deleted_at=None, proven_at__range=recent)
+    return set(rows.order_by().values_list("cluster_uuid", flat=True))
 
 
 def _past_operations(cluster: Cluster, now: datetime) -> QuerySet[Operation]:

@@ -61,10 +61,8 @@ def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Clai
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
     if not _any_due(overdue_by, latest):
         return []
-    due = _due(overdue_by, latest).order_by(F("next_check_at").asc(nulls_first=True))
     with transaction.atomic():
-        locked = due.select_for_update(skip_locked=True, no_key=True)
-        rows = list(locked.values_list("pk", "next_check_at")[:limit])
+        rows = _lock_due(overdue_by, latest, limit)
         Cluster.objects.filter(pk__in=[pk for pk, _ in rows]).update(
             next_check_at=Now() + timedelta(seconds=interval)
         )
@@ -99,3 +97,10 @@ def _any_overdue() -> QuerySet[Cluster, Any]:
 @routing.compiled_for_worker
 def _any_due(overdue_by: float, latest: float) -> QuerySet[Cluster, Any]:
     return _due(overdue_by, latest).order_by().values_list("pk")[:1]
+
+
+@routing.compiled_for_worker
+def _lock_due(overdue_by: float, latest: float, limit: int) -> QuerySet[Cluster, Any]:
+    due = _due(overdue_by, latest).order_by(F("next_check_at").asc(nulls_first=True))
+    locked = due.select_for_update(skip_locked=True, no_key=True)
+    return locked.values_list("pk", "next_check_at")[:limit]

@@ -37,6 +37,7 @@ from clusters.models import (
     RevisionTime,
     StateTransition,
     Store,
+    SupersededMember,
 )
 from clusters.models.clock_guard import may_delete_by_age
 
@@ -317,7 +318,10 @@ class Monitor:
         with isolate_errors(host):
             full_check.observe_host(host, list_host)
             # A job of its own, because copying a database can take minutes.
-            if superseded_data.get_unread(host).exists():
+            if (
+                sweep.any_row(SupersededMember)
+                and superseded_data.get_unread(host).exists()
+            ):
                 subject = ("superseded", host.pk)
                 read = partial(superseded_data.read_superseded_data, host)
                 self._general_pool.submit(subject, partial(self._run, subject, read))

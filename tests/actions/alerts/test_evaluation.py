@@ -10,6 +10,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone, translation
 
 from clusters.actions.alerts import evaluation
+from clusters.actions.alerts.evaluation import delete_expired_history
 from clusters.core.alerts.rules import RULES
 from clusters.core.text import NOTHING
 from clusters.models import Alert, AlertEvaluation, Observation, Silence
@@ -266,5 +267,5 @@ def test_resolved_alerts_and_expired_silences_are_kept_for_90_days(alerts, degra
     for days, left in ((89, 1), (91, 0)):
         Alert.objects.update(resolved_at=ago(days=days))
         Silence.objects.update(ends_at=ago(days=days))
-        alerts.after()
+        assert delete_expired_history() != left
         assert Alert.objects.count() == Silence.objects.count() == left

@@ -20,7 +20,7 @@ from django.utils import timezone
 from clusters import actions
 from clusters.actions import authentication
 from clusters.actions.accounts.users import UserRequest
-from clusters.actions.alerts.evaluation import evaluate_alerts
+from clusters.actions.alerts.evaluation import delete_expired_history
 from clusters.actions.audit import record, record_refusal, refusals
 from clusters.actions.logs.reader import LogReader
 from clusters.actions.notifications.channels import ChannelRequest
@@ -264,5 +264,6 @@ def test_the_worker_deletes_expired_entries(settings):
     for user, days in (("ann", 101), ("ann", 99), ("", 31), ("", 29)):
         at = timezone.now() - timedelta(days=days)
         AuditEntry.objects.create(user_name=user, at=at, target=str(days))
-    evaluate_alerts()
+    assert delete_expired_history()
+    assert not delete_expired_history()
     assert [entry.target for entry in AuditEntry.objects.all()] == ["29", "99"]
