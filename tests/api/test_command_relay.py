@@ -248,6 +248,7 @@ def test_prompt_outlasts_a_restart_of_the_broker(remote, broker, balancer):
     assert not bob_exists()
 
 
+@pytest.mark.extended
 def test_outage_of_the_broker_is_reported(remote, release, broker, balancer, impatient):
     broker.stop()
     try:

@@ -301,6 +301,7 @@ def test_concurrent_posts_with_one_key_create_one_operation(token):
     assert {a.json()["operation"] for a in responses} == {str(operation.pk)}
 
 
+@pytest.mark.extended
 @pytest.mark.django_db(transaction=True)
 def test_concurrent_creates_get_distinct_ports(token):
     usable_host("local")

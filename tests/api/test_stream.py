@@ -257,6 +257,7 @@ def test_progress_is_sent_for_step_changes_not_for_lines(
 # Without a broker
 
 
+@pytest.mark.extended
 def test_all_lines_arrive_without_a_broker(web_without_broker, log, token, time_limits):
     with time_limits.measure("arrived_after", limit=10):
         _, received = in_threads(
@@ -370,6 +371,7 @@ def test_stream_ends_when_access_is_revoked(
 # Resource use of open streams
 
 
+@pytest.mark.extended
 def test_idle_streams_hold_no_database_connection(web, log, token):
     streams = [web.stream(log, token) for _ in range(20)]
     try:

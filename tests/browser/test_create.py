@@ -97,6 +97,7 @@ def test_plan_updates_while_typing(page):
     assert not Cluster.objects.exists()
 
 
+@pytest.mark.extended
 def test_field_error_appears_while_typing(page):
     page.fill("#id_name", "Not Good")
     notes = page.locator("#notes-name")
@@ -188,6 +189,7 @@ def test_host_check_survives_dropped_requests(page):
     assert begun.count() == 1
 
 
+@pytest.mark.extended
 def test_half_typed_plan_is_never_checked(paused_page):
     """Typing resumes before the check, then before the preview; the last preview is
     slow.
@@ -221,6 +223,7 @@ def test_double_click_creates_one_operation(page):
     assert Operation.objects.count() == 1
 
 
+@pytest.mark.extended
 def test_enter_submits_the_latest_input(page):
     page.fill("#id_name", "hasty")
     page.keyboard.press("Enter")
@@ -228,6 +231,7 @@ def test_enter_submits_the_latest_input(page):
     assert Cluster.objects.get().name == "hasty"
 
 
+@pytest.mark.extended
 def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     open_settings(page)
     page.fill("#id_cluster_token", "keep-me")
@@ -255,6 +259,7 @@ def test_hosts_that_appear_later_are_offered_without_a_reload(tab, web):
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 
+@pytest.mark.extended
 def test_theme_change_keeps_the_input(page):
     page.fill("#id_name", "orders")
     with page.expect_response("**/theme/"):

@@ -87,6 +87,7 @@ def test_v3_store_plan(page):
     )
 
 
+@pytest.mark.extended
 def test_public_service_plan(page):
     choose(page, "Public discovery service")
     expect(plan(page)).to_contain_text("https://discovery.etcd.io")
@@ -94,6 +95,7 @@ def test_public_service_plan(page):
     expect(plan(page)).to_contain_text("http://discovery.example.com")
 
 
+@pytest.mark.extended
 def test_zone_records_appear_once_a_domain_is_entered(page):
     choose(page, "DNS SRV records")
     expect(page.locator("#notes-discovery\\.domain")).to_contain_text(

@@ -120,6 +120,7 @@ def test_the_list_uses_a_large_screen(tab_with, thirty_clusters):
     assert page.locator("#clusters").bounding_box()["width"] > 1800
 
 
+@pytest.mark.extended
 def test_page_title_counts_unhealthy_clusters_live(tab, thirty_clusters):
     page = tab.open("/")
     expect(page).to_have_title("(3) Clusters · etcdpanel")

@@ -181,6 +181,7 @@ def test_cluster_page_updates_live(tab, web, docker):
     expect(page.locator("h1 + span")).to_contain_text("healthy")
 
 
+@pytest.mark.extended
 def test_deleted_cluster_is_reported_live(tab, web, docker):
     cluster = builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
@@ -188,6 +189,7 @@ def test_deleted_cluster_is_reported_live(tab, web, docker):
     expect(page.get_by_text("There is no cluster named demo.")).to_be_visible()
 
 
+@pytest.mark.extended
 def test_ages_advance_without_server_updates(tab, web, docker):
     record_degraded(builders.cluster_row("demo"))
     page = tab.open("/clusters/demo/")
@@ -242,6 +244,7 @@ def test_the_api_page_is_filtered_and_its_links_still_work(tab):
     expect(page.locator("#shape-ProblemAnswer")).to_be_in_viewport()
 
 
+@pytest.mark.extended
 def test_the_manual_is_searched_and_its_pictures_follow_the_theme(tab_with):
     page = tab_with(color_scheme="dark", viewport={"width": 360, "height": 800}).open(
         "/"

@@ -75,6 +75,7 @@ def test_blocked_button_focuses_the_problem_instead_of_submitting(page):
     assert Cluster.objects.get().name == "shop"
 
 
+@pytest.mark.extended
 def test_blocked_button_focuses_the_warning_checkbox(page):
     page.get_by_text("Even sizes").click()
     page.get_by_text("4 members").click()
@@ -119,6 +120,7 @@ def test_settings_open_for_a_new_problem_and_stay_closed_after(page):
     expect(page.locator("#id_member_names")).to_be_focused()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("has_script", [True, False])
 def test_a_cluster_is_created_by_keyboard_alone(tab_with, has_script):
     page = tab_with(java_script_enabled=has_script).open("/clusters/new/")

@@ -210,6 +210,7 @@ def test_put_files_rejects_names_outside_its_folder(site, member, name):
     assert get_error_code(site.driver.put_files, known, {name: "x"}) == "name_invalid"
 
 
+@pytest.mark.extended
 def test_probe_proxy_tells_a_member_from_a_closed_port(site, member):
     silent = f"127.0.0.1:{free_port()}"
     assert site.host_setup.connect(by_address).probe_proxy(silent, 0.5) is None

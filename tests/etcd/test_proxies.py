@@ -118,6 +118,7 @@ def test_proxy_is_detected_while_its_members_are_down(formed):
     until(fails)
 
 
+@pytest.mark.extended
 def test_a_proxy_that_waits_for_its_store_answers_nothing(formed):
     manual_cluster, store, url = formed
     store.kill()

@@ -58,6 +58,7 @@ PAGING = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", sorted(CLOSABLE))
 def test_a_warning_that_becomes_critical_pages_someone(db, transport, name):
     service = IncidentService(APIS[name])

@@ -16,7 +16,6 @@ LOCKING_TESTS = (
     "tests/engine/operations/test_crashes.py",
     "tests/engine/operations/test_leases.py",
     "tests/engine/provisioning/test_leftover_data.py",
-    "tests/engine/test_state_machine.py",
 )
 
 
@@ -70,9 +69,9 @@ SUITES: tuple[Suite, ...] = (
     Suite("faults-outside", ("tests/faults/outside",)),
     Suite("faults-panel", ("tests/faults/panel",)),
     Suite("scenarios-alerts", ("tests/scenarios/alerts",)),
+    Suite("soak", ("tests/soak",)),
     Suite("clients", ("tests/clients",)),
     Suite("discovery", ("tests/discovery_services", "tests/discovery")),
-    Suite("soak", ("tests/soak",)),
     Suite("smoke", ("tests/smoke",)),
     Suite("testbed", ("tests/machines",)),
 )

@@ -91,6 +91,7 @@ def test_help_all_includes_django_commands(etcdpanel):
     assert "makemigrations" in output
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["create-cluster", "create_cluster"])
 @pytest.mark.parametrize("ask", [lambda n: (n, "--help"), lambda n: ("help", n)])
 def test_a_command_has_two_spellings_and_help(etcdpanel, name, ask):

@@ -107,7 +107,7 @@ def installed(request, tmp_path):
     remove_members(panel)
 
 
-@pytest.mark.extended(unless={"installed": "a wheel"})
+@pytest.mark.extended
 def test_installed_demo_creates_a_cluster_and_finds_it_again(installed, tmp_path):
     output = installed("demo")
 

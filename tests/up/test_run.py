@@ -119,6 +119,7 @@ def test_a_killed_broker_comes_back_at_the_same_address(panel):
     assert panel.home.broker_url.read_text() == address
 
 
+@pytest.mark.extended
 def test_next_start_stops_the_children_of_a_killed_supervisor(panel):
     left = panel.pids()
     panel.process.kill()

@@ -118,6 +118,7 @@ def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     assert left.imported().bootstrap == "discovery_v3"
 
 
+@pytest.mark.extended
 def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
     discovery_config = DiscoveryConfig(
         domain="example.test", dns="external", name_servers=("10.0.0.53",)
@@ -133,6 +134,7 @@ def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
     assert left.imported().discovery.domain == "example.test"
 
 
+@pytest.mark.extended
 def test_proxy_is_exported_as_a_proxy(world, tmp_path):
     planned = definition(world, size=1, extra_members=1, version="3.5.36")
     assert [member.role for member in planned.members] == [Role.VOTER, Role.PROXY]

@@ -117,6 +117,7 @@ def settings(exported, name):
     }
 
 
+@pytest.mark.extended
 @pytest.mark.sampled(one_of=["world"])
 def test_exported_containers_match_the_panels_settings(world, export_cluster):
     exported = export_cluster(build_spec(world, size=1))

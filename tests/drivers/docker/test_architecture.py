@@ -87,6 +87,7 @@ def test_non_elf_file_falls_back_to_image_metadata(world):
     assert explain_log(log).code == "image_for_other_processor"
 
 
+@pytest.mark.extended
 def test_non_elf_file_in_a_native_image_is_no_mismatch(world):
     log = log_of(world, load_image(world, b"etcd", "amd64"))
     assert explain_log(log).code == "program_not_for_processor"

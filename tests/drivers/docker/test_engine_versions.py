@@ -130,6 +130,7 @@ def test_real_engine_error_names_the_host_port(world):
     assert str(get_error(world.run, foreign).text) == FOREIGN
 
 
+@pytest.mark.extended
 def test_real_engine_rejects_an_address_outside_the_subnet(world):
     launch = world.launch(address="10.254.1.9")
     subnet = "10.253.77.0/24"

@@ -107,6 +107,7 @@ def test_three_members_find_one_another_by_name(world):
     }
 
 
+@pytest.mark.extended
 def test_image_entrypoint_is_ignored(world):
     box = world.foreign_container()
     reference = f"{world.name}/etcd:v3.6.17"
@@ -231,6 +232,7 @@ def test_port_taken_by_a_foreign_process_is_reported(world):
     assert world.driver.find_instance(launch.name).state == RunState.RUNNING
 
 
+@pytest.mark.extended
 def test_port_taken_by_another_member_is_reported(world):
     first = world.launch("etcd1")
     world.run(first)

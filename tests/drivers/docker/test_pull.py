@@ -85,6 +85,7 @@ def test_progress_is_reported_during_the_download(world):
     assert reports[-1]["layers_done"] == reports[-1]["layers"] == 1
 
 
+@pytest.mark.extended
 def test_a_member_runs_from_the_pinned_image(world, tmp_path):
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)

@@ -127,6 +127,7 @@ def test_names_on_a_network_are_listed_with_their_owners(world):
     assert world.driver.names_on_network(f"{world.name}-none") == {}
 
 
+@pytest.mark.extended
 def test_an_alias_on_another_network_is_free(world):
     first = world.launch("etcd1")
     world.run(first)
@@ -171,6 +172,7 @@ def test_a_panel_outside_of_containers_uses_the_published_port(world):
     assert get_error(world.driver.join_network, "bridge").code == "panel_not_inside"
 
 
+@pytest.mark.extended
 def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
     """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel"))

@@ -149,6 +149,7 @@ def test_concurrent_threads_start_one_process(process_site, member):
     assert len(find_etcd_processes(process_site)) == 1
 
 
+@pytest.mark.extended
 def test_worker_killed_during_a_start_leaves_no_orphan(process_site, member, starter):
     for _ in range(12):
         instance_id = process_site.make(member)

@@ -94,6 +94,7 @@ def list_release_files(home, version):
     return sorted(path.name for path in (home / "releases" / version).iterdir())
 
 
+@pytest.mark.extended
 def test_concurrent_downloads_of_one_release_succeed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)

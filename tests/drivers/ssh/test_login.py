@@ -102,6 +102,7 @@ def test_a_pin_of_any_of_the_servers_keys_matches(connect, machine):
         assert wrong.fingerprints.host_key == pins[0]
 
 
+@pytest.mark.extended
 def test_each_failure_behind_a_jump_host_names_its_server(connect, machines):
     target, jump = machines
     target.cut_off_from_panel()

@@ -105,6 +105,7 @@ def test_terminated_member_is_restarted_but_not_empty(site, member, machine):
     assert machine.run(f"ls {data}") == ""
 
 
+@pytest.mark.extended
 def test_named_objects_are_found_with_one_command(make_site, monkeypatch):
     site = make_site(3)
     running, created, _ = members = site.spec.members
@@ -283,6 +284,7 @@ def test_monitoring_a_running_member_does_not_use_sudo(site, member, machine):
     assert machine.run(count) == before
 
 
+@pytest.mark.extended
 def test_new_member_costs_one_reload_of_systemd(site, machine):
     count = "journalctl --sync; journalctl _PID=1 -o cat | grep -c '^Reloading' || true"
     before = int(machine.run(count))

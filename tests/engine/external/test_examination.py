@@ -135,6 +135,7 @@ def test_host_names_and_ipv6_literals_work(secure, plain):
     assert examine_cluster(replace(settings, server_name="localhost")).size == 3
 
 
+@pytest.mark.extended
 def test_auto_tls_expired_certificate_and_tls_peer_port_are_named(tmp_path):
     then = datetime.now(UTC) - timedelta(9)
     ca = certificates.create_ca("old-ca", then)
@@ -304,6 +305,7 @@ def test_certificate_user_needs_no_password_and_only_grpc(tmp_path):
         assert failure(pages).code == "endpoint_without_grpc"
 
 
+@pytest.mark.extended
 def test_lost_quorum_is_not_taken_for_wrong_credentials(tmp_path):
     with running_etcd(tmp_path, 2) as etcd:
         etcd.enable_auth()

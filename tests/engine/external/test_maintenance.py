@@ -152,6 +152,7 @@ def check_unreachable_leader(etcd, finish):
     assert sorted(defragmented(operation)) == sorted(m.name for m in others)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_full_database_is_freed_only_on_request(tmp_path, finish, line):
     with running_etcd(

@@ -79,6 +79,7 @@ def grpc_proxy(etcd, folder):
             process.kill()
 
 
+@pytest.mark.extended
 def test_balancer_is_recognized_and_calls_reach_the_intended_member(db, etcd):
     with tcp_balancer(etcd.urls) as balancer:
         found = examine_cluster(through(etcd, balancer.url))

@@ -69,6 +69,7 @@ def held_member(panel, operation):
     return member
 
 
+@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
     """The worker loses its lock and another takes over; three crashes are fatal."""

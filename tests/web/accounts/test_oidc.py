@@ -162,6 +162,7 @@ def test_a_group_overage_refuses_the_login_and_changes_nothing(person, monkeypat
     assert script.get("/api/v1/clusters/").status_code == 200
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("registered", TOKEN_AUTH_METHODS)
 @pytest.mark.parametrize("configured", ["", *TOKEN_AUTH_METHODS])
 def test_the_client_may_be_registered_for_either_method(
