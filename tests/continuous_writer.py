@@ -13,7 +13,7 @@ from tests.tiers import Tier, current_tier
 
 # The pause between writes, and the timeout per member. In CI, several clusters
 # share the CPU, so their writers are slower.
-PAUSE = 0.15 if current_tier() is Tier.CI else 0.02
+PAUSE = 0.06 if current_tier() is Tier.CI else 0.02
 ANSWER_SECONDS = 1.0
 LOGIN_SECONDS = 10.0
 # New connections show that handshakes work, but one for each write takes a core.

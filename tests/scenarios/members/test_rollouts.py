@@ -11,7 +11,6 @@ from clusters.etcd.compat import open_client
 from tests.continuous_writer import ContinuousWriter
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import ports
-from tests.tiers import is_full_run
 from tests.up.panels import is_monitor, until
 
 
@@ -77,10 +76,9 @@ def test_a_file_is_applied_under_a_writer(api, tmp_path):
 def test_upgrades_stop_at_the_third_of_five_clusters(api):
     names = [f"c{n}" for n in range(1, 6)]
     apply(api, *(define(name, 1) for name in names))
-    target = "3.7" if is_full_run() else "3.6"
     body = {
         "clusters": names,
-        "version": target,
+        "version": "3.7",
         "observe_seconds": 2,
         "accept": ["breaks_quorum"],
     }
@@ -99,5 +97,5 @@ def test_upgrades_stop_at_the_third_of_five_clusters(api):
             os.kill(process.pid, signal.SIGKILL)
     assert await_rollout(api, answer)["state"] == "failed"
     found = [api.get(f"/clusters/{name}/")["version"][:3] for name in names]
-    assert found == [target, target, "3.5", "3.5", "3.5"]
+    assert found == ["3.7", "3.7", "3.5", "3.5", "3.5"]
     until(lambda: "left untouched: 2" in json.dumps(api.get("/alerts/")), 120)
