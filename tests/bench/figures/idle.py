@@ -1,15 +1,19 @@
 """Benchmark: memory and CPU of an idle panel after one create and delete.
 
 Memory is PSS, which divides shared pages among processes, so the sum is the panel's
-total. `measure_checks` is what real clusters add to the worker's CPU time.
+total. `measure_checks` is what real clusters add to the worker's CPU time while their
+databases grow.
 """
 
 import re
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 
 import psutil
 
+from clusters.etcd.compat import etcdrpc, grpc
 from clusters.etcd.http import http_get
 from tests import dependencies
 from tests.bench.outcome import Outcome
@@ -81,13 +85,37 @@ def measure_checks(_count: int) -> list[Outcome]:
                 body = {"name": f"c{number}", "version": etcd.name, **new_ports(3)}
                 api.create(body | {"hosts": ["local"]})
                 client_ports += body["client_ports"]
-            used, checks = time_worker()
+            with growing(client_ports[::3]):
+                used, checks = time_worker()
         finally:
             remove_members(panel)
     each = 1000 * (used - idle) / checks
     figure = f"CPU above idle per member check, {CLUSTERS} clusters"
     values = {"median": each, "least": each, "most": each, "count": checks}
     return [Outcome(figure=figure, target=TARGET_CHECK_MS, unit="ms", **values)]
+
+
+@contextmanager
+def growing(ports: list[int]) -> Iterator[None]:
+    """Write 20 kB to each cluster every second, so that each check finds a new size."""
+    stop, request = threading.Event(), etcdrpc.PutRequest(key=b"k", value=bytes(20_000))
+    options = [("grpc.enable_http_proxy", 0)]
+
+    def write() -> None:
+        with ExitStack() as stack:
+            channels = [grpc.insecure_channel(f"127.0.0.1:{p}", options) for p in ports]
+            stubs = [etcdrpc.KVStub(stack.enter_context(one)) for one in channels]
+            while not stop.wait(1):
+                for stub in stubs:
+                    stub.Put(request, timeout=30)
+
+    with ThreadPoolExecutor(1) as thread:
+        writer = thread.submit(write)
+        try:
+            yield
+        finally:
+            stop.set()
+            writer.result()
 
 
 def _outcome_of(used: dict[str, float]) -> Outcome:
