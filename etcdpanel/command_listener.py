@@ -106,8 +106,6 @@ class CommandListener:
         if _needs_own_process(offer["arguments"]) or not _is_serving():
             return
         command = load_remote_command(offer["command"])
-        if command.needs_own_process:
-            return
         connection.sendall(ACCEPTED)
         start = next(messages)
         argv = [start["program"], offer["command"], *offer["arguments"]]

@@ -3,8 +3,9 @@
 from contextlib import suppress
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import record
+from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.decorators import Arguments
+from clusters.actions.audit.entries import build_entry
 from clusters.actions.enqueue import announce_request, enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
@@ -12,6 +13,7 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
 from clusters.actions.waiting import count_waiting_read
 from clusters.actions.worker_requests import ask_worker
+from clusters.core.audit.redaction import redact_settings
 from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
 from clusters.core.auth.clients import gateway_warning
 from clusters.core.auth.permissions import Permission
@@ -21,7 +23,7 @@ from clusters.core.errors import BackendError, ConflictError, PanelError, SpecEr
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
 from clusters.core.tls_state import TlsState
-from clusters.models import Cluster, LoginTrial, Snapshot
+from clusters.models import AuditEntry, Cluster, LoginTrial, Snapshot
 from clusters.models.auth import blocking_operation, unconfirmed_error
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
@@ -82,13 +84,14 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
         tls = TlsState.from_json(cluster.tls).mode
         require_accepted(actor, [gateway_warning(name, tls)], change.accept)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
-    _record_change(actor, cluster, change)
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:
         refresh_observation(name)  # for the status and the snippets on the next page
     return state
 
 
-def _record_change(actor: Actor, cluster: Cluster, change: AuthChange) -> None:
+def _build_audit_entry(
+    actor: Actor, cluster: Cluster, change: AuthChange
+) -> AuditEntry:
     requested = {
         "sets_password": bool(change.password),
         "no_password": change.no_password,
@@ -99,7 +102,9 @@ def _record_change(actor: Actor, cluster: Cluster, change: AuthChange) -> None:
         "create_users": change.create_users,
     }
     new = {name: value for name, value in requested.items() if value}
-    record(actor, target=change.name, cluster=cluster, new=new)
+    entry = build_entry(actor, get_running_name(), target=change.name, cluster=cluster)
+    entry.new = redact_settings(new)
+    return entry
 
 
 def _describe_permission(permission: Permission) -> dict[str, str]:
@@ -124,6 +129,7 @@ def _request_from_worker(
         with count_waiting_read():
             found = ask_worker(request, announce_request, seconds, withdraw=False)
     else:
+        request.attach_audit_entry(_build_audit_entry(actor, cluster, change))
         found = ask_worker(request, enqueue_credentials_test, seconds)
     if found.state == CredentialTestState.KEPT:
         return AuthState.from_json(found.result)

@@ -43,7 +43,7 @@ def ask_worker(
     finally:  # also after Ctrl-C
         if withdraw:
             waiting.update(state=CredentialTestState.REFUSED)
-    # A change that has begun cannot be withdrawn, and the caller has yet to audit it.
+    # A change that has begun cannot be withdrawn, and the caller audits its failure.
     with interruptible(None):
         wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
     found = rows.first()

@@ -32,7 +32,8 @@ def get_pending_credential_tests() -> list[uuid.UUID]:
     """Return the tests whose message was lost, and delete expired ones."""
     if not _any_test():
         return []
-    LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME).delete()
+    for expired in LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME):
+        expired.expire()
     pending = _own_tests().filter(state=CredentialTestState.ASKED)
     late = pending.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
     return list(late.values_list("pk", flat=True))

@@ -29,8 +29,6 @@ class AuthCommand(PanelCommand):
     """Makes one change, then prints the users and roles."""
 
     performs = change_auth
-    # The caller audits the worker's change, so it must outlast a stop of the panel.
-    needs_own_process = True
 
     def add_change_arguments(self, parser: CommandParser) -> None:
         """Add the arguments that follow the cluster's name."""

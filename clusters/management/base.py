@@ -81,8 +81,6 @@ class PanelCommand(EntryPoint, BaseCommand):
     token_scope = TokenScope.REFUSED
     # Refuse an external cluster as the argument `name`, before any prompt.
     is_managed_only = False
-    # Never pass a local call to the running panel.
-    needs_own_process = False
 
     examples: tuple[str, ...] = ()
     # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.

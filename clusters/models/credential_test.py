@@ -6,12 +6,15 @@ from datetime import timedelta
 from typing import ClassVar, Self
 
 from django.db import IntegrityError, models, transaction
+from django.forms.models import model_to_dict
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.settings import ConnectionSettings
+from clusters.models.audit import AuditEntry, Outcome
+from clusters.models.auth import unconfirmed_error
 from clusters.models.cluster import Cluster
 from clusters.models.credentials import LoginLostError, decrypt_login
 from clusters.models.encryption import decrypt_fields, encrypt_fields
@@ -20,6 +23,7 @@ from clusters.models.encryption import decrypt_fields, encrypt_fields
 LIFETIME = timedelta(minutes=2)
 # The seconds after which a task message for a waiting request is dropped.
 REQUEST_EXPIRES = 60
+_AUDIT_ENTRY = "audit_entry"
 
 
 class CredentialTestState(models.TextChoices):
@@ -37,6 +41,9 @@ class LoginTrial(models.Model):
     Without `change`, it is a test of the credentials in `sealed_login`. Otherwise that
     holds the password of the `core.auth.change.AuthChange`, and `result` is the
     AuthState after it. `problem` says why it failed.
+
+    A change carries its audit entry, because its requester may die. `end` writes the
+    entry of a success. A failure is recorded by the requester, or else by `expire`.
 
     Without `cluster`, it is a test of an external cluster's connection settings, which
     are in `sealed_login`. `change` then has the cluster ID that they must lead to
@@ -106,6 +113,11 @@ class LoginTrial(models.Model):
         stored = decrypt_fields(self.sealed_login)
         return ConnectionSettings(**stored | {"endpoints": tuple(stored["endpoints"])})
 
+    def attach_audit_entry(self, entry: AuditEntry) -> None:
+        """Add the unsaved entry of a change, before the request is stored."""
+        fields = model_to_dict(entry, exclude=("id", "at"))
+        self.change[_AUDIT_ENTRY] = fields | {"cluster_id": str(entry.cluster_id)}
+
     def begin(self) -> bool:
         """Claim a change; False if it is taken or its cluster has a running one."""
         pending = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
@@ -125,4 +137,21 @@ class LoginTrial(models.Model):
         """Store the result; return False if the request was finished or abandoned."""
         unfinished = (CredentialTestState.ASKED, CredentialTestState.RUNNING)
         rows = LoginTrial.objects.filter(pk=self.pk, state__in=unfinished)
-        return rows.update(state=state, problem=problem or {}, result=result or {}) > 0
+        with transaction.atomic():
+            if not rows.update(state=state, problem=problem or {}, result=result or {}):
+                return False
+            if state == CredentialTestState.KEPT and _AUDIT_ENTRY in self.change:
+                AuditEntry.objects.create(**self.change[_AUDIT_ENTRY])
+        return True
+
+    def expire(self) -> None:
+        """Delete the request, and record a change that began but did not succeed."""
+        has_failed = self.state == CredentialTestState.RUNNING or bool(self.problem)
+        unchanged = LoginTrial.objects.filter(pk=self.pk, state=self.state)
+        with transaction.atomic():
+            if unchanged.delete()[0] and has_failed and _AUDIT_ENTRY in self.change:
+                entry = AuditEntry(**self.change[_AUDIT_ENTRY])
+                entry.outcome = Outcome.FAILED
+                entry.code = self.problem.get("code", unconfirmed_error().code)
+                entry.new["requested_at"] = self.created_at.isoformat()
+                entry.save()

@@ -46,6 +46,14 @@ def wait_for_no_worker(monkeypatch):
     monkeypatch.setattr(reader, "FIND_SECONDS", 0)
 
 
+def confirm_auth_request(request, *_, **__):
+    request.save()
+    request.end("kept", result=AuthState().as_json())
+    request.refresh_from_db()
+    request.delete()
+    return request
+
+
 def answer_for_the_worker(monkeypatch):
     """Give the answers of a worker whose etcd accepts everything."""
     found = Examination(cluster_id="c1", members=(), endpoints=())
@@ -67,7 +75,7 @@ def answer_for_the_worker(monkeypatch):
 
     for module in (connect, connection):
         monkeypatch.setattr(module, "examine_by_worker", lambda *_: found)
-    monkeypatch.setattr(authentication, "_request_from_worker", lambda *_: AuthState())
+    monkeypatch.setattr(authentication, "ask_worker", confirm_auth_request)
     for module in (export, search, writes):
         monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
     monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))

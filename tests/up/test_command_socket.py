@@ -48,12 +48,12 @@ def listener(tmp_path, server, monkeypatch):
 
 @pytest.fixture
 def is_accepted(listener, connect):
-    """Return a function that offers a command, and never starts it."""
+    """Return a function that offers `logs`, and never starts it."""
 
-    def offer(*arguments, command="logs"):
+    def offer(*arguments):
         ours, theirs = connect()
         settings = {"fingerprint": "same", "variables": {}}
-        message = {**settings, "command": command, "arguments": arguments}
+        message = {**settings, "command": "logs", "arguments": arguments}
         ours.sendall(json.dumps(message).encode() + b"\n")
         ours.shutdown(socket.SHUT_WR)
         listener._admit_next(Mock(accept=lambda: (theirs, "")))
@@ -72,10 +72,6 @@ def read_all(connection):
 )
 def test_waiting_command_is_declined(is_accepted, option):
     assert not is_accepted("shop", option)
-
-
-def test_change_of_etcd_users_is_declined(is_accepted):
-    assert not is_accepted("shop", "ann", command="add-etcd-user")
 
 
 def test_similar_arguments_are_accepted(is_accepted):

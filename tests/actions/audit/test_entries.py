@@ -32,6 +32,7 @@ from clusters.queries.members.change_requests import ChangeRequest
 from tests import builders
 from tests.builders import make_actor
 from tests.limited_tokens import token_actor
+from tests.routes.given import confirm_auth_request
 from tests.stored_snapshots import store_snapshot
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -138,7 +139,7 @@ def test_a_read_by_a_page_is_not_recorded_as_rest(ann, snapshot, client):
 
 
 def test_a_confirmed_etcd_user_is_recorded_without_its_password(cluster, monkeypatch):
-    monkeypatch.setattr(authentication, "_request_from_worker", lambda *_: None)
+    monkeypatch.setattr(authentication, "ask_worker", confirm_auth_request)
     change = AuthChange(kind=ChangeKind.ADD_USER, name="app", password=SECRET)
     actions.change_auth(LOCAL, "a", change)
 
