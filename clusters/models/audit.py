@@ -17,6 +17,7 @@ class Outcome(models.TextChoices):
     DENIED = "denied", _("denied")  # wrong credentials, or no permission
     REJECTED = "rejected", _("rejected")  # invalid, or in conflict with the state
     FAILED = "failed", _("failed")  # a worker or etcd did not confirm it
+    STARTED = "started", _("started")  # a second entry has the result, if there is one
 
 
 def _refuse_edit() -> NoReturn:

@@ -107,7 +107,8 @@ def _count_remaining(entry: AuditEntry) -> int:
         user_name=entry.user_name, at__gt=entry.at - WINDOW
     )
     if entry.user_name:
-        return MAX_PER_USER - recent.exclude(outcome=Outcome.SUCCEEDED).count()
+        accepted = (Outcome.SUCCEEDED, Outcome.STARTED)
+        return MAX_PER_USER - recent.exclude(outcome__in=accepted).count()
     similar = recent.filter(action=entry.action)
     addresses = list(similar.values_list("address", flat=True))
     return min(

@@ -1,11 +1,12 @@
 """Export keys with their values, at one revision."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from typing import NamedTuple
 
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import record
+from clusters.actions.audit.entries import build_entry, save_if_possible
 from clusters.actions.keyspace.client import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -16,18 +17,31 @@ from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.keyspace.parameters import parse_key, parse_prefix
 from clusters.core.keyspace.results import ExportPart
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.models.audit import AuditEntry, Outcome
+
+_ACTION = "key.export"
 
 
 class KeyExport(NamedTuple):
-    """An export that has begun. `chunks` reads on, and may raise PanelError."""
+    """An export that has begun. `chunks` reads on, and may raise PanelError.
+
+    So far it is audited as started. Pass the chunks on inside `with delivering():`,
+    which records that it succeeded, or failed with a PanelError.
+    """
 
     revision: int
     total: int
     chunks: Iterator[bytes]
+    delivering: Callable[[], AbstractContextManager[None]]
+
+    def download(self) -> Iterator[bytes]:
+        """Yield the chunks; the export has succeeded once the last one is taken."""
+        with self.delivering():
+            yield from self.chunks
 
 
 @sensitive_variables()
-@action("key.export", Policy.READ_VALUES, cluster="name", target="prefix")
+@action(_ACTION, Policy.READ_VALUES, cluster="name", target="prefix")
 def export_prefix(
     actor: Actor,
     name: str,
@@ -61,7 +75,21 @@ def export_prefix(
                 raise
             yield part.text.encode()
 
+    def describe(outcome: Outcome, code: str = "") -> AuditEntry:
+        entry = build_entry(actor, _ACTION, target=key_to_text(start), cluster=cluster)
+        entry.outcome, entry.code = outcome, code
+        entry.new = {"revision": first.revision, "count": first.total}
+        return entry
+
+    @contextmanager
+    def delivering() -> Iterator[None]:
+        try:
+            yield
+        except PanelError as error:
+            save_if_possible(describe(Outcome.FAILED, error.code))
+            raise
+        save_if_possible(describe(Outcome.SUCCEEDED))
+
     first = read("")
-    details = {"revision": first.revision, "count": first.total}
-    record(actor, cluster=cluster, target=key_to_text(start), new=details)
-    return KeyExport(first.revision, first.total, stream(first))
+    describe(Outcome.STARTED).save()  # no key is given out without this entry
+    return KeyExport(first.revision, first.total, stream(first), delivering)

@@ -113,11 +113,13 @@ def stage_copy(
     """Stage an export of `source` for `target`, and return the file's ID."""
     with receive_keys(actor, target) as incoming:
         export = export_prefix(actor, source, prefix, is_key=is_key)
-        if not export.total and is_key:
-            raise no_such_key_error(key_from_text(prefix))
-        if not export.total:
-            raise field_error("prefix", "no_such_key", say("No key has this prefix."))
-        return incoming.stage(export.chunks, source=source)
+        with export.delivering():
+            if not export.total and is_key:
+                raise no_such_key_error(key_from_text(prefix))
+            if not export.total:
+                text = say("No key has this prefix.")
+                raise field_error("prefix", "no_such_key", text)
+            return incoming.stage(export.chunks, source=source)
 
 
 def discard_file(actor: Actor, name: str, file_id: str) -> None:

@@ -16,7 +16,7 @@ class AuditEntryAnswer(Answer):
     action = described("Such as `snapshot.download`.")
     cluster = described("The cluster's name, or empty.")
     target = described("The member, snapshot, key, user or other object.")
-    outcome = described("`succeeded`, `denied`, `rejected` or `failed`.")
+    outcome = described("`succeeded`, `denied`, `rejected`, `failed` or `started`.")
     code = described("The error code, or empty.")
     operation = described("The operation that it started or controlled.")
     old = described("The changed settings, as they were.")

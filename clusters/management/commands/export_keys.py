@@ -1,13 +1,14 @@
 """Export keys to a file from the command line."""
 
 from argparse import Namespace
+from contextlib import suppress
 from pathlib import Path
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.keyspace.export import export_prefix
+from clusters.actions.keyspace.export import KeyExport, export_prefix
 from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.files import write_chunks
@@ -43,10 +44,10 @@ class Command(PanelCommand):
         chosen = ExportFormat(args.format or ("yaml" if is_yaml else "etcdctl"))
         export = export_prefix(self.actor, args.name, args.prefix, chosen)
         if str(args.file) == "-":
-            for chunk in export.chunks:
-                self.stdout.write(chunk.decode(), ending="")
+            self._print_export(export)
             return ExitCode.DONE
-        write_chunks(args.file, export.chunks, field="file", is_private=True)
+        with export.delivering():
+            write_chunks(args.file, export.chunks, field="file", is_private=True)
         result = {
             "file": str(args.file),
             "count": export.total,
@@ -58,3 +59,12 @@ class Command(PanelCommand):
             template = _("Keys at revision %(revision)s written to %(file)s: %(count)s")
             self.print_line(template % result)
         return ExitCode.DONE
+
+    def _print_export(self, export: KeyExport) -> None:
+        # A reader that has left, such as `head`, is no error, but lacks some keys.
+        with suppress(BrokenPipeError), export.delivering():
+            for chunk in export.chunks:
+                self.stdout.write(chunk.decode(), ending="")
+            self.stdout.flush()
+            if self.terminal.is_output_closed():
+                raise BrokenPipeError

@@ -80,7 +80,7 @@ class Export(KeysApiView):
         file_name = f"{name}-keys-r{export.revision}.{chosen.suffix}"
         return stream_response(
             DOWNLOADS.acquire(request.user.pk),
-            iterate_in_thread(export.chunks, current_client()),
+            iterate_in_thread(export.download(), current_client()),
             content_type=f"application/{chosen.suffix}",
             headers={
                 **STREAM_HEADERS,
