@@ -11,12 +11,15 @@ from pathlib import Path
 from etcdpanel import __version__
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
-from etcdpanel.pipes import ignore_broken_pipes
+from etcdpanel.pipes import run_with_streams
 
 
 @with_large_frame_stack
 def main() -> int:
-    ignore_broken_pipes()
+    return run_with_streams(_dispatch)
+
+
+def _dispatch() -> int:
     program, *args = sys.argv
     # `help run` is `run --help`.
     if args[:1] == ["help"] and hyphenate(args[1:2]) in LAUNCHER_COMMANDS:
@@ -41,9 +44,20 @@ def main() -> int:
 
     if (code := run_remotely(name, args)) is not None:
         return code
-    from etcdpanel.management_utility import execute
+    return _run_here(name, args)
 
-    return execute([name, *args])
+
+def _run_here(name: str, args: list[str]) -> int:
+    from etcdpanel.management_utility import execute
+    from etcdpanel.remote.dispatch import report_invalid_argument
+
+    try:
+        return execute([name, *args])
+    except UnicodeEncodeError:
+        # Not checked beforehand, because a file's name may have any bytes.
+        if (code := report_invalid_argument(args)) is None:
+            raise
+        return code
 
 
 def hyphenate(args: list[str]) -> str:

@@ -1,35 +1,58 @@
-"""Tolerance for a closed stdout or stderr pipe, as after `| head`."""
+"""Standard streams that are closed, have lost their reader (`| head`), or are full."""
 
 import io
-import stat
+import os
 import sys
-from os import fstat
-from typing import Any, TextIO
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Literal, TextIO
+
+from etcdpanel.up.console import print_error
 
 
-class TolerantPipe(io.FileIO):
-    """A pipe that discards writes once its reader has exited."""
+class OutputError(OSError):
+    """A write to standard output or standard error failed."""
+
+
+class OutputFile(io.FileIO):
+    """An output stream that discards writes once its reader has exited."""
 
     def write(self, data: Any, /) -> int:
         try:
             return super().write(data)
         except BrokenPipeError:
             return len(data)
+        except OSError as error:
+            raise OutputError(*error.args) from error
 
 
-def ignore_broken_pipes() -> None:
-    """Let a command finish and exit normally even if its output pipe closes."""
-    sys.stdout, sys.stderr = _wrap_pipe(sys.stdout), _wrap_pipe(sys.stderr)
-
-
-def _wrap_pipe(stream: TextIO) -> TextIO:
+def run_with_streams(run: Callable[[], int]) -> int:
+    """Return the command's exit code, or 1 if its output cannot be written."""
     # A stream is None if the process was started without it.
-    if not isinstance(stream, io.TextIOWrapper):
-        return stream
-    if not stat.S_ISFIFO(fstat(stream.fileno()).st_mode):
+    sys.stdin = sys.stdin or _open_null("r")
+    sys.stdout = _wrap_output(sys.stdout) if sys.stdout else _open_null("w")
+    sys.stderr = _wrap_output(sys.stderr) if sys.stderr else _open_null("w")
+    try:
+        try:
+            return run()
+        finally:
+            sys.stdout.flush()
+    except OutputError as error:
+        print_error(f"Cannot write the output: {error.strerror}. Any changes remain.")
+        # Python flushes the rest at exit, and would report the error again.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 1
+
+
+def _open_null(mode: Literal["r", "w"]) -> TextIO:
+    return Path(os.devnull).open(mode, encoding="utf-8", errors="replace")
+
+
+def _wrap_output(stream: TextIO) -> TextIO:
+    if not isinstance(stream, io.TextIOWrapper) or stream.isatty():
         return stream
     return io.TextIOWrapper(
-        io.BufferedWriter(TolerantPipe(stream.fileno(), "w", closefd=False)),
+        io.BufferedWriter(OutputFile(stream.fileno(), "w", closefd=False)),
         encoding=stream.encoding,
         errors=stream.errors,
         line_buffering=stream.line_buffering or stream.write_through,

@@ -1,10 +1,12 @@
 """Run a command line on a remote panel if one is selected, or else on this home's."""
 
 import json
+import os
+import re
 
 from etcdpanel import __version__
 from etcdpanel.installation import LOGIN_COMMANDS
-from etcdpanel.remote.errors import INTERRUPTED, ClientError
+from etcdpanel.remote.errors import INTERRUPTED, ClientError, usage_error
 from etcdpanel.remote.selection import (
     COMMANDS_DIR,
     is_local_command,
@@ -13,6 +15,9 @@ from etcdpanel.remote.selection import (
     split_url_option,
 )
 from etcdpanel.up.console import print_error, say
+
+# How Python represents a byte of an argument that it cannot decode
+_UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 
 
 def run_remotely(program: str, args: list[str]) -> int | None:
@@ -39,6 +44,17 @@ def run_remotely(program: str, args: list[str]) -> int | None:
         return error.exit_code
 
 
+def report_invalid_argument(arguments: list[str]) -> int | None:
+    """Report an argument that is not text, and return the exit code; else None."""
+    invalid = next(filter(_UNDECODED_BYTE.search, arguments), None)
+    if invalid is None:
+        return None
+    shown = repr(os.fsencode(invalid)[:200]).removeprefix("b")
+    error = usage_error(f"The argument {shown} is not valid UTF-8.")
+    _report(error, as_json="--json" in arguments)
+    return error.exit_code
+
+
 def _run(
     program: str, url: str | None, command: str, arguments: list[str]
 ) -> int | None:
@@ -49,11 +65,14 @@ def _run(
         return run(program, arguments if url is None else [url, *arguments])
     target = select_target(url, command)
     if target is None:
-        if not is_panel_command(command) or is_local_command(command):
+        is_text = not any(map(_UNDECODED_BYTE.search, arguments))
+        if not (is_text and is_panel_command(command)) or is_local_command(command):
             return None
         from etcdpanel.remote.forwarding import forward
 
         return forward(program, command, arguments)
+    if code := report_invalid_argument([command, *arguments]):
+        return code
     from etcdpanel.remote.client import RemoteCommand
     from etcdpanel.remote.connection import Connection
 

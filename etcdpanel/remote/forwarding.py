@@ -7,7 +7,6 @@ that third message, a panel that answers too late would run the command a second
 import json
 import os
 import socket
-import sys
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
@@ -30,9 +29,7 @@ _MAX_ADDRESS_BYTES = 100
 def forward(program: str, command: str, arguments: Sequence[str]) -> int | None:
     """Return the exit code, or None if the command is to run in this process."""
     # With an invalid value, the command runs here, so that the settings report it.
-    is_enabled = env.text("ETCDPANEL_FORWARD_COMMANDS", default="True") == "True"
-    has_output = all((sys.stdout, sys.stderr))  # Python sets a closed stream to None
-    if not (is_enabled and has_output):
+    if env.text("ETCDPANEL_FORWARD_COMMANDS", default="True") != "True":
         return None
     with ExitStack() as cleanup:
         try:

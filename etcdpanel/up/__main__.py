@@ -5,7 +5,7 @@ import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace
 
 from etcdpanel.help_page import PANEL_COMMANDS, get_translator
-from etcdpanel.pipes import ignore_broken_pipes
+from etcdpanel.pipes import run_with_streams
 from etcdpanel.up.console import EXIT_BAD_SETTING, LaunchError, print_error
 
 # These options override their environment variables for one run.
@@ -79,5 +79,4 @@ def main(args: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    ignore_broken_pipes()
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(run_with_streams(lambda: main(sys.argv[1:])))
