@@ -19,6 +19,7 @@ from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.models.rollout import RolloutState
 from clusters.queries.advisory import report_advisory
 from clusters.queries.codes import translate_code
+from clusters.queries.lookup import ID_PREFIX
 from clusters.queries.rollouts.views import (
     RolloutView,
     merge_advisory,
@@ -28,6 +29,20 @@ from clusters.queries.rollouts.views import (
 from clusters.queries.texts import translate
 
 _POLL_SECONDS = 0.5
+
+
+def uuid_or_prefix(text: str) -> uuid.UUID | str:
+    """Parse an argument as a UUID, but leave the beginning of one as text."""
+    try:
+        return uuid.UUID(text)
+    except ValueError:
+        if ID_PREFIX.fullmatch(text.lower()):
+            return text
+        raise
+
+
+# The released name of the type, which argparse shows in "invalid UUID value"
+uuid_or_prefix.__name__ = "UUID"
 
 
 class RolloutCommand(PanelCommand):

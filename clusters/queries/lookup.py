@@ -2,6 +2,7 @@
 
 import re
 import uuid
+from typing import Any
 
 from django.db.models import QuerySet
 
@@ -13,7 +14,7 @@ from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.snapshot import ORDER, of_last_cluster
 from clusters.queries.snapshot_losses import find_last_before_reset
 
-_ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
+ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
 
 def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
@@ -22,7 +23,7 @@ def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uui
     A cluster name means its newest operation, which is the running one if there is one.
     """
     operations = scope.filter_operations(Operation.objects.all())
-    found = _operations_with_prefix(operations, reference.lower())
+    found = ids_with_prefix(operations, reference)
     if len(found) > 1:
         raise _operation_error(
             say(
@@ -48,13 +49,7 @@ def find_snapshot(
 ) -> uuid.UUID:
     """Find a snapshot by ID or ID prefix; a cluster name means its newest one."""
     snapshots = scope.filter(Snapshot.objects.filter(deleted_at=None), "cluster_uuid")
-    is_prefix = _ID_PREFIX.fullmatch(reference.lower())
-    rows = (
-        snapshots.filter(pk__startswith=reference.lower())
-        if is_prefix
-        else snapshots.none()
-    )
-    found = list(rows.values_list("pk", flat=True)[:2])
+    found = ids_with_prefix(snapshots, reference)
     if not found and by_cluster:
         found = _newest_snapshot(snapshots, reference)
     if len(found) == 1:
@@ -148,13 +143,12 @@ def refuse_earlier_cluster(
         raise SpecError([Problem(field=field, code="no_such_snapshot", text=text)])
 
 
-def _operations_with_prefix(
-    operations: QuerySet[Operation], reference: str
-) -> list[uuid.UUID]:
-    if not _ID_PREFIX.fullmatch(reference):
+def ids_with_prefix(rows: QuerySet[Any], prefix: str) -> list[uuid.UUID]:
+    """Return at most two IDs that begin with a prefix of 4 or more characters."""
+    if not ID_PREFIX.fullmatch(prefix.lower()):
         return []
-    rows = operations.filter(pk__startswith=reference)
-    return list(rows.values_list("pk", flat=True)[:2])
+    found = rows.filter(pk__startswith=prefix.lower())
+    return list(found.values_list("pk", flat=True)[:2])
 
 
 def _operation_error(text: Text) -> SpecError:

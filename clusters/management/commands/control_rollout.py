@@ -1,6 +1,5 @@
 """Control a rollout from the command line."""
 
-import uuid
 from argparse import Namespace
 
 from django.core.management.base import CommandParser
@@ -9,17 +8,18 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.rollouts.requests import COMMANDS, control_rollout
 from clusters.management.base import ExitCode
-from clusters.management.rollouts import RolloutCommand
+from clusters.management.rollouts import RolloutCommand, uuid_or_prefix
+from clusters.queries.rollouts.views import resolve_rollout_id
 
 
 class Command(RolloutCommand):
     """An operation that is running continues."""
 
     help = gettext_noop("Pause, resume, continue or cancel a rollout.")
-    examples = ("1f3a9c2e-7b1d-4c5e-9a60-2d8f4e6b3c71 pause",)
+    examples = ("1f3a9c2e pause",)
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("rollout", type=uuid.UUID, help=_("ID of the rollout"))
+        parser.add_argument("rollout", type=uuid_or_prefix, help=_("ID of the rollout"))
         parser.add_argument(
             "command",
             choices=list(COMMANDS),
@@ -30,5 +30,6 @@ class Command(RolloutCommand):
         self.add_wait_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        control_rollout(self.actor, args.rollout, args.command)
-        return self.follow(args, args.rollout)
+        rollout_id = resolve_rollout_id(args.rollout, self.actor.scope)
+        control_rollout(self.actor, rollout_id, args.command)
+        return self.follow(args, rollout_id)

@@ -1,6 +1,5 @@
 """Show rollouts from the command line."""
 
-import uuid
 from argparse import Namespace
 from dataclasses import asdict
 
@@ -10,10 +9,10 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode
-from clusters.management.rollouts import RolloutCommand
+from clusters.management.rollouts import RolloutCommand, uuid_or_prefix
 from clusters.management.tables import format_table
 from clusters.queries.codes import translate_code
-from clusters.queries.rollouts.views import rollout_list
+from clusters.queries.rollouts.views import resolve_rollout_id, rollout_list
 
 
 class Command(RolloutCommand):
@@ -22,21 +21,21 @@ class Command(RolloutCommand):
     help = gettext_noop(
         "Show the progress of an apply or of an upgrade of many clusters."
     )
-    examples = ("", "1f3a9c2e-7b1d-4c5e-9a60-2d8f4e6b3c71 --wait")
+    examples = ("", "1f3a9c2e --wait")
     access = AccessLevel.VIEW
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
             "rollout",
             nargs="?",
-            type=uuid.UUID,
+            type=uuid_or_prefix,
             help=_("ID of the rollout (default: list them)"),
         )
         self.add_wait_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         if args.rollout:
-            return self.follow(args, args.rollout)
+            return self.follow(args, resolve_rollout_id(args.rollout, self.actor.scope))
         found = rollout_list(self.actor.scope)
         if args.json:
             self.print_json([asdict(each) for each in found])

@@ -9,7 +9,7 @@ from typing import Any
 
 from django.db.models import QuerySet
 
-from clusters.core.errors import NotFoundError, Problem
+from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.quantities import format_size
 from clusters.core.reconfiguration.upgrades import is_behind
@@ -19,6 +19,7 @@ from clusters.models import Cluster, Operation, Rollout, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import OperationKind
 from clusters.models.rollout import OPEN_STATES, RolloutState
+from clusters.queries.lookup import ids_with_prefix
 from clusters.queries.rollouts.changes import Change, get_title, load_change
 from clusters.queries.rollouts.plan import ClusterPlan
 from clusters.queries.rollouts.starts import describe_start, load_windows
@@ -192,6 +193,21 @@ def find_waiting(names: Collection[str]) -> dict[str, uuid.UUID]:
     turns = RolloutTurn.objects.filter(cluster_name__in=names, state__in=OPEN_STATES)
     rows = turns.values_list("cluster_name", "rollout", "done", "changes")
     return {name: pk for name, pk, done, changes in rows if done < len(changes)}
+
+
+def resolve_rollout_id(reference: uuid.UUID | str, scope: ClusterScope) -> uuid.UUID:
+    """Return a whole ID as it is, or find the one rollout that a prefix means."""
+    if isinstance(reference, uuid.UUID):
+        return reference
+    found = ids_with_prefix(_visible(scope), reference)
+    if len(found) == 1:
+        return found[0]
+    text = say("There is no such rollout.")
+    if found:
+        text = say(
+            "Several rollout IDs begin with {id}. Enter more characters.", id=reference
+        )
+    raise SpecError([Problem(field="rollout", code="no_such_rollout", text=text)])
 
 
 def find_rollout(rollout_id: uuid.UUID, scope: ClusterScope = ALL_CLUSTERS) -> Rollout:
