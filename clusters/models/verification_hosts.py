@@ -1,4 +1,4 @@
-"""The request for a test restore of an external cluster's snapshot."""
+"""The request for a test restore of a snapshot whose cluster has no host."""
 
 from typing import Any
 

@@ -16,6 +16,7 @@ from clusters.actions.authentication import refresh_users
 from clusters.actions.backups.listing import await_listings
 from clusters.actions.backups.upload_verification import (
     verify_external_snapshot,
+    verify_snapshot_of_deleted_cluster,
     verify_uploaded_snapshot,
 )
 from clusters.actions.health.refresh import refresh_observation
@@ -27,7 +28,7 @@ from clusters.actions.submission import (
     get_active_operation,
     run_idempotent,
 )
-from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA
@@ -62,7 +63,10 @@ def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
         return verify_uploaded_snapshot(actor, row)
     if row.manifest.get("external"):
         return verify_external_snapshot(actor, row)
-    request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
+    try:
+        request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
+    except NotFoundError:
+        return verify_snapshot_of_deleted_cluster(actor, row)
     return run_idempotent(
         actor,
         OperationKind.PROVE,

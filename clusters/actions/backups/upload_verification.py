@@ -1,4 +1,4 @@
-"""Verify a snapshot whose cluster has no host: an uploaded or an external one."""
+"""Verify a snapshot whose cluster has no host: uploaded, external or deleted."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -14,7 +14,9 @@ from clusters.actions.submission import (
     run_idempotent,
     start_operation,
 )
+from clusters.core.errors import NotFoundError
 from clusters.core.provisioning.builder import build_spec
+from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
 from clusters.models.verification_hosts import choose_verification_host
@@ -52,6 +54,23 @@ def verify_external_snapshot(actor: Actor, row: Snapshot) -> Operation:
         return _start_with(actor, row, request, choose_verification_host(row))
 
     return run_idempotent(actor, OperationKind.PROVE, request, submit)
+
+
+def verify_snapshot_of_deleted_cluster(actor: Actor, row: Snapshot) -> Operation:
+    """Start a test restore as for an external cluster, unless the name is in use.
+
+    Operations supersede each other by cluster name, so this one would end the alert
+    about a failed verification of the current cluster.
+    """
+    if Cluster.objects.filter(name=row.cluster_name).exists():
+        text = say(
+            "This snapshot belongs to an earlier cluster named {name}. Its test "
+            "restore would count as one of the current cluster.",
+            name=row.cluster_name,
+        )
+        advice = say("To test it, restore it as a new cluster with another name.")
+        raise NotFoundError(text, code="cluster_gone", advice=advice)
+    return verify_external_snapshot(actor, row)
 
 
 def _start_with(

@@ -169,10 +169,21 @@ def test_snapshot_of_a_deleted_cluster_restores_only_as_new(
     assert finish(delete()).state == "succeeded"
     with pytest.raises(NotFoundError):
         actions.restore_in_place(ACTOR, taken.pk, confirm="a")
-    with pytest.raises(NotFoundError):
-        actions.verify_snapshot(ACTOR, taken.pk)
     assert finish(actions.restore_as_new(ACTOR, taken.pk, "a")).state == "succeeded"
     assert get_revision("a") == taken.revision
+    with pytest.raises(NotFoundError, match="earlier cluster named a"):
+        actions.verify_snapshot(ACTOR, taken.pk)
+
+
+def test_snapshot_of_a_deleted_cluster_is_verified(taken, finish, delete, world):
+    assert finish(delete()).state == "succeeded"
+    before = world.things()
+    done = finish(actions.verify_snapshot(ACTOR, taken.pk))
+    assert (done.state, done.cluster) == ("succeeded", "a"), done
+    taken.refresh_from_db()
+    assert taken.proven_at is not None
+    assert taken.manifest["proof"]["same"]
+    assert world.things() == before
 
 
 def lose_members(world, *members):

@@ -6,7 +6,9 @@ import pytest
 from django.test import Client
 
 from clusters.models import Cluster, Operation, Restriction, Snapshot
+from tests.builders import cluster_row
 from tests.samples import database, sample, with_checksum
+from tests.stored_snapshots import store_snapshot
 
 PATH = "/snapshots/upload/"
 
@@ -132,3 +134,15 @@ def test_an_error_in_the_restore_form_keeps_every_choice(visitor, docker):
     spec = Operation.objects.get().cluster.to_spec()
     assert spec.version == "3.6.17"
     assert [member.client_port for member in spec.members] == [14001, 14002]
+
+
+def test_page_verifies_a_deleted_clusters_snapshot_unless_its_name_is_in_use(
+    visitor, local, home
+):
+    row = store_snapshot(home)
+    assert "Verify now" in visitor.get(f"/snapshots/{row.pk}/restore/").text
+    namesake = cluster_row(row.cluster_name)
+    assert "with another name" in visitor.post(f"/snapshots/{row.pk}/verify/").text
+    namesake.delete()
+    visitor.post(f"/snapshots/{row.pk}/verify/")
+    assert Operation.objects.get().kind == "prove"
