@@ -93,6 +93,9 @@ def watch_clusters() -> None:
     `MAX_UNCLAIMED` clusters it checks none, since a monitor would repeat each check.
     """
     if _is_delivered(watch_clusters):
+        # A worker sends this task when it starts. `watch_snapshots` must come later:
+        # before a health check, it would start snapshots of members that are down.
+        start_recorder(_get_worker_pid())
         if Cluster.objects.count() <= sweep.MAX_UNCLAIMED:
             sweep.check_unclaimed()
         delivery.deliver_due(delivery.MONITOR_GRACE)
