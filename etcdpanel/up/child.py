@@ -84,6 +84,14 @@ class ChildProcess:
         restart_note = f"restarting in {delay:g} s" if delay else "restarting"
         return f"{describe_exit(code)} after {uptime:.0f} s; {restart_note}"
 
+    def terminate(self) -> None:
+        """Send SIGTERM, and continue its group: a stopped process handles no signal."""
+        if self.process is None:
+            return
+        self.process.terminate()
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.killpg(self.process.pid, signal.SIGCONT)
+
     def kill(self) -> None:
         """Kill the process and its process group."""
         if self.process is None:

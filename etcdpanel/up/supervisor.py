@@ -123,7 +123,7 @@ class Supervisor:
     def stop_one(self, child: ChildProcess, stop_requests: int) -> None:
         if child.process is None:
             return
-        child.process.terminate()
+        child.terminate()
         deadline = time.monotonic() + child.spec.stop_seconds
         while child.process.poll() is None and self.wake.stop_requests <= stop_requests:
             remaining = deadline - time.monotonic()

@@ -12,6 +12,7 @@ from etcdpanel.up import process_records, supervisor
 from etcdpanel.up.child import ProcessSpec, python_command
 from etcdpanel.up.supervisor import HEARTBEAT_TIMEOUT, HeartbeatMonitor, Supervisor
 from etcdpanel.up.wakeup import STOP_SIGNALS, WakeupPipe
+from tests.freezing import freeze
 from tests.up.panels import FOREVER, alive, until
 
 SLEEPS = "import time; time.sleep(600)"
@@ -20,6 +21,13 @@ IGNORES_SIGTERM = (
     "signal.signal(signal.SIGTERM, lambda *_: print('asked', flush=True));"
     "print('ready', flush=True); time.sleep(600)"
 )
+STOPS_ITS_CHILD = f"""
+import signal, subprocess, sys
+child = subprocess.Popen([sys.executable, "-c", {SLEEPS!r}])
+signal.signal(signal.SIGTERM, lambda *_: child.terminate())
+print(child.pid, flush=True)
+child.wait()
+"""
 
 
 @pytest.fixture
@@ -118,6 +126,17 @@ def test_child_ignoring_sigterm_is_killed_after_its_timeout(parent, home):
 
     assert not alive(pid)
     assert not process_records.exist(home)
+
+
+def test_frozen_processes_are_continued_so_that_they_can_exit(parent, home):
+    parent.start(make_spec(home, "worker", STOPS_ITS_CHILD, stop_seconds=60))
+    process = parent.children["worker"].process
+    freeze(int(until((home.logs / "worker.log").read_text)))
+    freeze(process.pid)
+
+    parent.stop(after={})
+
+    assert process.returncode == 0
 
 
 def test_second_stop_request_skips_the_wait(parent, home, wake, time_limits):
