@@ -175,6 +175,7 @@ class FallbackProcess:
             log.warning("No worker takes tasks: a separate process does the work now.")
             self._started = time.monotonic()
             command = [sys.executable, "-m", "django", "reconcile", "--forever"]
+            command += ["--parent", str(os.getpid())]
             with fork_lock:  # a new pool process would keep Popen's pipe open
                 self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
 

@@ -72,3 +72,18 @@ def test_forever_runs_until_a_signal(manage, monkeypatch, ended_by):
     lines = [json.loads(line) for line in done.out.splitlines()]
     assert lines == [{"operations": 1}, {"operations": 2}]
     assert signal.getsignal(signal.SIGTERM) == before
+
+
+def test_a_fallback_ends_when_its_worker_is_gone(manage, monkeypatch):
+    worker, asked_to_end = os.getppid(), []
+
+    def once(is_asked_to_end, background_copies):
+        assert not asked_to_end, "it began a pass without its worker"
+        asked_to_end.append(is_asked_to_end())
+        monkeypatch.setattr(os, "getppid", lambda: worker + 1)
+        asked_to_end.append(is_asked_to_end())
+        return 1
+
+    monkeypatch.setattr(actions, "reconcile_once", once)
+    assert manage("reconcile", "--forever", "--parent", str(worker)).code == 0
+    assert asked_to_end == [False, True]

@@ -63,6 +63,13 @@ def test_fallback_starts_once_and_stops_on_request(substitute):
     assert first.returncode is not None
 
 
+def test_fallback_is_told_which_worker_to_end_with(monkeypatch):
+    start = Mock()
+    monkeypatch.setattr(work_poller.subprocess, "Popen", start)
+    work_poller.FallbackProcess().start()
+    assert start.call_args.args[0][-2:] == ["--parent", str(os.getpid())]
+
+
 def test_without_a_broker_the_fallback_runs_and_the_pulse_continues(
     silent, substitute, monkeypatch, tmp_path
 ):

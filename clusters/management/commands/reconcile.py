@@ -1,8 +1,9 @@
 """Run pending operations without a broker or worker."""
 
+import os
 import signal
 import threading
-from argparse import Namespace
+from argparse import SUPPRESS, Namespace
 from collections.abc import Callable
 
 from django.core.management.base import CommandParser
@@ -28,17 +29,23 @@ class Command(PanelCommand):
         parser.add_argument(
             "--forever", action="store_true", help=_("repeat until Ctrl-C")
         )
+        # The PID of the worker whose fallback this is. A killed one cannot stop it.
+        parser.add_argument("--parent", type=int, help=SUPPRESS)
 
     def run(self, args: Namespace) -> ExitCode:
         stop = threading.Event()
+
+        def should_stop() -> bool:
+            return stop.is_set() or args.parent not in {None, os.getppid()}
+
         if not args.forever:
-            self._once(args, stop.is_set, quiet=False)
+            self._once(args, should_stop, quiet=False)
             return ExitCode.DONE
         # An exception raised in a signal handler can be swallowed; an event cannot.
         before = {n: signal.signal(n, lambda *_: stop.set()) for n in STOP_SIGNALS}
         try:
-            while not stop.is_set():
-                if not self._once(args, stop.is_set, quiet=True):
+            while not should_stop():
+                if not self._once(args, should_stop, quiet=True):
                     stop.wait(PAUSE_SECONDS)
         finally:
             for number, handler in before.items():
