@@ -20,6 +20,7 @@ from clusters.etcd.channels import ChannelPool
 from clusters.etcd.http import http_get
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
+from clusters.etcd.probe_failures import are_silent
 from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
 from clusters.etcd.status import probe
 from clusters.etcd.unauthenticated import query_peer_port
@@ -65,6 +66,10 @@ class Connection(ABC):
     ) -> MemberReport:
         """Return `expected` if the member still matches it, or else another report."""
         return self.probe(member, timeout)
+
+    def are_frozen(self, members: Sequence[str], seconds: float) -> bool:  # noqa: ARG002
+        """Return True if no port of these members responds, and False if unsure."""
+        return False
 
     def check_route(self, member: str) -> None:
         """Raise BackendError if the member needs a tunnel that its host refuses.
@@ -182,6 +187,12 @@ class EtcdConnection(Connection):
             is_on = probe_auth_enabled(report, address, timeout, trust)
             return replace(report, wants_login=is_on, is_authenticated=is_on)
         return report
+
+    def are_frozen(self, members: Sequence[str], seconds: float) -> bool:
+        ports = [p for one in map(self.access, members) for p in (one.client, one.peer)]
+        direct = [(p.host, p.port) for p in ports if p and p.tunnel is None]
+        # A tunnel accepts connections even if the machine does not.
+        return len(direct) == len(ports) and are_silent(direct, seconds)
 
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
         address, _, trust = client_arguments(self.access(member))

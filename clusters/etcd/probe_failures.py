@@ -1,8 +1,11 @@
 """Diagnosis of a failed probe: the cause, and what else is using the port."""
 
+import selectors
 import socket
 import ssl
 import time
+from collections.abc import Iterable
+from contextlib import ExitStack
 from typing import Any
 
 from clusters.core.etcd.access import Trust
@@ -11,7 +14,7 @@ from clusters.core.exception_chain import iter_causes
 from clusters.core.observed import PortHolder
 from clusters.etcd.certificates import read_served_certificate, speaks_tls
 from clusters.etcd.deadline import seconds_left
-from clusters.etcd.dialing import is_tunnel
+from clusters.etcd.dialing import is_tunnel, open_socket
 from clusters.etcd.http import http_get
 
 _CONNECT_SECONDS = 0.3
@@ -42,6 +45,22 @@ def accepts_connections(host: str, port: int) -> bool:
             return True
     except OSError:
         return False
+
+
+def are_silent(addresses: Iterable[tuple[str, int]], seconds: float) -> bool:
+    """Return whether all ports accept a request and send nothing within `seconds`.
+
+    A server that runs responds or closes the connection, whatever its protocol.
+    """
+    with ExitStack() as stack, selectors.DefaultSelector() as selector:
+        try:
+            for host, port in addresses:
+                opened = stack.enter_context(open_socket(host, port, _CONNECT_SECONDS))
+                opened.sendall(b"GET /version HTTP/1.0\r\n\r\n")
+                selector.register(opened, selectors.EVENT_READ)
+        except OSError:
+            return False
+        return not selector.select(seconds)
 
 
 def detect_foreign_listener(

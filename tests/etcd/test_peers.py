@@ -4,6 +4,7 @@ import time
 from contextlib import suppress
 
 from clusters.etcd.peers import await_peer_answer
+from clusters.etcd.probe_failures import are_silent
 from tests.ports import free_port
 from tests.up.panels import FOREVER
 
@@ -87,4 +88,14 @@ def test_closed_connection_is_retried():
 
         threading.Thread(target=hang_up_first, daemon=True).start()
         assert await_peer_answer(address(server), 60)
+        server.shutdown(socket.SHUT_RDWR)
+
+
+def test_ports_are_silent_only_if_all_accept_and_none_responds():
+    with listening() as frozen, listening() as server:
+        start_responder(server)
+        silent, closed = frozen.getsockname(), ("127.0.0.1", free_port())
+        assert are_silent([silent, silent], 0.05)
+        assert not are_silent([silent, server.getsockname()], 60)
+        assert not are_silent([silent, closed], 60)
         server.shutdown(socket.SHUT_RDWR)

@@ -87,7 +87,7 @@ class CheckResult:
     """The unsaved observations of one cluster and its members.
 
     `revision` is 0 unless a member of the expected cluster served. If it `is_repeat`,
-    only counters differ from the result that `start` has read.
+    only counters and sizes differ from the result that `start` has read.
     """
 
     cluster: Cluster

@@ -7,14 +7,16 @@ rows and never a cluster's, which health checks and operations need.
 import uuid
 from collections.abc import Collection
 from datetime import datetime, timedelta
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
+from clusters.engine import routing
 from clusters.engine.health.claims import monitored_clusters
 from clusters.models import Cluster, MetricScrape
+from clusters.models.compiled import compiled_once
 
 _CLOCK_TOLERANCE = timedelta(seconds=10)
 
@@ -29,9 +31,9 @@ class Fleet(NamedTuple):
 
 def enroll() -> Fleet:
     """Count the clusters, and make those due that have had their first health check."""
-    columns = ("pk", "size", "observation", "metric_scrape")
-    rows = list(Cluster.objects.order_by("pk").values_list(*columns))
-    monitored = set(monitored_clusters().order_by().values_list("pk", flat=True))
+    if not (rows := _clusters()):
+        return Fleet()
+    monitored = set(_monitored_ids())
     # Not `Now()`: SQLite compares text, and Python omits a fraction of zero.
     due_at = Now() - timedelta(seconds=1)
     new = [
@@ -42,6 +44,17 @@ def enroll() -> Fleet:
     MetricScrape.objects.bulk_create(new, ignore_conflicts=True)
     excluded = frozenset(row[0] for row in rows) - monitored
     return Fleet(len(rows), sum(row[1] for row in rows), excluded)
+
+
+@compiled_once
+def _clusters() -> QuerySet[Cluster, Any]:
+    columns = ("pk", "size", "observation", "metric_scrape")
+    return Cluster.objects.order_by("pk").values_list(*columns)
+
+
+@routing.compiled_for_worker
+def _monitored_ids() -> QuerySet[Cluster, uuid.UUID]:
+    return monitored_clusters().order_by().values_list("pk", flat=True)
 
 
 def claim_due(

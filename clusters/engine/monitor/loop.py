@@ -270,7 +270,8 @@ class Monitor:
                 check()
         finally:
             self._running.discard(subject)
-            self._on_checked()
+            if self._cluster_count:  # otherwise no alert is urgent
+                self._on_checked()
 
     def _store_results(self) -> None:
         batch = [self._results.popleft() for _ in range(len(self._results))]

@@ -8,7 +8,7 @@ inspects the hosts again before any repair.
 
 import time
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, fields, replace
+from dataclasses import asdict, dataclass, fields, replace
 from itertools import takewhile
 from operator import attrgetter
 from typing import NamedTuple, Self, cast
@@ -16,6 +16,8 @@ from typing import NamedTuple, Self, cast
 from django.utils import timezone
 
 from clusters.core.etcd.access import Credentials
+from clusters.core.health.alarms import NEARLY_FULL
+from clusters.core.health.space import get_space_usage
 from clusters.core.health.status import FROZEN
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.labels import ANY_INSTALLATION
@@ -48,7 +50,11 @@ MAX_BASELINE_SECONDS = 600
 # Stored facts that a quick check cannot confirm.
 _NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
 _COUNTERS = ("raft_index", "revision")
+_NUMBERS = (*_COUNTERS, "db_size", "db_size_in_use")
 _state = attrgetter(*(f.name for f in fields(MemberReport) if f.name not in _COUNTERS))
+_state_without_size = attrgetter(
+    *(f.name for f in fields(MemberReport) if f.name not in _NUMBERS)
+)
 _shared_state = attrgetter(
     "members", "alarms", "raft_term", "is_authenticated", "wants_login"
 )
@@ -141,20 +147,36 @@ def run(
     last, baseline.rounds = baseline.last, baseline.rounds + 1
     if last and last.result.start.time != due.start.previous.get("probed_at"):
         last = None  # it is not the stored result
+    start = replace(due.start, is_quick=True)
     with network_call():
         if not _are_hosts_unchanged(due, baseline.observed, drivers, listings, max_age):
             return None
-        probes = _probe(due, channels, last.reports if last else {}, baseline.rounds)
+        if (etcd := _connect(due, channels)) is None:
+            return None
+        if last and _is_still_frozen(last, due, etcd):
+            frozen = replace(last.result, start=start, is_repeat=True)
+            baseline.last = last._replace(result=frozen)
+            return frozen
+        probes = _probe(due, etcd, last.reports if last else {}, baseline.rounds)
     if probes is None:
         return None
-    start = replace(due.start, is_quick=True)
-    result = last and _repeat(last, due, start, probes.reports)
-    if not result:
-        check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
-        result = full_check.evaluate(check, baseline.observed, probes)
+    check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
+    return _conclude(
+        check, baseline, probes, last and _repeat(last, due, start, probes)
+    )
+
+
+def _conclude(
+    check: full_check.Check,
+    baseline: Baseline,
+    probes: full_check.EtcdProbes,
+    repeated: CheckResult | None,
+) -> CheckResult | None:
+    """Return the result and keep it for the next check, unless it shows a change."""
+    result = repeated or full_check.evaluate(check, baseline.observed, probes)
     facts = result.observation.cluster_facts
     if (
-        facts["serving"] != start.previous.get("serving")
+        facts["serving"] != check.start.previous.get("serving")
         or facts["found_id"]
         or any(member.code not in {"", FROZEN} for member in result.members)
     ):
@@ -163,24 +185,37 @@ def run(
     return result
 
 
-def _repeat(
-    last: _Evaluation,
-    due: DueCluster,
-    start: CheckStart,
-    reports: Mapping[str, MemberReport],
-) -> CheckResult | None:
-    """Return the last result with new counters, or None if anything else may differ.
+def _is_still_frozen(last: _Evaluation, due: DueCluster, etcd: Connection) -> bool:
+    """Confirm that every member is frozen, at a tenth of the CPU time of probes."""
+    if due.cluster is not last.result.cluster or any(
+        member.code != FROZEN for member in last.result.members
+    ):
+        return False
+    deactivate(after=0)
+    return etcd.are_frozen(list(last.reports), PROBE_TIMEOUT)
 
-    That result must have no issue, whose text can depend on the counters or the time.
+
+def _repeat(
+    last: _Evaluation, due: DueCluster, start: CheckStart, probes: full_check.EtcdProbes
+) -> CheckResult | None:
+    """Return the last result with new numbers, or None if anything else may differ.
+
+    That result must have no issue, whose text can depend on the numbers or the time.
     """
-    result, stored = last.result, start.previous
+    result, stored, reports = last.result, start.previous, probes.reports
+    space = get_space_usage(due.spec, reports)
     facts = result.observation.cluster_facts
     if not (
         due.is_healthy
         and due.cluster is result.cluster
         and stored.get("reached") == facts.get("reached")
         and not (facts.get("code") or facts.get("proposed_quota"))
-        and all(_state(one) == _state(last.reports[n]) for n, one in reports.items())
+        and space
+        and not (space.quota and space.size >= NEARLY_FULL * space.quota)
+        and all(
+            _state_without_size(one) == _state_without_size(last.reports[name])
+            for name, one in reports.items()
+        )
     ):
         return None
     revision = max(report.revision for report in reports.values())
@@ -191,10 +226,11 @@ def _repeat(
     names = {member.pk: member.name for member in due.members}
     for row in result.members:
         report = reports[names[cast("int", row.member_id)]]
-        row.facts.update(raft_index=report.raft_index, revision=report.revision)
-    return replace(
-        result, start=start, reached=reached, revision=revision, is_repeat=True
-    )
+        row.facts.update({name: getattr(report, name) for name in _NUMBERS})
+    facts["db_size"] = max(report.db_size for report in reports.values())
+    facts["space"] = asdict(space)
+    result = replace(result, start=start, is_repeat=True)
+    return replace(result, reached=reached, revision=revision, space=space)
 
 
 def _are_hosts_unchanged(
@@ -242,16 +278,19 @@ def _is_listed(instance: ObservedInstance, listing: Listing) -> bool:
     )
 
 
-def _probe(
-    due: DueCluster, channels: ChannelPool, last: Mapping[str, MemberReport], turn: int
-) -> full_check.EtcdProbes | None:
+def _connect(due: DueCluster, channels: ChannelPool) -> Connection | None:
     try:
         credentials = Credentials(login=due.cluster.login)
     except LoginLostError:
         return None
-    etcd = wiring.connection_for(
+    return wiring.connection_for(
         due.spec, due.hosts, credentials, channels, due.authorities
     )
+
+
+def _probe(
+    due: DueCluster, etcd: Connection, last: Mapping[str, MemberReport], turn: int
+) -> full_check.EtcdProbes | None:
     names = [member.name for member in due.members]
     if due.is_healthy:
         # Stops at the first failure: a cluster that begins to hang costs one timeout.

@@ -12,6 +12,7 @@ from django.utils import timezone
 
 from clusters import queries, tasks
 from clusters.actions.health import refresh
+from clusters.core.health.issue import IssueCode
 from clusters.core.observed import NO_ANSWER, NO_LEADER, MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
@@ -97,13 +98,25 @@ def test_new_counters_are_stored_without_an_evaluation(cluster, run_round, monke
     assert stable_facts() == facts
 
 
-def test_a_new_size_is_evaluated(cluster, run_round, monkeypatch):
+def test_a_new_size_is_stored_without_an_evaluation(cluster, run_round, monkeypatch):
     run_round()
     run_round()
     size = stored().facts["db_size"]
-    report_changes(monkeypatch, db_size=4096)
+    report_changes(monkeypatch, db_size=4096, db_size_in_use=2048)
+    evaluated = calls_of(monkeypatch, full_check, "evaluate")
     run_round()
-    assert stored().facts["db_size"] == size + 4096
+    assert (stored().facts["db_size"], evaluated) == (size + 4096, [])
+    facts = stable_facts()
+    full_check.observe_cluster(cluster)
+    assert stable_facts() == facts
+
+
+def test_a_size_near_the_quota_is_evaluated(cluster, run_round, monkeypatch):
+    run_round()
+    run_round()
+    report_changes(monkeypatch, db_size=int(0.9 * stored().facts["space"]["quota"]))
+    run_round()
+    assert stored().facts["code"] == IssueCode.QUOTA_NEAR
 
 
 def test_each_member_in_turn_is_asked_for_its_status(cluster, run_round, monkeypatch):
@@ -300,6 +313,29 @@ def test_only_changes_of_a_hung_cluster_take_a_full_check(
         assert stable_facts() == facts
     run_round()
     assert (stored().status, len(full)) == ("healthy", 2)
+
+
+def test_a_frozen_cluster_is_not_probed_until_a_port_responds(
+    cluster, run_round, monkeypatch
+):
+    def hang(_etcd, member, _timeout):
+        return MemberReport(endpoint=member, reachable=False, error=NO_ANSWER)
+
+    run_round()
+    with monkeypatch.context() as frozen:
+        frozen.setattr(FakeConnection, "probe", hang)
+        frozen.setattr(FakeConnection, "await_peer_answer", lambda *_: False)
+        frozen.setattr(FakeConnection, "are_frozen", lambda *_: True)
+        run_round()
+        run_round()
+        facts, probed = stable_facts(), calls_of(frozen, FakeConnection, "probe")
+        for _ in range(2):
+            before = stored().seen_at
+            run_round()
+            assert not Observation.objects.filter(host=None, seen_at__lte=before)
+        assert (stored().status, probed, stable_facts()) == ("unreachable", [], facts)
+    run_round()
+    assert stored().status == "healthy"
 
 
 @pytest.mark.guarantee

@@ -38,6 +38,8 @@ _CAUSES_OF_ELECTIONS = (
 
 
 def find_slowness(context: Context) -> None:
+    if not context.clusters:
+        return
     metrics = recent_metrics()
     window = max((m.schedule.election_window for m in metrics.values()), default=0)
     disruptions = find_last_disruptions(

@@ -40,7 +40,9 @@ _QUOTA_ADVICE = say(
 
 
 def find_space_shortages(context: Context) -> None:
-    usage, curing = {}, find_space_cures(context) if context.clusters else set()
+    if not context.clusters:
+        return
+    usage, curing = {}, find_space_cures(context)
     for cluster in context.clusters:
         scope, stored = str(cluster.pk), observed_facts(cluster).get("space")
         if cluster.name in curing or (

@@ -154,10 +154,13 @@ def _describe(warnings: Sequence[UntranslatedWarning]) -> tuple[Text, Text]:
     return join_first_sentences(warning.what for warning in warnings), warnings[0].do
 
 
+_destinations = compiled_once(Place.objects.all)
+
+
 def _report_destinations(
     context: Context, late: Mapping[Cluster, Sequence[UntranslatedWarning]]
 ) -> None:
-    for destination in Place.objects.all():
+    for destination in _destinations():
         key = f"destination:{destination.name}"
         missing = {
             cluster: warning
