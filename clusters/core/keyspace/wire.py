@@ -1,12 +1,20 @@
 """The names of the live reads of keys, and their results as JSON."""
 
 import base64
+from collections.abc import Callable
 from dataclasses import fields, is_dataclass
-from enum import StrEnum
+from enum import EnumType, StrEnum
 from types import UnionType
 from typing import Any, TypeVar, get_args, get_origin
 
+from clusters.core.text import Text
+
 ResultT = TypeVar("ResultT")
+
+_DECODERS: dict[type, Callable[[Any], object]] = {
+    bytes: base64.b64decode,
+    Text: Text.from_json,
+}
 
 
 class KeyRequest(StrEnum):
@@ -38,6 +46,8 @@ def to_wire(value: Any) -> Any:
         return base64.b64encode(value).decode()
     if isinstance(value, tuple):
         return [to_wire(item) for item in value]
+    if isinstance(value, Text):
+        return value.as_json()
     if is_dataclass(value):
         return {f.name: to_wire(getattr(value, f.name)) for f in fields(value)}
     return value
@@ -50,10 +60,12 @@ def from_wire(kind: type[ResultT], value: Any) -> ResultT:
 
 
 def _decode(kind: Any, value: Any) -> Any:
-    if value is None or kind in {str, int, bool}:
+    if value is None or kind in {str, int, float, bool}:
         return value
-    if kind is bytes:
-        return base64.b64decode(value)
+    if kind in _DECODERS:
+        return _DECODERS[kind](value)
+    if isinstance(kind, EnumType):
+        return kind(value)
     if get_origin(kind) is tuple:
         return tuple(_decode(get_args(kind)[0], item) for item in value)
     if get_origin(kind) is UnionType:  # X | None
