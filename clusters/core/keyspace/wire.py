@@ -62,10 +62,8 @@ def from_wire(kind: type[ResultT], value: Any) -> ResultT:
 def _decode(kind: Any, value: Any) -> Any:
     if value is None or kind in {str, int, float, bool}:
         return value
-    if kind in _DECODERS:
-        return _DECODERS[kind](value)
-    if isinstance(kind, EnumType):
-        return kind(value)
+    if kind in _DECODERS or isinstance(kind, EnumType):
+        return _DECODERS.get(kind, kind)(value)
     if get_origin(kind) is tuple:
         return tuple(_decode(get_args(kind)[0], item) for item in value)
     if get_origin(kind) is UnionType:  # X | None
