@@ -38,8 +38,9 @@ class Node:
         self.options = {"cwd": folder, "env": env, **_USER}
         self.processes = ExitStack()
 
-    def configure(self, etcd3: dict) -> None:
-        self.config_file.write_text(json.dumps(self.config(etcd3)))
+    def configure(self, etcd: dict, section: str = "etcd3") -> None:
+        """The section `etcd` uses the v2 API."""
+        self.config_file.write_text(json.dumps(self.config() | {section: etcd}))
 
     def start(self) -> None:
         command = ["/usr/bin/python3", "-m", "patroni", self.config_file]
@@ -83,14 +84,13 @@ class Node:
         url = f"postgres://postgres:{self.password}@127.0.0.1:{self.port}/postgres"
         return psycopg.connect(url, autocommit=True)
 
-    def config(self, etcd3: dict) -> dict:
+    def config(self) -> dict:
         api, address = f"127.0.0.1:{self.api_port}", f"127.0.0.1:{self.port}"
         users = {"superuser": "postgres", "replication": "replicator"}
         return {
             "scope": "shop",
             "name": self.name,
             "restapi": {"listen": api, "connect_address": api},
-            "etcd3": etcd3,
             "bootstrap": {"dcs": _TIMING, "initdb": ["no-sync"]},
             "watchdog": {"mode": "off"},
             "postgresql": {
@@ -116,7 +116,9 @@ class Node:
 
 
 @contextmanager
-def patroni(etcd3: dict, files: Sequence[Path] = ()) -> Iterator[list[Node]]:
+def patroni(
+    etcd: dict, files: Sequence[Path] = (), section: str = "etcd3"
+) -> Iterator[list[Node]]:
     """The primary and the replica; `files` are copied to their working directory."""
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="etcdpanel-patroni-"))
@@ -128,7 +130,7 @@ def patroni(etcd3: dict, files: Sequence[Path] = ()) -> Iterator[list[Node]]:
         password = secrets.token_hex(16)
         nodes = [Node(folder, role, password) for role in ("primary", "replica")]
         for node in nodes:
-            node.configure(etcd3)
+            node.configure(etcd, section)
             stack.callback(node.kill_postgres)
             stack.enter_context(node.processes)
             node.start()

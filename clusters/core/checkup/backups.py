@@ -1,4 +1,4 @@
-"""The rules that a verified snapshot and a panel archive are stored off-site."""
+"""The rules that snapshots are complete, and stored off-site with a panel archive."""
 
 from collections.abc import Callable, Iterator
 
@@ -10,8 +10,10 @@ from clusters.core.checkup.results import (
     Item,
     Results,
     Severity,
+    Unchecked,
     panel_fix,
 )
+from clusters.core.external.v2_keys import MIGRATION_ADVICE
 from clusters.core.text import Text, say
 
 # Or two snapshot intervals, if that is longer.
@@ -41,6 +43,22 @@ def check_backups(facts: ClusterFacts) -> Results:
         fix=fix,
         subject=(backups.newest_verified,),
     )
+
+
+def check_v2_keys(facts: ClusterFacts) -> Results:
+    if facts.is_managed:  # only discovery stores are started with --enable-v2
+        return
+    if (usage := facts.evidence.v2) is None:
+        yield Unchecked(
+            say("No endpoint lists the v2 keys, and a member may serve the v2 API.")
+        )
+    elif usage.is_found:
+        yield Item(
+            severity=Severity.WARNING,
+            title=say("Keys of the v2 API are not backed up"),
+            evidence=(usage.describe(),),
+            fix=Fix(text=MIGRATION_ADVICE),
+        )
 
 
 def check_panel_archive(facts: ClusterFacts) -> Results:

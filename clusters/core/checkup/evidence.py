@@ -5,6 +5,8 @@ from dataclasses import asdict, dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Self
 
+from clusters.core.external.v2_keys import V2Usage
+
 # Other flags are not stored, because they can hold passwords and tokens.
 STORED_FLAGS = (
     "auto-compaction-retention",
@@ -65,6 +67,7 @@ class Evidence:
     has_authentication: bool | None = None
     has_kubernetes: bool | None = None
     has_openshift: bool | None = None
+    v2: V2Usage | None = None
     requires_certificate: bool | None = None
     anonymous_probe_at: float = 0.0
     server_certificates: tuple[Certificate, ...] = ()
@@ -83,6 +86,8 @@ class Evidence:
         values["unread_endpoints"] = tuple(stored.get("unread_endpoints", ()))
         if history := stored.get("history"):
             values["history"] = History(**history)
+        if v2 := stored.get("v2"):
+            values["v2"] = V2Usage(**v2)
         return cls(**values)
 
 

@@ -32,6 +32,7 @@ class ItemCode(StrEnum):
     NO_TLS = "no_tls"
     NO_AUTHENTICATION = "no_authentication"
     NO_OFFSITE_BACKUP = "no_offsite_backup"
+    V2_KEYS = "v2_keys"
     NO_PANEL_ARCHIVE = "no_panel_archive"
 
 

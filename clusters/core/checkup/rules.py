@@ -51,6 +51,7 @@ RULES = {
         say("Authentication beyond loopback"), exposure.check_authentication
     ),
     ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),
+    ItemCode.V2_KEYS: Rule(say("Keys of the v2 API"), backups.check_v2_keys),
     ItemCode.NO_PANEL_ARCHIVE: Rule(say("Panel archive"), backups.check_panel_archive),
 }
 # A managed discovery store holds only short-lived keys, for members that have no
@@ -60,6 +61,7 @@ _NOT_FOR_STORES = {
     ItemCode.NO_TLS,
     ItemCode.NO_AUTHENTICATION,
     ItemCode.NO_OFFSITE_BACKUP,
+    ItemCode.V2_KEYS,
 }
 _ONLY_WITH_TLS = {ItemCode.SERVER_CERTIFICATE, ItemCode.CLIENT_CERTIFICATE, ItemCode.CA}
 

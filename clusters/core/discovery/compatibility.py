@@ -18,7 +18,7 @@ _NO_V2 = Version(3, 7, 0)
 _V3 = Version(3, 6, 0)
 _SRV_OVER_HTTP = Version(3, 5, 0)
 # From this release on, etcd has neither /v2/keys nor proxies.
-_NO_V2_STORE = Version(3, 6, 0)
+NO_V2_STORE = Version(3, 6, 0)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -90,7 +90,7 @@ def check_store_support(
     protocol: StoreProtocol, version: Version
 ) -> Incompatibility | None:
     """Return why the release cannot be a store for this protocol, or None."""
-    if protocol == StoreProtocol.V3 or version < _NO_V2_STORE:
+    if protocol == StoreProtocol.V3 or version < NO_V2_STORE:
         return None
     text = say(
         "etcd {version} does not serve /v2/keys. A store for v2 discovery needs etcd "
@@ -104,7 +104,7 @@ def check_proxy_support(
     mode: BootstrapMode, version: Version
 ) -> Incompatibility | None:
     """Return why the extra members cannot be proxies, or None."""
-    if version >= _NO_V2_STORE:
+    if version >= NO_V2_STORE:
         text = say(
             "etcd {version} does not support proxies: an extra member would exit with "
             "“cluster is full”. Choose etcd 3.5 or older, or a larger size.",

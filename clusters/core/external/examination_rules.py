@@ -18,6 +18,7 @@ from clusters.core.external.examination import (
 from clusters.core.external.examination_warnings import as_warning, find_warnings
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, Survey
+from clusters.core.external.v2_keys import V2Usage
 from clusters.core.observed import MemberReport
 
 _NEEDS_PASSWORD = {"login_needed", "status_needs_root"}
@@ -89,7 +90,10 @@ def _first_problem(answers: Sequence[EndpointAnswer]) -> BackendError:
 
 
 def build_examination(
-    settings: ConnectionSettings, survey: Survey, admission: Admission
+    settings: ConnectionSettings,
+    survey: Survey,
+    admission: Admission,
+    v2: V2Usage | None = None,
 ) -> Examination:
     reports = survey.reports.values()
     versions = sorted(
@@ -112,7 +116,7 @@ def build_examination(
         unconfirmed_urls=tuple(dict.fromkeys(_unconfirmed_urls(settings, survey))),
     )
     has_quorum = any(report.serves for report in reports)
-    warnings = find_warnings(settings, found, admission.user, has_quorum=has_quorum)
+    warnings = find_warnings(settings, found, admission.user, v2, has_quorum=has_quorum)
     return replace(found, warnings=tuple(warnings))
 
 

@@ -10,6 +10,7 @@ from clusters.core.external.examination import Examination, ExaminedEndpoint
 from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import Route
+from clusters.core.external.v2_keys import MIGRATION_ADVICE, V2Usage
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Text, quote, say
 
@@ -21,9 +22,16 @@ def as_warning(problem: BackendError) -> Finding:
 
 
 def find_warnings(
-    settings: ConnectionSettings, found: Examination, user: str, *, has_quorum: bool
+    settings: ConnectionSettings,
+    found: Examination,
+    user: str,
+    v2: V2Usage | None,
+    *,
+    has_quorum: bool,
 ) -> Iterator[Finding]:
     yield from _credential_warnings(settings, found, user)
+    if v2 and v2.is_found:
+        yield _warning("v2_keys", v2.describe(), MIGRATION_ADVICE)
     if not has_quorum:
         yield _warning(
             "no_quorum",

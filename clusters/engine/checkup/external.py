@@ -17,6 +17,7 @@ from clusters.etcd.certificates import system_roots
 from clusters.etcd.command_line import read_command_line
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.external.kubernetes import has_kubernetes, has_openshift
+from clusters.etcd.external.v2_keys import read_v2_usage
 from clusters.models import Cluster
 
 # A member logs each client that it rejects, so this is probed rarely.
@@ -52,6 +53,7 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         or has_kubernetes(accesses[chosen.url], CALL_SECONDS),
         has_openshift=before.has_openshift
         or has_openshift(accesses[chosen.url], CALL_SECONDS),
+        v2=read_v2_usage(accesses, survey, CALL_SECONDS),
         quota=parse_integer(flags.get("quota-backend-bytes", "")) or None,
         has_authentication=any(answer.report.wants_login for answer in serving),
     )

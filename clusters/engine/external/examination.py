@@ -9,6 +9,7 @@ from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
 from clusters.engine import wiring
 from clusters.etcd.external.survey import probe_endpoints
+from clusters.etcd.external.v2_keys import read_v2_usage
 
 _SECONDS = 5.0
 
@@ -31,7 +32,8 @@ def examine_cluster(settings: ConnectionSettings, expected_id: int = 0) -> Exami
     survey = build_survey(answers, expected_id)
     chosen = rules.choose_answer(survey)
     admission = calls.check_admission(accesses[chosen.url], chosen.report, _SECONDS)
-    return rules.build_examination(settings, survey, admission)
+    v2 = read_v2_usage(accesses, survey, _SECONDS)
+    return rules.build_examination(settings, survey, admission, v2)
 
 
 def _probe_with_password(

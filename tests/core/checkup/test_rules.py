@@ -13,6 +13,7 @@ from clusters.core.checkup.evidence import (
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
 from clusters.core.checkup.results import DAY, ItemCode, Severity
 from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.external.v2_keys import V2Usage
 from clusters.core.text import say
 
 pytestmark = pytest.mark.quick
@@ -25,6 +26,7 @@ EVIDENCE = Evidence(
     quota=2048 * MIB,
     has_authentication=False,
     requires_certificate=True,
+    v2=V2Usage(),
 )
 
 
@@ -336,3 +338,23 @@ def test_archives_that_have_stopped_are_a_warning():
     item = checkup(backups=backups).items["no_panel_archive"]
     assert item.severity == "warning"
     assert item.fix.commands == ("etcdpanel list-destinations",)
+
+
+def test_v2_keys_are_a_warning_whose_dismissal_outlasts_more_writes():
+    def find(writes):
+        stored = replace(EVIDENCE, v2=V2Usage(is_found=True, writes=writes)).as_json()
+        result = checkup({"v2": Evidence.from_json(stored).v2}, is_managed=False)
+        return result.items[ItemCode.V2_KEYS]
+
+    idle, busy = find(0), find(12)
+    assert idle.severity == Severity.WARNING
+    assert "writes" not in str(idle.evidence[0])
+    assert str(busy.evidence[0]).endswith("started: 12.")
+    assert busy.is_covered_by(idle.fingerprint, idle.severity)
+
+
+def test_v2_keys_need_evidence_only_from_an_external_cluster():
+    assert "v2_keys" in checkup(is_managed=False).passed
+    assert "v2_keys" in checkup({"v2": None}, is_managed=False).unchecked
+    assert "v2_keys" in checkup({"v2": None}).passed
+    assert "v2_keys" not in checkup(is_store=True).passed

@@ -10,6 +10,7 @@ from clusters.core.external.examination_rules import (
 )
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
+from clusters.core.external.v2_keys import V2Usage
 from clusters.core.external.warnings import permission_warnings
 from clusters.core.observed import ListedMember, MemberReport
 
@@ -76,3 +77,15 @@ def test_a_common_name_may_have_to_become_a_user_first(user):
     (warning,) = permission_warnings(found)
     assert "user grant-role client root" in str(warning.text)
     assert ("user add client --no-password" in str(warning.text)) == (not user)
+
+
+@pytest.mark.parametrize(
+    ("v2", "codes"),
+    [(V2Usage(is_found=True), ["v2_keys"]), (V2Usage(), []), (None, [])],
+)
+def test_v2_keys_are_a_warning_that_needs_no_acceptance(v2, codes):
+    one = answer("https://a:1")
+    settings = ConnectionSettings(endpoints=(one.url,))
+    found = build_examination(settings, build_survey([one]), ROOT, v2)
+    assert [warning.code for warning in found.warnings] == codes
+    assert permission_warnings(found) == ()

@@ -151,7 +151,7 @@ def test_certificates_and_history_are_read_from_a_grpc_only_port(
         assert "in 20 days" in report.item("server_certificate_expiring").evidence[0]
         assert report.item("client_certificate_expiring").severity == "warning"
         assert codes(report.passed) >= {"no_tls", "no_authentication", "ca_expiring"}
-        assert codes(report.unchecked) == {"quota"}
+        assert codes(report.unchecked) == {"quota", "v2_keys"}
 
 
 def test_a_ca_counts_anywhere_in_the_chain(db, tmp_path):
