@@ -1,8 +1,9 @@
-"""Validation of the auto-compaction retention: a duration or a revision count.
+"""The auto-compaction retention: a duration or a revision count.
 
-Source: parseCompactionRetention in etcd's server/embed/etcd.go.
+Source: parseCompactionRetention in etcd's server/embed/etcd.go, and its v3compactor.
 """
 
+import math
 import re
 from collections.abc import Iterator, Mapping
 
@@ -16,6 +17,7 @@ _PART = re.compile(r"([0-9.]+)([hms])")
 _SECONDS = {"h": 3600, "m": 60, "s": 1}
 # Far less than the 292 years at which etcd's hours overflow and history is lost.
 _MAX_HOURS = 10 * 365 * 24
+_REVISION_MODE_INTERVAL = 300
 
 
 def retention_format_error(value: object) -> Text | None:
@@ -57,6 +59,22 @@ def auto_compacts(options: Mapping[str, object]) -> bool:
     """Return whether auto-compaction is on; a retention of zero disables it."""
     value = options.get("auto_compaction_retention", "0")
     return bool(int(str(value)) if _is_number(value) else _seconds(value))
+
+
+def kept_seconds(options: Mapping[str, object], writes_per_second: float) -> float:
+    """Return the age of the oldest revision just before an auto-compaction.
+
+    The periodic mode runs once per retention, at least hourly. Both its timer and the
+    revision that it chooses may be late by a tenth of that interval.
+    """
+    if not auto_compacts(options):
+        return math.inf
+    value = options["auto_compaction_retention"]
+    if options.get("auto_compaction_mode") == "revision":
+        age = int(str(value)) / writes_per_second if writes_per_second else 0
+        return age + _REVISION_MODE_INTERVAL
+    retention = _seconds(value) or int(str(value)) * _SECONDS["h"]
+    return retention + 1.2 * min(retention, _SECONDS["h"])
 
 
 def _is_number(value: object) -> bool:

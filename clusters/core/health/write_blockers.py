@@ -30,10 +30,12 @@ class Alarm(NamedTuple):
 
 def has_headroom(spec: ClusterSpec, reports: Reports) -> bool:
     """Return whether a large request fits below the quota on every member."""
-    sizes = ((report.db_size, get_quota(spec, report)) for report in reports.values())
-    return all(
-        size + min(_HEADROOM, quota * _HEADROOM_SHARE) <= quota for size, quota in sizes
-    )
+    return not any(is_full(r.db_size, get_quota(spec, r)) for r in reports.values())
+
+
+def is_full(size: int, quota: float) -> bool:
+    """Return whether a large request would exceed the quota."""
+    return size + min(_HEADROOM, quota * _HEADROOM_SHARE) > quota
 
 
 def obsolete_alarms(
