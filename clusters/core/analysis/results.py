@@ -117,7 +117,7 @@ class CureKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Setting:
-    """An etcd option with a value, as `change-cluster` takes them."""
+    """An etcd option with a value, as `set-options` takes them."""
 
     name: str
     value: str

@@ -1,0 +1,318 @@
+"""Name the main cause of what fills or loads a cluster."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from operator import attrgetter
+
+from clusters.core.analysis.cures import Advisor
+from clusters.core.analysis.forecast import (
+    HOUR,
+    Load,
+    get_load,
+    lasting_rate,
+    stored_rate,
+)
+from clusters.core.analysis.results import (
+    AnalysisResult,
+    Cure,
+    CureKind,
+    Finding,
+    HistoryRow,
+    Row,
+    RowKind,
+)
+from clusters.core.analysis.wording import (
+    count_keys,
+    describe_duration,
+    format_rate,
+    join,
+    name_row,
+)
+from clusters.core.checkup.results import format_bytes
+from clusters.core.checkup.storage import MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, Text, say, say_count
+
+OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free_pages"
+FREQUENT_WRITES, NEW_KEYS = "frequent_writes", "new_keys"
+MANY_LEASES, CAUSE_UNKNOWN = "many_leases", "cause_unknown"
+MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
+_SAME_CAUSE = {(FREQUENT_WRITES, OLD_REVISIONS), (NEW_KEYS, CURRENT_KEYS)}
+
+_IMMINENT = 6 * HOUR
+_MANY_KEYS, _MANY_WRITES, _MANY_WATCHERS, _MANY_SLOW_WATCHERS = 100_000, 5, 300, 5
+_MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 24 * HOUR
+# Each kube-apiserver watches every resource, and grants leases for events.
+_KUBERNETES_FACTOR = 10
+# With this share of new keys in the writes, compaction alone is no lasting cure.
+_MIN_LASTING_SHARE = 0.05
+_NO_ROW = HistoryRow(kind=RowKind.OTHER_KEYS, bytes=0)
+
+
+@dataclass(frozen=True, slots=True)
+class _Cause:
+    """What takes space; `bytes` is what it has, or what it writes in an hour."""
+
+    code: str
+    message: Text
+    row: Row = _NO_ROW
+    bytes: float = 0
+
+
+def find_cause(
+    result: AnalysisResult, spec: ClusterSpec, *, may_maintain: bool
+) -> AnalysisResult:
+    """Set the finding and the forecast. Viewers see both, so slow requests are unused.
+
+    A database that is nearly full or soon full leads, then watchers, then leases.
+    """
+    load = get_load(result, spec)
+    seconds = load.seconds_until_full
+    is_urgent = load.is_nearly_full or (seconds or math.inf) < _IMMINENT
+    cause, leases = _find_space_cause(result, load), _find_leases(result, load)
+    if leases and (not is_urgent or _is_leased(cause, leases)):
+        cause = leases
+    finding = None if is_urgent else _find_watchers(result, load)
+    if cause and not finding:
+        advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
+        finding = Finding(
+            code=cause.code,
+            message=join(cause.message, _describe_outlook(load, spec)),
+            prefix=cause.row.prefix,
+            cures=tuple(_get_cures(cause, advisor)),
+        )
+    return replace(result, finding=finding or _calm(load), seconds_until_full=seconds)
+
+
+def _find_space_cause(result: AnalysisResult, load: Load) -> _Cause | None:
+    """Choose between what the database holds and what is being written to it."""
+    stored, written = _find_stored(result, load), _find_written(load)
+    is_same = written and (written.code, stored.code) in _SAME_CAUSE
+    if written and is_same and written.row.prefix == stored.row.prefix:
+        return stored
+    least = min(MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * (load.quota or math.inf))
+    has_many_keys = sum(row.keys for row in load.history) >= _MANY_KEYS
+    is_large = stored.bytes >= least or (has_many_keys and stored.code == CURRENT_KEYS)
+    if not (load.is_nearly_full or is_large):
+        return written
+    return written if written and written.bytes > stored.bytes else stored
+
+
+def _find_stored(result: AnalysisResult, load: Load) -> _Cause:
+    """Return the largest of old revisions, current keys and free pages."""
+    text = say("Only a new snapshot can show what the database holds.")
+    causes = [_Cause(CAUSE_UNKNOWN, text)]
+    if (free := load.size - load.in_use) > load.in_use or (free > 0 and load.history):
+        text = say(
+            "{share} % of the database is free pages, which etcd reuses but never "
+            "releases by itself.",
+            share=round(100 * free / load.size),
+        )
+        causes.append(_Cause(FREE_PAGES, text, bytes=free))
+    if load.history and result.snapshot:
+        size = result.snapshot.size
+        causes += [_describe_old(load, size), _describe_current(load, size)]
+    return max(causes, key=attrgetter("bytes"))
+
+
+def _select(load: Load, column: str) -> tuple[HistoryRow, Text | str, list[HistoryRow]]:
+    """Return the top row, and a name with the rows that it stands for.
+
+    These are all rows, unless the top one has most of the column.
+    """
+    get = attrgetter(column)
+    top = max(load.history, key=get)
+    if not top.prefix or 2 * get(top) >= sum(map(get, load.history)):
+        return top, name_row(top), [top]
+    return top, say("{subject} and others", subject=name_row(top)), [*load.history]
+
+
+def _describe_old(load: Load, size: int) -> _Cause:
+    top, subject, rows = _select(load, "old_bytes")
+    share = round(100 * sum(row.old_bytes for row in rows) / size)
+    writer = next((row for row in load.writes if row.prefix == top.prefix), None)
+    text = say(
+        "{share} % of the database is old revisions of {subject}.",
+        share=share,
+        subject=subject,
+    )
+    if writer and rows == [top]:
+        text = say(
+            "{share} % of the database is old revisions of {subject}, which is written "
+            "{rate} times a second.",
+            share=share,
+            subject=subject,
+            rate=format_rate(writer.writes_per_second),
+        )
+    return _Cause(OLD_REVISIONS, text, top, load.old_bytes)
+
+
+def _describe_current(load: Load, size: int) -> _Cause:
+    top, subject, rows = _select(load, "current_bytes")
+    stored, keys = sum(r.current_bytes for r in rows), sum(r.keys for r in rows)
+    text = say(
+        "{share} % of the database is {keys} in {subject}, with {size} bytes each on "
+        "average.",
+        share=round(100 * stored / size),
+        keys=count_keys(keys),
+        subject=subject,
+        size=f"{stored // max(keys, 1):,}",
+    )
+    return _Cause(CURRENT_KEYS, text, top, sum(r.current_bytes for r in load.history))
+
+
+def _find_written(load: Load) -> _Cause | None:
+    """Return the largest writer; if the database does not fill, only a frequent one."""
+    least = 0 if load.seconds_until_full else _MANY_WRITES
+    rows = (row for row in load.writes if row.writes_per_second >= least)
+    if (row := max(rows, key=stored_rate, default=None)) is None:
+        return None
+    hourly = round(stored_rate(row) * HOUR)
+    if 2 * lasting_rate(row) > stored_rate(row):
+        text = say(
+            "{subject} gains {rate} keys a second, which adds {size} an hour.",
+            subject=name_row(row),
+            rate=format_rate(row.new_keys_per_second - row.deletes_per_second),
+            size=format_bytes(hourly),
+        )
+        return _Cause(NEW_KEYS, text, row, hourly)
+    text = say(
+        "{subject} is written {rate} times a second, which adds {size} an hour.",
+        subject=name_row(row),
+        rate=format_rate(row.writes_per_second),
+        size=format_bytes(hourly),
+    )
+    return _Cause(FREQUENT_WRITES, text, row, hourly)
+
+
+def _find_leases(result: AnalysisResult, load: Load) -> _Cause | None:
+    """Return very many leases, or long ones that are many or hold many keys."""
+    snapshot = result.snapshot if load.has_snapshot else None
+    count = snapshot.leases if snapshot else 0
+    count = count if result.leases is None else result.leases
+    is_many = count >= _MANY_LEASES * (_KUBERNETES_FACTOR if load.is_kubernetes else 1)
+    leases = say_count(count, "{count} lease", "{count} leases", count=f"{count:,}")
+    top = max(load.history, key=attrgetter("leased_keys"), default=_NO_ROW)
+    # The snapshot tells about these leases only if it has about as many.
+    if not (snapshot and count and count / 2 <= snapshot.leases <= 2 * count):
+        text = say("The cluster has {leases}.", leases=leases)
+        return _Cause(MANY_LEASES, text) if is_many else None
+    is_long = snapshot.longest_lease_seconds >= _LONG_LEASE
+    if not (is_many or (is_long and max(count, top.leased_keys) >= _MANY_LONG_LEASES)):
+        return None
+    text = say(
+        "The cluster has {leases}, with a TTL of up to {duration}.",
+        leases=leases,
+        duration=describe_duration(snapshot.longest_lease_seconds),
+    )
+    if not top.leased_keys:
+        return _Cause(MANY_LEASES, text)
+    keys = count_keys(top.leased_keys)
+    held = say("Leases hold {keys} in {subject}.", keys=keys, subject=name_row(top))
+    return _Cause(MANY_LEASES, join(text, held), top)
+
+
+def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
+    """Return whether leases hold most of the keys that fill the database."""
+    row = leases.row
+    if not (cause and isinstance(row, HistoryRow) and row.prefix == cause.row.prefix):
+        return False
+    return cause.code in {CURRENT_KEYS, NEW_KEYS} and 2 * row.leased_keys > row.keys
+
+
+def _find_watchers(result: AnalysisResult, load: Load) -> Finding | None:
+    watchers, slow = result.watchers or 0, result.slow_watchers or 0
+    code, text, advice = SLOW_WATCHERS, NOTHING, NOTHING
+    if watchers >= _MANY_WATCHERS * (_KUBERNETES_FACTOR if load.is_kubernetes else 1):
+        text = say("The cluster has {count} watchers.", count=f"{watchers:,}")
+        advice = say(
+            "If your clients do not need that many, find the one that never cancels "
+            "its watches: the number drops when it restarts."
+        )
+        code = MANY_WATCHERS
+    if slow >= _MANY_SLOW_WATCHERS:
+        text = join(text, say("{count} watchers are behind.", count=f"{slow:,}"))
+        faster = say("Slow clients must read their events faster, or watch fewer keys.")
+        advice = join(advice, faster)
+    cure = Cure(kind=CureKind.CLIENT, message=advice)
+    return Finding(code=code, message=text, cures=(cure,)) if text else None
+
+
+def _calm(load: Load) -> Finding:
+    if not load.has_snapshot:
+        text = say(
+            "Nothing stands out, but only a new snapshot can show what is stored."
+        )
+        return Finding(code=CAUSE_UNKNOWN, message=text)
+    top = max(
+        load.history, key=lambda row: (bool(row.prefix), row.bytes), default=_NO_ROW
+    )
+    text = say(
+        "Nothing stands out. The largest part is {subject}, with {keys}.",
+        subject=name_row(top),
+        keys=count_keys(top.keys),
+    )
+    if not top.prefix:
+        text = say("Nothing stands out among {keys}.", keys=count_keys(top.keys))
+    return Finding(code="nothing_stands_out", message=text, prefix=top.prefix)
+
+
+def _describe_outlook(load: Load, spec: ClusterSpec) -> Text:
+    seconds = load.seconds_until_full
+    if seconds == 0:
+        return say("The database is full.")
+    if seconds is None and load.is_nearly_full and load.quota:
+        share = int(100 * load.size / load.quota)
+        return say("The database is at {share} % of its quota.", share=share)
+    if seconds is None:
+        is_bounded = load.rate and load.quota and load.kept < math.inf
+        bounded = say("Compaction should keep the database below its quota.")
+        return bounded if is_bounded and not load.lasting_rate else NOTHING
+    left = describe_duration(seconds)
+    if spec.is_managed or load.is_kubernetes or 2 * load.lasting_rate > load.rate:
+        return say("The database is full in {duration}.", duration=left)
+    # The panel does not know the flags of an external cluster.
+    return say("Without compaction, the database is full in {duration}.", duration=left)
+
+
+def _get_cures(cause: _Cause, advisor: Advisor) -> Iterator[Cure]:
+    """Yield what the panel can do about each kind of growth, then what clients must."""
+    load, seconds = advisor.load, advisor.load.seconds_until_full
+    is_short = load.is_nearly_full or seconds is not None
+    if cause.code in {OLD_REVISIONS, FREQUENT_WRITES}:
+        if is_short or load.kept == math.inf:
+            yield from advisor.limit_history(cause.row)
+    elif seconds and 2 * load.lasting_rate < load.rate:
+        yield from advisor.limit_history(max(load.writes, key=stored_rate))
+    elif cause.code == FREE_PAGES:
+        yield advisor.defragment()
+    elif is_short:
+        yield from advisor.make_room()
+    for text in _get_client_advice(cause, load):
+        yield Cure(kind=CureKind.CLIENT, message=text)
+
+
+def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
+    if cause.code == MANY_LEASES:
+        yield say(
+            "The client that grants the leases must revoke them or use a short TTL. "
+            "Revoking a lease deletes its keys."
+        )
+        return
+    if cause.code in {OLD_REVISIONS, FREQUENT_WRITES} and load.is_kubernetes:
+        yield say(
+            "Find the client or controller that writes {subject}. etcd needs no "
+            "auto-compaction: kube-apiserver compacts every 5 minutes, unless its "
+            "--etcd-compaction-interval differs.",
+            subject=name_row(cause.row),
+        )
+    row = cause.row if cause.code in {CURRENT_KEYS, NEW_KEYS} else None
+    if load.seconds_until_full and load.lasting_rate > _MIN_LASTING_SHARE * load.rate:
+        row = row or max(load.writes, key=lasting_rate)
+    if row:
+        yield say(
+            "No compaction setting removes current keys. The client that writes "
+            "{subject} must delete those that it no longer needs, or store less.",
+            subject=name_row(row),
+        )

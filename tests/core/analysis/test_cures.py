@@ -1,0 +1,169 @@
+"""The advised settings, checked against a model of etcd's periodic compactor."""
+
+from collections import deque
+
+import pytest
+
+from clusters.core.analysis.forecast import stored_rate
+from clusters.core.etcd.option_input import option_value
+from clusters.core.etcd.options import option_problems
+from clusters.core.quantities import SECOND, parse_duration
+from tests.core.analysis.builders import (
+    CONFIGMAPS,
+    EXTERNAL,
+    GB,
+    MB,
+    advised,
+    analyze,
+    result,
+    stored,
+    written,
+)
+
+pytestmark = pytest.mark.quick
+
+RETENTION, QUOTA = "auto_compaction_retention", "quota_backend_bytes"
+# From the end of a compaction by hand until the last member has its new options
+RESTART_SECONDS = 60
+
+
+def most_seconds_kept(retention):
+    """Run the loop of v3compactor/periodic.go, in ticks of a tenth of the retention.
+
+    Each compaction takes a tick, during which the writes go on.
+    """
+    tick = retention / 10
+    revisions, compacted, last_success, most = deque(maxlen=11), -RESTART_SECONDS, 0, 0
+    for now in range(1, 100):
+        revisions.append((now - 1) * tick)
+        most = max(most, (now + 1) * tick - compacted)
+        if now - last_success >= 10:
+            compacted, last_success = revisions[0], now
+    return most
+
+
+def assert_stays_writable(found, quota, current, rate):
+    options = {n: option_value(n, value) for n, value in advised(found).items()}
+    assert list(option_problems(options, None)) == []
+    assert quota <= options.get(QUOTA, quota) <= max(quota, 8 * GB)
+    kept = most_seconds_kept(parse_duration(options[RETENTION], SECOND))
+    assert current + rate * kept < options.get(QUOTA, quota)
+
+
+@pytest.mark.parametrize("quota", [16 * MB, 64 * MB, 190 * MB, 2 * GB, 8 * GB, 32 * GB])
+@pytest.mark.parametrize("filled", [0.1, 0.6, 0.95])
+@pytest.mark.parametrize("has_snapshot", [True, False])
+def test_the_advised_retention_fits_the_rate(quota, filled, has_snapshot):
+    size = int(filled * quota)
+    current = size // 3
+    history = [stored(current=current, old=size - current)] if has_snapshot else []
+    for rate, value, on_disk in (
+        (5, 100, 200),
+        (3000, 100, 200),
+        (50, 2100, 4096),
+        (50, 20_000, 24_576),
+        (500, 20_000, 24_576),
+        (20, MB, MB + 8192),
+    ):
+        found = analyze(
+            result(*history, written("/app/state", rate, value), size=size, quota=quota)
+        )
+
+        assert_stays_writable(found, quota, current, rate * on_disk)
+
+
+@pytest.mark.parametrize("quota", [16 * MB, 64 * MB, 190 * MB, 2 * GB])
+@pytest.mark.parametrize("sampled", [0, 3])
+def test_a_full_cluster_gets_a_setting_for_an_assumed_rate(quota, sampled):
+    found = analyze(result(stored(old=quota), written(rate=sampled), quota=quota))
+
+    assert_stays_writable(found, quota, 20_000, 50 * 24_576)
+    assert any("this assumes" in str(cure.message) for cure in found.finding.cures)
+
+
+@pytest.mark.parametrize(
+    ("quota", "rate", "expected"),
+    [
+        (2 * GB, 1, ("1h", None)),
+        (2 * GB, 50, ("5m", None)),
+        (400 * MB, 50, ("1m", None)),
+        (190 * MB, 50, ("1m", 380 * MB)),
+        (16 * MB, 50, ("1m", 256 * MB)),
+        (2 * GB, 3000, ("30s", 8 * GB)),
+        (None, 50, ("5m", None)),
+    ],
+)
+def test_the_quota_grows_only_for_a_retention_under_a_minute(quota, rate, expected):
+    found = analyze(result(stored(old=5 * MB), written(rate=rate), quota=quota))
+
+    options = advised(found)
+    assert (options[RETENTION], int(options.get(QUOTA, 0)) or None) == expected
+
+
+def test_a_cluster_that_follows_the_advice_gets_no_more():
+    measured = result(stored(old=130 * MB), written(), quota=380 * MB)
+
+    found = analyze(measured, auto_compaction_retention="1m")
+
+    assert (found.seconds_until_full, found.finding.cures) == (None, ())
+
+
+def test_a_cluster_that_filled_despite_its_retention_gets_a_shorter_one():
+    measured = result(stored(current=100, old=2 * GB))
+
+    assert (
+        advised(analyze(measured, auto_compaction_retention="1h"))[RETENTION] == "30m"
+    )
+
+
+def test_the_finding_says_when_no_setting_can():
+    found = analyze(result(written(rate=500, size=MB), size=100 * MB))
+
+    assert str(found.finding.cures[0].message).startswith("No setting can keep")
+    assert advised(found) == {}
+
+
+@pytest.mark.parametrize(("rate", "options"), [(20, {}), (200, {QUOTA: str(8 * GB)})])
+def test_kubernetes_gets_no_auto_compaction(rate, options):
+    churn = written("/registry/configmaps/x/", rate, **CONFIGMAPS)
+
+    found = analyze(result(churn, size=9 * MB))
+
+    assert advised(found) == options
+    assert "kube-apiserver compacts" in str(found.finding.cures[-1].message)
+
+
+@pytest.mark.parametrize(
+    ("quota", "options"), [(2 * GB, {QUOTA: str(4 * GB)}), (8 * GB, {})]
+)
+def test_new_keys_get_only_time(quota, options):
+    found = analyze(result(written("/jobs/", 5, new=5), size=MB, quota=quota))
+
+    messages = [str(cure.message) for cure in found.finding.cures]
+    assert advised(found) == options
+    assert ("only buys 6 hours" in messages[0]) == bool(options)
+    assert "The client that writes /jobs/ must delete" in messages[-1]
+
+
+@pytest.mark.parametrize(
+    ("may_maintain", "command"), [(False, ""), (True, "etcdpanel free-space a --wait")]
+)
+def test_an_external_cluster_gets_flags(may_maintain, command):
+    measured = result(stored(old=100 * MB), written(), quota=190 * MB)
+
+    options, space = analyze(
+        measured, EXTERNAL, may_maintain=may_maintain
+    ).finding.cures
+
+    assert (options.command, space.command) == ("", command)
+    assert str(options.message).endswith(
+        "with --auto-compaction-mode=periodic --auto-compaction-retention=1m "
+        "--quota-backend-bytes=398458880."
+    )
+
+
+@pytest.mark.parametrize(
+    ("size", "expected"), [(100, 178), (2100, 4096), (20_000, 20_480)]
+)
+def test_a_revision_takes_its_share_of_whole_pages(size, expected):
+    assert stored_rate(written(rate=1, size=size)) == pytest.approx(expected, abs=1)
