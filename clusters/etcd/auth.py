@@ -43,6 +43,8 @@ _UNKNOWN_CALLER_MESSAGES = (
 )
 # They name no other user, so "not found" can only mean the caller.
 _ROOT_METHODS = ("/Compact", "/AuthStatus", "/UserList", "/RoleList")
+# Any user may make these about itself. For a missing other user, a retry is harmless.
+_OWN_METHODS = ("/UserGet", "/RoleGet")
 _STUBS = {
     "kvstub": "KVStub",
     "clusterstub": "ClusterStub",
@@ -222,7 +224,8 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
 def _is_unknown_caller(method: str, call: Any) -> bool:
     """Return whether a call that needs root rejected the certificate's user."""
     is_unknown = _error_message(call).endswith(_UNKNOWN_CALLER_MESSAGES)
-    return is_unknown and ("Maintenance/" in method or method.endswith(_ROOT_METHODS))
+    methods = (*_ROOT_METHODS, *_OWN_METHODS)
+    return is_unknown and ("Maintenance/" in method or method.endswith(methods))
 
 
 def _with_token(details: Any, token: str, seconds: float | None) -> Any:

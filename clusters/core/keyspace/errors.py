@@ -16,6 +16,7 @@ UNAVAILABLE_CODES = (CLUSTER_UNAVAILABLE, NO_QUORUM, WRITE_UNCONFIRMED)
 REVISION_COMPACTED = "revision_compacted"
 FUTURE_REVISION = "future_revision"
 RESPONSE_TOO_LARGE = "response_too_large"
+PERMISSION_DENIED = "key_permission_denied"
 
 
 def unavailable_error(reason: Text) -> Unavailable:
@@ -93,7 +94,7 @@ def response_too_large_error() -> BackendError:
 def permission_error() -> BackendError:
     return BackendError(
         say("The panel's etcd user has no permission for these keys."),
-        code="key_permission_denied",
+        code=PERMISSION_DENIED,
         advice=say("Use a prefix that its roles cover, or set other credentials."),
     )
 

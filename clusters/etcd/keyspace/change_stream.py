@@ -1,4 +1,4 @@
-"""A watch of all keys for the change log, and the other reads that its recorder makes.
+"""A watch for the change log or a sample of writes, and the recorder's other reads.
 
 It never asks for fragments: see `watch.py`.
 """
@@ -13,7 +13,7 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.keyspace import errors
-from clusters.core.keyspace.encoding import NUL
+from clusters.core.keyspace.encoding import NUL, prefix_range
 from clusters.core.text import say
 from clusters.etcd.compat import etcdrpc, grpc
 from clusters.etcd.keyspace.session import KeySession
@@ -30,14 +30,22 @@ class ChangeStream:
     needs `is_duplex`, since it ends a watch whose requests have ended.
     """
 
-    def __init__(self, session: KeySession, revision: int, *, is_duplex: bool) -> None:
+    def __init__(
+        self,
+        session: KeySession,
+        revision: int,
+        *,
+        is_duplex: bool,
+        prefix: bytes = b"",
+    ) -> None:
         self.error: BackendError | None = None
         self._session = session
         self._messages: deque[tuple[float, bytes]] = deque()
         self._taken_bytes = 0
         self._other_entries, self._version = -1, ""
         self._is_closed = threading.Event()
-        create = {"key": NUL, "range_end": NUL, "start_revision": revision}
+        key, end = prefix_range(prefix)
+        create = {"key": key, "range_end": end, "start_revision": revision}
         request = etcdrpc.WatchRequest(create_request=create)
         requests = self._hold_open(request) if is_duplex else request
         self._call = session.watch(requests, None, is_parsed=False)

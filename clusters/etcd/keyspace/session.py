@@ -56,6 +56,11 @@ class KeySession(Closing):
         self.revision = 0
 
     @property
+    def user(self) -> str:
+        """Return the etcd user for which the panel has a password, if any."""
+        return self._login.user if self._login else ""
+
+    @property
     def lists_leases(self) -> bool:
         """Return whether a `keys_only` range is known to include the keys' leases."""
         return self._client.version.startswith(("3.4.", "3.5.", "3.6."))
@@ -85,6 +90,11 @@ class KeySession(Closing):
     def lease_ids(self) -> list[int]:
         call = self._client.leasestub.LeaseLeases
         return [x.ID for x in self._call(call, etcdrpc.LeaseLeasesRequest()).leases]
+
+    def count_leases(self) -> int:
+        """Return the number. etcd sends all IDs, but none becomes a Python object."""
+        call = self._client.leasestub.LeaseLeases
+        return len(self._call(call, etcdrpc.LeaseLeasesRequest()).leases)
 
     def lease(self, lease_id: int, *, with_keys: bool = False) -> Any:
         """Return etcd's response, whose `TTL` is -1 if the lease does not exist."""
@@ -147,18 +157,21 @@ class KeySession(Closing):
 
 
 def open_session(
-    members: Iterable[Callable[[], MemberAccess]], cluster_id: int, key: bytes = NUL
+    members: Iterable[Callable[[], MemberAccess]],
+    cluster_id: int,
+    key: bytes | None = NUL,
 ) -> KeySession:
     """Connect to the first member that belongs to the cluster and can read `key`.
 
     A `cluster_id` of 0 accepts any cluster. Pass a key that the calls will use, since
-    the panel's etcd user may have access to some keys only.
+    the panel's etcd user may have access to some keys only. With None, no key is read,
+    and the session has no `revision`.
     """
     deadline = time.monotonic() + _CONNECT_SECONDS
     failures: list[BackendError] = []
     for get_access in members:
         try:
-            return _open(get_access(), cluster_id, key or NUL)
+            return _open(get_access(), cluster_id, key)
         except BackendError as error:
             failures.append(error)
         if time.monotonic() > deadline:
@@ -173,12 +186,15 @@ def open_session(
     raise errors.unavailable_error(reason)
 
 
-def _open(access: MemberAccess, cluster_id: int, key: bytes) -> KeySession:
+def _open(access: MemberAccess, cluster_id: int, key: bytes | None) -> KeySession:
     client = open_verified(access, cluster_id, 0)
     assert client is not None  # noqa: S101 (a member ID of 0 accepts any member)
     session = KeySession(client, access)
     try:
-        session.revision = session.range(key, count_only=True).header.revision
+        if key is not None:
+            session.revision = session.range(
+                key or NUL, count_only=True
+            ).header.revision
     except BaseException:
         session.close()
         raise

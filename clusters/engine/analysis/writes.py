@@ -1,0 +1,156 @@
+"""Measure the recent writes of a cluster, from its change log or with a sample."""
+
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.analysis.results import AnalysisResult, Gap, WriteScope
+from clusters.core.analysis.writes import MAX_WRITES, SAMPLE_SECONDS, Write, rank_writes
+from clusters.core.backups.change_log import BUCKET_SECONDS, get_etcd_id
+from clusters.core.backups.restore_window import Range
+from clusters.core.errors import BackendError, PanelError
+from clusters.core.health.issue import IssueCode
+from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.errors import PERMISSION_DENIED
+from clusters.core.text import quote, say
+from clusters.engine import wiring
+from clusters.engine.analysis.calls import call_all, to_gap
+from clusters.engine.keyspace.access import prepare_session
+from clusters.models import ChangeSegment, Cluster, Observation
+from clusters.models.change_log import load_window
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+# A longer period would understate a load that has just begun.
+LOG_SECONDS = 30.0
+# The recorder confirms its log every 4 s.
+_MAX_LOG_AGE_SECONDS = 15.0
+# A file is read from its start, and a merged one has ten minutes of changes.
+_READ_SECONDS = 2.0
+_CALL_SECONDS = 12
+
+
+def measure_writes(cluster: Cluster, prefix: bytes = b"") -> AnalysisResult:
+    """Return `write_period` and `writes`; for a full cluster, only recorded ones."""
+    is_full = _is_full(cluster)
+    recorded = None
+    with suppress(BackendError):  # a file is damaged, or only at a destination
+        recorded = _read_log(cluster, prefix, is_full=is_full)
+    if is_full:
+        return replace(recorded or AnalysisResult(), gaps=(_full_gap(recorded),))
+    if recorded:
+        return recorded
+    try:
+        sample = partial(_sample, prepare_session(cluster), prefix)
+        return call_all([sample], _CALL_SECONDS)[0]()
+    except PanelError as error:
+        return AnalysisResult(gaps=(to_gap("writes", cluster, error),))
+
+
+def _is_full(cluster: Cluster) -> bool:
+    rows = Observation.objects.filter(cluster=cluster).values_list("facts", flat=True)
+    facts = rows.first() or {}
+    issues = (facts, *facts.get("notes", ()))
+    return any(issue.get("code") == IssueCode.NO_SPACE for issue in issues)
+
+
+def _full_gap(recorded: AnalysisResult | None) -> Gap:
+    message = say("The database is full, so there are no writes to measure.")
+    advice = say("Analyze the cluster again once it accepts writes.")
+    if recorded:
+        message = say("The database is full. These are the last writes before that.")
+    return Gap(part="writes", code=IssueCode.NO_SPACE, message=message, advice=advice)
+
+
+def _read_log(
+    cluster: Cluster, prefix: bytes, *, is_full: bool
+) -> AnalysisResult | None:
+    """Return None unless the log is current, and its last period is cheap to read."""
+    if not (span := _find_current_range(cluster)):
+        return None
+    until = _find_last_put(cluster, span) if is_full else span.until
+    since = max(until - LOG_SECONDS, span.since)
+    if until - since < SAMPLE_SECONDS:
+        return None
+    parts = (part for part in span.parts if part.since <= until)
+    segments = [part.segment for part in parts if part.segment.until >= since]
+    folder = ChangeLogFolder(wiring.get_snapshot_catalog().folder.root, str(cluster.pk))
+    writes: list[Write] = []
+    deadline = time.monotonic() + _READ_SECONDS
+    for at, _, event in folder.read_events([s for s in segments if not s.is_empty]):
+        if since <= at <= until and event.kv.key.startswith(prefix):
+            writes.append(Write.from_event(at, event))
+        if len(writes) > MAX_WRITES or time.monotonic() > deadline:
+            return None
+    if is_full:
+        until = max((one.at for one in writes if not one.is_delete), default=until)
+        writes = [one for one in writes if one.at <= until]
+    # The silence before the first write is not part of the load.
+    seconds = max(until - (writes[0].at if writes else since), SAMPLE_SECONDS)
+    return _to_result("change_log", writes, until, seconds, prefix)
+
+
+def _find_current_range(cluster: Cluster) -> Range | None:
+    """Return the last time for which the log has all changes, if it reaches to now."""
+    for span in load_window(str(cluster.pk)).ranges[-1:]:
+        is_current = abs(time.time() - span.until) <= _MAX_LOG_AGE_SECONDS
+        if is_current and get_etcd_id(span.run.log) == cluster.etcd_id:
+            return span
+    return None
+
+
+def _find_last_put(cluster: Cluster, span: Range) -> float:
+    """Return a time just after it. Deletes continue, as when leases expire."""
+    rows = ChangeSegment.usable(str(cluster.pk)).filter(until__gte=span.since)
+    for activity in rows.order_by("-until").values_list("activity", flat=True):
+        if starts := [start for start, puts, _ in activity or () if puts]:
+            return float(min(max(starts) + BUCKET_SECONDS, span.until))
+    return span.since
+
+
+def _sample(
+    connect: Callable[[bytes | None], "KeySession"], prefix: bytes
+) -> AnalysisResult:
+    from clusters.etcd.keyspace.write_sample import find_readable_prefix, sample_writes
+
+    try:
+        with connect(prefix) as session:
+            writes, seconds = sample_writes(session, prefix)
+    except BackendError as error:
+        if prefix or error.code != PERMISSION_DENIED:
+            raise
+        with connect(None) as session:
+            if not (readable := find_readable_prefix(session)):
+                raise
+        return replace(_sample(connect, readable), gaps=(_limited_gap(readable),))
+    return _to_result("sample", writes, time.time(), seconds, prefix)
+
+
+def _limited_gap(prefix: bytes) -> Gap:
+    return Gap(
+        part="writes",
+        code=PERMISSION_DENIED,
+        message=say(
+            "The panel's etcd user may not read all keys, so only the writes under "
+            "{prefix} were measured.",
+            prefix=quote(key_to_text(prefix)),
+        ),
+        advice=say("Use a prefix that its roles cover, or set other credentials."),
+    )
+
+
+def _to_result(
+    source: str, writes: Sequence[Write], ended_at: float, seconds: float, prefix: bytes
+) -> AnalysisResult:
+    period = WriteScope(
+        source=source,
+        ended_at=round(ended_at, 3),
+        seconds=round(seconds, 3),
+        prefix=key_to_text(prefix),
+    )
+    return AnalysisResult(write_period=period, writes=rank_writes(writes, seconds))
