@@ -15,12 +15,15 @@ TIMEOUT_SECONDS = 3.0
 _DIALS_PER_MEMBER = 4
 _MAX_SEARCH_SECONDS = 2 * TIMEOUT_SECONDS
 
+_Parser = Callable[[str], Reading | None]
+
 
 def request_all(
     due: DueScrape,
     states: Mapping[str, MemberState],
     schedule: Schedule,
     now: Callable[[], float],
+    parse: _Parser = parse_page,
 ) -> dict[str, Attempt]:
     """Return an attempt for each member. They are dialed in turn, which costs least."""
     attempts: dict[str, Attempt] = {}
@@ -40,18 +43,22 @@ def request_all(
     for address, wanted in by_address.items():
         behind = sum(target.address == address for target in due.targets)
         dials = _DIALS_PER_MEMBER * behind if behind > 1 else 1
-        attempts.update(_request_at(due.etcd, wanted, dials, now))
+        attempts.update(_request_at(due.etcd, wanted, dials, now, parse))
     return attempts
 
 
 def _request_at(
-    etcd: Connection, targets: Sequence[Target], dials: int, now: Callable[[], float]
+    etcd: Connection,
+    targets: Sequence[Target],
+    dials: int,
+    now: Callable[[], float],
+    parse: _Parser,
 ) -> Iterator[tuple[str, Attempt]]:
     """Dial one address until its members have answered, as through a load balancer."""
     missing, problem = list(targets), ScrapeProblem.OTHER_MEMBER
     deadline = now() + _MAX_SEARCH_SECONDS
     for _ in range(dials):
-        outcome = _request(etcd, targets[0].address)
+        outcome = _request(etcd, targets[0].address, parse)
         if isinstance(outcome, ScrapeProblem):
             problem = outcome
         elif found := [t for t in missing if t.member_id in {0, outcome.member_id}]:
@@ -64,9 +71,9 @@ def _request_at(
         yield target.name, Attempt(now(), why, target.sizes)
 
 
-def _request(etcd: Connection, address: str) -> Reading | ScrapeProblem:
+def _request(etcd: Connection, address: str, parse: _Parser) -> Reading | ScrapeProblem:
     try:
         page = etcd.scrape(address, TIMEOUT_SECONDS)
     except BackendError:  # as when the endpoint was removed
         return ScrapeProblem.NO_RESPONSE
-    return page.problem or parse_page(page.text) or ScrapeProblem.NOT_A_MEMBER
+    return page.problem or parse(page.text) or ScrapeProblem.NOT_A_MEMBER
