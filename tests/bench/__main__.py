@@ -13,6 +13,7 @@ from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     alerts,
+    analysis_sample,
     apply,
     backups,
     change_log,
@@ -76,6 +77,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "log-writing": change_log.measure_writing,
     "log-recording": change_log.measure_recording,
     "log-disaster": change_log.measure_disaster,
+    "analysis-sample": analysis_sample.measure,
     "remote": remote.measure,
     "pages": pages.measure,
     "pages-postgres": postgres_pages.measure,
