@@ -49,6 +49,44 @@ def metrics_page(  # noqa: PLR0913 (one for each series)
     return "\n".join(lines) + "\n"
 
 
+def load_lines(
+    *,
+    ranges: int = 0,
+    txns: int = 0,
+    revision: int = 1,
+    sent: int = 0,
+    watchers: int = 0,
+) -> str:
+    """Return the lines about clients, to follow a page. Each Txn has a comparison."""
+    grpc = 'grpc_server_started_total{{grpc_method="{}",grpc_service="etcdserverpb.KV"'
+    lines = [
+        grpc.format("Range") + f',grpc_type="unary"}} {ranges}',
+        grpc.format("Txn") + f',grpc_type="unary"}} {txns}',
+        f"etcd_debugging_mvcc_current_revision {revision}",
+        "etcd_debugging_mvcc_keys_total 0",
+        "etcd_debugging_mvcc_slow_watcher_total 0",
+        f"etcd_debugging_mvcc_watcher_total {watchers}",
+        f"etcd_mvcc_range_total {ranges + txns}",
+        f"etcd_network_client_grpc_received_bytes_total {2 * sent}",
+        f"etcd_network_client_grpc_sent_bytes_total {sent}",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def duration_lines(seconds: Mapping[str, Sequence[float]], *, of_grpc: bool) -> str:
+    """Return the latencies by kind of request, as gRPC or as etcd 3.7 names them."""
+    name, labels = (
+        ("grpc_server_handling_seconds", 'grpc_method="{}",grpc_type="unary",')
+        if of_grpc
+        else ("etcd_server_request_duration_seconds", 'success="true",type="{}",')
+    )
+    return "".join(
+        f"{line}\n"
+        for kind, own in seconds.items()
+        for line in _histogram(name, labels.format(kind), DISK_BOUNDS, own)
+    )
+
+
 def _histogram(
     name: str, labels: str, bounds: Sequence[float], seconds: Sequence[float]
 ) -> Iterator[str]:

@@ -1,5 +1,6 @@
 """Store members' metrics as the scraper would, for the tests of what reads them."""
 
+import random
 import time
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -21,6 +22,14 @@ TYPICAL: Mapping[Series, float] = {
     Series.FAILED_PROPOSALS: 0,
     Series.LEADER_CHANGES: 0,
     Series.MEMORY: 90 * 1024**2,
+    Series.KEYS: 46_370,
+    Series.WATCHERS: 120,
+    Series.SLOW_WATCHERS: 0,
+    Series.READS: 15.0,
+    Series.WRITES: 30.0,
+    Series.RECEIVED: 20_480.0,
+    Series.SENT: 51_200.0,
+    Series.REQUEST_LATENCY: 0.012,
 }
 
 
@@ -66,3 +75,17 @@ def store_problem(cluster: Cluster, member: str, problem: ScrapeProblem) -> None
     row.problems[member] = problem.value
     row.version += 1
     row.save()
+
+
+def varied(chance: random.Random) -> dict[Series, float]:
+    """Return values that all change at random, which compress worse than real ones."""
+    values = {s: v * chance.uniform(0.5, 2) for s, v in TYPICAL.items()}
+    paged = (Series.SIZE, Series.IN_USE, Series.MEMORY)
+    return values | {
+        **{series: values[series] // 4096 * 4096 for series in paged},
+        **{series: int(values[series]) for series in (Series.KEYS, Series.WATCHERS)},
+        Series.QUOTA: TYPICAL[Series.QUOTA],
+        Series.FAILED_PROPOSALS: chance.randrange(5),
+        Series.LEADER_CHANGES: chance.randrange(2),
+        Series.SLOW_WATCHERS: chance.randrange(5),
+    }

@@ -64,15 +64,12 @@ def time_full_parse(page: str) -> pairs.Timed:
 
 
 def measure_storage() -> int:
-    """Return how much the SQLite file grows with one member's full history.
-
-    Every value changes at random, which compresses worse than real ones.
-    """
+    """Return how much the SQLite file grows with one member's full history."""
     from django.db import connection
 
     from clusters.engine.metrics import history
     from clusters.models import Cluster
-    from tests.stored_metrics import TYPICAL, store_history
+    from tests.stored_metrics import store_history, varied
 
     def file_size() -> int:
         with connection.cursor() as cursor:
@@ -83,14 +80,7 @@ def measure_storage() -> int:
             return cursor.execute(query).fetchone()[0]
 
     def values(_at: float) -> dict[Series, float]:
-        varied = {s: v * chance.uniform(0.5, 2) for s, v in TYPICAL.items()}
-        paged = (Series.SIZE, Series.IN_USE, Series.MEMORY)
-        return varied | {
-            **{series: varied[series] // 4096 * 4096 for series in paged},
-            Series.QUOTA: TYPICAL[Series.QUOTA],
-            Series.FAILED_PROPOSALS: chance.randrange(5),
-            Series.LEADER_CHANGES: chance.randrange(2),
-        }
+        return varied(chance)
 
     chance, now, before = random.Random(1), time.time(), file_size()
     cluster, names = Cluster.objects.first(), ("one", "two", "three")

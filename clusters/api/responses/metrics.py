@@ -30,6 +30,19 @@ class SeriesAnswer(Answer):
     failed_proposals = _values("The count within each step.")
     leader_changes = _values("The count within each step.")
     memory_bytes = _values()
+    keys = _values()
+    watchers = _values()
+    slow_watchers = _values("The watchers that lag behind the current revision.")
+    reads_per_second = _values("Range requests to this member.")
+    writes_per_second = _values(
+        "Requests that changed keys. Every member applies all of them, so do not add "
+        "up the members' values."
+    )
+    received_bytes_per_second = _values("From clients.")
+    sent_bytes_per_second = _values("To clients.")
+    request_p99_seconds = _values(
+        "Of reads and writes. Before 3.7, etcd needs `--metrics=extensive` for it."
+    )
 
 
 @derived_from(MemberSeries)

@@ -13,9 +13,11 @@ _FIRST_ROUND_TRIPS = 2
 
 
 def histograms_of(reading: Reading, peers: Collection[int]) -> dict[str, Histogram]:
-    """Return the disk's histograms by series, and those of `peers` by decimal ID."""
-    disk = {series.value: histogram for series, histogram in reading.disk.items()}
-    return disk | {str(p): h for p, h in reading.round_trips.items() if p in peers}
+    """Return the member's histograms by series, and those of `peers` by decimal ID."""
+    own = {series.value: histogram for series, histogram in reading.disk.items()}
+    if reading.request_durations:
+        own[Series.REQUEST_LATENCY.value] = reading.request_durations
+    return own | {str(p): h for p, h in reading.round_trips.items() if p in peers}
 
 
 class Increase(NamedTuple):

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from clusters.core.health.space import Resolution
-from clusters.core.metrics.series import Sample, Series
+from clusters.core.metrics.series import RATES, Sample, Series
 
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 # Each outlasts the longest range that is drawn from it by an hour.
@@ -22,7 +22,7 @@ _COUNTS = frozenset({Series.FAILED_PROPOSALS, Series.LEADER_CHANGES})
 
 
 class Point(NamedTuple):
-    """The values of one slot. `seconds` is the time that its request rate covers."""
+    """The values of one slot. `seconds` is the time that its rates cover."""
 
     seconds: float
     values: Mapping[Series, float]
@@ -57,7 +57,7 @@ def combine(earlier: Point | None, later: Point) -> Point:
             values[series] = new
         elif series in _COUNTS:
             values[series] = old + new
-        elif series == Series.REQUESTS and seconds:
+        elif series in RATES and seconds:
             values[series] = (old * earlier.seconds + new * later.seconds) / seconds
         else:
             values[series] = max(old, new)
@@ -84,7 +84,7 @@ def add_samples(
             for slot in [slot for slot in points if slot >= slots[0]]:
                 del points[slot]
         newest, values = slots[-1], sample.values
-        seconds = sample.seconds / len(slots) if Series.REQUESTS in values else 0.0
+        seconds = 0.0 if RATES.isdisjoint(values) else sample.seconds / len(slots)
         for slot in slots[:-1]:
             uncounted = {s: 0.0 if s in _COUNTS else v for s, v in values.items()}
             points[slot] = combine(points.get(slot), Point(seconds, uncounted))

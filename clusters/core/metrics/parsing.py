@@ -24,7 +24,18 @@ _GAUGES = {
     "etcd_server_quota_backend_bytes": Series.QUOTA,
     "process_resident_memory_bytes": Series.MEMORY,
 }
+# Unlike a size, these can be 0.
+_NUMBERS = {
+    "etcd_debugging_mvcc_keys_total": Series.KEYS,
+    "etcd_debugging_mvcc_watcher_total": Series.WATCHERS,
+    "etcd_debugging_mvcc_slow_watcher_total": Series.SLOW_WATCHERS,
+}
 _COUNTERS = {
+    # Each request that changes keys adds one. The counts of calls cannot tell whether
+    # a Txn writes, and Kubernetes writes with nothing else.
+    "etcd_debugging_mvcc_current_revision": Series.WRITES,
+    "etcd_network_client_grpc_received_bytes_total": Series.RECEIVED,
+    "etcd_network_client_grpc_sent_bytes_total": Series.SENT,
     "etcd_server_proposals_failed_total": Series.FAILED_PROPOSALS,
     "etcd_server_leader_changes_seen_total": Series.LEADER_CHANGES,
 }
@@ -32,14 +43,27 @@ _DISK = {
     "etcd_disk_wal_fsync_duration_seconds_bucket": Series.FSYNC,
     "etcd_disk_backend_commit_duration_seconds_bucket": Series.COMMIT,
 }
+# Histograms with a series for each kind of request, and the labels of those for keys.
+# etcd has the first since 3.7, and the coarser second with --metrics=extensive.
+_DURATIONS = {
+    "etcd_server_request_duration_seconds_bucket": (
+        r'success="\w+",type="(?:Range|Put|DeleteRange|Txn|ReadonlyTxn)"'
+    ),
+    "grpc_server_handling_seconds_bucket": (
+        r'grpc_method="(?:Range|Put|DeleteRange|Txn)",'
+    ),
+}
 # The rest of a line, after the name
 _SAMPLE = r"(?:\{([^\n}]{0,300})\})?[ \t]+(\S{1,40})(?=\s)"
 _PATTERNS = {
     name: re.compile(rf"\n{name}{_SAMPLE}")
     for name in (
         *(_MEMBER_ID, _STARTED_AT, _REQUESTS, _ACTIVE_PEERS, _ROUND_TRIP),
-        *(*_GAUGES, *_COUNTERS, *_DISK),
+        *(*_GAUGES, *_NUMBERS, *_COUNTERS, *_DISK),
     )
+} | {
+    name: re.compile(rf"\n{name}(?=\{{{labels}){_SAMPLE}")
+    for name, labels in _DURATIONS.items()
 }
 _HEX = r'"([0-9a-f]{1,16})"'
 _SERVER = re.compile(rf"\bserver_id={_HEX}")
@@ -70,23 +94,27 @@ class Reading(NamedTuple):
     disk: Mapping[Series, Histogram]
     round_trips: Mapping[int, Histogram]
     inactive_peers: frozenset[int]
+    request_durations: Histogram | None
 
 
 def parse_page(page: str) -> Reading | None:
     """Return the page's values, or None if it is not that of an etcd member."""
-    text = f"\n{page}"
-    lines = {name: _find_lines(text, name) for name in _PATTERNS}
+    lines = _find_all(f"\n{page}")
     ids = [_SERVER.search(labels) for labels, value in lines[_MEMBER_ID] if value == 1]
     if len(ids) != 1 or ids[0] is None:
         return None
     counters = {s: _single(lines[name]) for name, s in _COUNTERS.items()}
     counters[Series.REQUESTS] = _count_requests(lines[_REQUESTS])
+    counters[Series.READS] = _count_reads(lines[_REQUESTS])
+    # A size of 0 is not known yet, and a negative quota is none.
+    gauges = {s: _single(lines[name]) or None for name, s in _GAUGES.items()}
+    gauges |= {s: _single(lines[name]) for name, s in _NUMBERS.items()}
+    durations = (_summed_histogram(lines[name]) for name in _DURATIONS)
     active = _by_peer(lines[_ACTIVE_PEERS])
     return Reading(
         member_id=int(ids[0][1], 16),
         started_at=_single(lines[_STARTED_AT]),
-        # A size of 0 is not known yet, and a negative quota is none.
-        gauges={s: v for name, s in _GAUGES.items() if (v := _single(lines[name]))},
+        gauges={s: v for s, v in gauges.items() if v is not None},
         counters={s: v for s, v in counters.items() if v is not None},
         disk={s: h for name, s in _DISK.items() if (h := _histogram(lines[name]))},
         round_trips={
@@ -95,12 +123,23 @@ def parse_page(page: str) -> Reading | None:
             if (histogram := _histogram(own))
         },
         inactive_peers=frozenset(p for p, own in active.items() if _single(own) == 0),
+        request_durations=next(filter(None, durations), None),
     )
 
 
-def _find_lines(page: str, name: str) -> _Lines:
+def _find_all(page: str) -> dict[str, _Lines]:
+    """Return the lines by name. etcd sorts its metrics, so one pass finds most."""
+    found, position = {}, 0
+    for name in sorted(_PATTERNS):
+        header = page.find(f"\n# TYPE {name.removesuffix('_bucket')} ", position)
+        position = max(position, header)
+        found[name] = _find_lines(page, name, max(header, 0))
+    return found
+
+
+def _find_lines(page: str, name: str, offset: int) -> _Lines:
     """Return a metric's lines, which stand together until the next comment."""
-    start = page.find(f"\n{name}")  # many times faster than the pattern's own search
+    start = page.find(f"\n{name}", offset)  # much faster than the pattern's own search
     if start < 0 or not (first := _PATTERNS[name].search(page, start)):
         return []
     end = page.find("\n#", first.end()) + 1 or len(page)
@@ -130,12 +169,29 @@ def _count_requests(lines: _Lines) -> float | None:
     return total if lines and not math.isnan(total) else None
 
 
+def _count_reads(lines: _Lines) -> float | None:
+    """Sum the calls of Range and RangeStream.
+
+    etcd's own count of ranges includes each write's comparisons, on every member.
+    """
+    total = sum(value for labels, value in lines if 'grpc_method="Range' in labels)
+    return total if lines and not math.isnan(total) else None
+
+
 def _by_peer(lines: _Lines) -> dict[int, _Lines]:
     found = defaultdict(list)
     for line in lines:
         if peer := _PEER.search(line[0]):
             found[int(peer[1], 16)].append(line)
     return found
+
+
+def _summed_histogram(lines: _Lines) -> Histogram | None:
+    """Add up histograms that differ in their labels. A bound is the last label."""
+    buckets: dict[str, float] = defaultdict(float)
+    for labels, value in lines:
+        buckets[labels.rpartition(",")[2]] += value
+    return _histogram(list(buckets.items()))
 
 
 def _histogram(lines: _Lines) -> Histogram | None:

@@ -20,7 +20,8 @@ class MemberMetrics:
     Sizes are in bytes. Latencies are p99 values in seconds over the last five minutes,
     or None if etcd observed none, as on an idle member. `peer_round_trip_p99` is that
     to the member named `slowest_peer`. `leader_changes` covers the last 15 minutes.
-    Both windows shrink with a scrape interval below the default.
+    Both windows shrink with a scrape interval below the default. `slow_watchers` are
+    those of the `watchers` that lag behind the current revision.
     """
 
     sampled_at: float
@@ -33,7 +34,12 @@ class MemberMetrics:
     commit_p99: float | None = None
     peer_round_trip_p99: float | None = None
     slowest_peer: str = ""
+    request_p99: float | None = None
     requests_per_second: float | None = None
+    reads_per_second: float | None = None
+    keys: int | None = None
+    watchers: int | None = None
+    slow_watchers: int | None = None
     leader_changes: tuple[LeaderChanges, ...] = ()
 
     def as_of(self, now: float, max_age: float, election_window: float) -> Self:

@@ -7,7 +7,10 @@ from typing import Any, NamedTuple, Self
 
 
 class Series(StrEnum):
-    """A series' name in REST, which ends with its unit. Latencies are p99 values."""
+    """A series' name in REST, which ends with its unit. Latencies are p99 values.
+
+    The order is that of a stored sample's values, so a new series goes last.
+    """
 
     SIZE = "size_bytes"
     IN_USE = "in_use_bytes"
@@ -19,6 +22,22 @@ class Series(StrEnum):
     FAILED_PROPOSALS = "failed_proposals"
     LEADER_CHANGES = "leader_changes"
     MEMORY = "memory_bytes"
+    KEYS = "keys"
+    WATCHERS = "watchers"
+    SLOW_WATCHERS = "slow_watchers"
+    READS = "reads_per_second"
+    WRITES = "writes_per_second"
+    RECEIVED = "received_bytes_per_second"
+    SENT = "sent_bytes_per_second"
+    REQUEST_LATENCY = "request_p99_seconds"
+
+
+RATES = frozenset(
+    {Series.REQUESTS, Series.READS, Series.WRITES, Series.RECEIVED, Series.SENT}
+)
+LATENCIES = frozenset(
+    {Series.FSYNC, Series.COMMIT, Series.PEER_ROUND_TRIP, Series.REQUEST_LATENCY}
+)
 
 
 class History(NamedTuple):
@@ -48,9 +67,13 @@ class Sample(NamedTuple):
     values: Mapping[Series, float]
 
     def as_json(self) -> list[Any]:
-        return [self.at, self.since, self.seconds, dict(self.values)]
+        values = [self.values.get(series) for series in Series]
+        return [self.at, self.since, self.seconds, values]
 
     @classmethod
     def from_json(cls, stored: Sequence[Any]) -> Self:
         at, since, seconds, values = stored
-        return cls(at, since, seconds, {Series(k): v for k, v in values.items()})
+        if isinstance(values, dict):  # by name, from an earlier release
+            values = [values.get(series) for series in Series]
+        pairs = zip(Series, values, strict=False)
+        return cls(at, since, seconds, {s: v for s, v in pairs if v is not None})

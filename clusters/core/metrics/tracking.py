@@ -10,7 +10,7 @@ from clusters.core.metrics.parsing import Reading
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.recent import LeaderChanges, MemberMetrics
 from clusters.core.metrics.schedule import Schedule
-from clusters.core.metrics.series import Sample, Series
+from clusters.core.metrics.series import RATES, Sample, Series
 
 _P99 = 0.99
 # etcd observes a peer's round trip only every 30 s, so a scrape may find no new one.
@@ -93,8 +93,8 @@ def track(
     values = dict(gauges)
     if increase is not None:
         values |= {**increase.counters, **latencies.p99_after(began)[0]}
-        if Series.REQUESTS in values:
-            values[Series.REQUESTS] /= at - began
+        for series in RATES & values.keys():
+            values[series] /= at - began
     p99, slowest_peer = latencies.p99_after(at - schedule.latency_window)
     recent = replace(
         _gauges_only(at, gauges, state),
@@ -102,7 +102,9 @@ def track(
         commit_p99=p99.get(Series.COMMIT),
         peer_round_trip_p99=p99.get(Series.PEER_ROUND_TRIP),
         slowest_peer=slowest_peer,
+        request_p99=p99.get(Series.REQUEST_LATENCY),
         requests_per_second=values.get(Series.REQUESTS),
+        reads_per_second=values.get(Series.READS),
     )
     return Update(state, Sample(at, since, at - began, values), recent)
 
@@ -175,6 +177,9 @@ def _gauges_only(
         in_use=whole.get(Series.IN_USE),
         quota=whole.get(Series.QUOTA),
         memory=whole.get(Series.MEMORY),
+        keys=whole.get(Series.KEYS),
+        watchers=whole.get(Series.WATCHERS),
+        slow_watchers=whole.get(Series.SLOW_WATCHERS),
         leader_changes=tuple(state.leader_changes),
     )
 
@@ -198,7 +203,7 @@ class _Latencies:
         """Return the p99 of the scrapes after `moment`, and the slowest peer's name."""
         found = {
             series: p99
-            for series in (Series.FSYNC, Series.COMMIT)
+            for series in (Series.FSYNC, Series.COMMIT, Series.REQUEST_LATENCY)
             if (p99 := self._p99(series.value, moment)) is not None
         }
         round_trips = [

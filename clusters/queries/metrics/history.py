@@ -1,7 +1,7 @@
 """The history of a cluster's metrics, for charts."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime
 
 from clusters.core.health import space
@@ -14,7 +14,7 @@ from clusters.core.metrics.downsampling import (
     choose_step,
     downsample,
 )
-from clusters.core.metrics.series import History, Sample, Series
+from clusters.core.metrics.series import LATENCIES, History, Sample, Series
 from clusters.models import Cluster, MetricScrape
 from clusters.models.clock import database_now
 
@@ -22,8 +22,13 @@ _Values = list[float | None]
 _BYTES = frozenset({Series.SIZE, Series.IN_USE, Series.QUOTA, Series.MEMORY})
 
 
-def metric_history(cluster: Cluster, start: datetime, end: datetime) -> History:
-    """Return at most `MAX_POINTS` values of each series, from `start` to `end`.
+def metric_history(
+    cluster: Cluster,
+    start: datetime,
+    end: datetime,
+    wanted: Collection[Series] = tuple(Series),
+) -> History:
+    """Return at most `MAX_POINTS` values of the `wanted` series in a time range.
 
     It has every member with a value in that range, former ones too, in order of name.
     A range longer than the history is cut at its start.
@@ -37,16 +42,24 @@ def metric_history(cluster: Cluster, start: datetime, end: datetime) -> History:
         return History(step, [], {})
     until = min(times[-1] + step - 1, now)
     members, first_size = {}, until
-    for name, stored in sorted(_load(cluster, resolution, times[0], until).items()):
+    loaded = _load(cluster, resolution, times[0], until, wanted)
+    for name, stored in sorted(loaded.items()):
         points = {slot: p for slot, p in stored.items() if times[0] <= slot <= until}
         if points:
             first_size = min(first_size, *points)
-            members[name] = _columns(downsample(points, step), times)
-    return History(step, times, members, _earlier(cluster, times, step, first_size))
+            members[name] = _columns(downsample(points, step), times, wanted)
+    earlier = (
+        _earlier(cluster, times, step, first_size) if first_size > times[0] else {}
+    )
+    return History(step, times, members, earlier)
 
 
 def _load(
-    cluster: Cluster, resolution: Resolution, start: float, end: float
+    cluster: Cluster,
+    resolution: Resolution,
+    start: float,
+    end: float,
+    wanted: Collection[Series],
 ) -> dict[str, Points]:
     """Return the points of the chunks in the range, and of the pending samples."""
     scrape = MetricScrape.objects.filter(cluster=cluster)
@@ -62,23 +75,26 @@ def _load(
             break
     points: dict[str, Points] = defaultdict(dict)
     for name, begins, data in stored:
-        points[name] |= chunks.decode(bytes(data), begins, resolution)
+        points[name] |= chunks.decode(bytes(data), begins, resolution, wanted)
     for name, samples in pending.items():
         add_samples(points[name], map(Sample.from_json, samples), resolution)
     return points
 
 
-def _columns(points: Points, times: Sequence[int]) -> dict[Series, _Values]:
+def _columns(
+    points: Points, times: Sequence[int], wanted: Collection[Series]
+) -> dict[Series, _Values]:
     rows = [points[at].values if at in points else {} for at in times]
-    return {s: [_rounded(s, row.get(s)) for row in rows] for s in Series}
+    return {s: [_rounded(s, row.get(s)) for row in rows] for s in wanted}
 
 
 def _rounded(series: Series, value: float | None) -> float | None:
-    """Drop the digits that storage in single precision has added."""
+    """Drop the digits that a chunk does not keep."""
     if value is None:
         return None
-    is_whole = series in _BYTES or value == int(value)
-    return int(value) if is_whole else float(f"{value:.6g}")
+    if series in _BYTES or value == int(value):
+        return int(value)
+    return float(f"{value:.3g}" if series in LATENCIES else f"{value:.4g}")
 
 
 def _earlier(

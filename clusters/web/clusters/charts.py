@@ -15,12 +15,17 @@ _NO_VALUE = "\N{EN DASH}"
 
 
 class Unit(StrEnum):
-    """The unit of a chart's values. chart_formats.js formats them the same way."""
+    """The unit of a chart's values. chart_formats.js formats them the same way.
+
+    A `COUNT` is of events, and has a total. A `NUMBER` is of things that exist.
+    """
 
     BYTES = "bytes"
     SECONDS = "seconds"
     RATE = "rate"
+    BYTE_RATE = "byte_rate"
     COUNT = "count"
+    NUMBER = "number"
 
     def format_value(self, value: float | None) -> str:
         if value is None:
@@ -29,8 +34,9 @@ class Unit(StrEnum):
             return filesizeformat(value)
         if self == Unit.SECONDS:
             return f"{_format_number(value * 1000)}\N{NO-BREAK SPACE}ms"
-        if self == Unit.RATE:
-            return gettext("{n}/s").replace("{n}", _format_number(value))
+        if self in {Unit.RATE, Unit.BYTE_RATE}:
+            amount = Unit.NUMBER if self == Unit.RATE else Unit.BYTES
+            return gettext("{n}/s").replace("{n}", amount.format_value(value))
         return _format_number(value)
 
 
@@ -77,7 +83,8 @@ class LegendRow:
 class Chart:
     """Lines over the Unix timestamps `times`, drawn from `start` to `end`.
 
-    Charts of the same `group` share their cursor and zoom.
+    Charts of the same `group` share their cursor and zoom. One that `is_unexposed` has
+    no lines because etcd does not report its series.
     """
 
     key: str
@@ -90,6 +97,7 @@ class Chart:
     times: Sequence[int]
     lines: Sequence[Line]
     limits: Sequence[Limit] = ()
+    is_unexposed: bool = False
 
     @property
     def legend(self) -> list[LegendRow]:

@@ -3,12 +3,13 @@
 import re
 import zlib
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from django.utils.translation import gettext as _
 
 from clusters.core.alerts.rules import COMMIT_SHARE, Rule, RuleName
 from clusters.core.metrics.series import Series
+from clusters.core.metrics.totals import cluster_values
 from clusters.queries.timeline import Timeline
 from clusters.web.clusters.charts import (
     Chart,
@@ -57,44 +58,97 @@ class MetricCharts:
         fsync = self._latency_limits(RuleName.SLOW_DISK)
         commit = self._latency_limits(RuleName.SLOW_DISK, COMMIT_SHARE)
         peer = self._latency_limits(RuleName.SLOW_PEER_LINK)
-        rows: Sequence[tuple[Series, Unit, str, str, Sequence[Limit]]] = (
-            (Series.SIZE, Unit.BYTES, _("Database size"), "", self._quota_limits()),
-            (
-                Series.IN_USE,
-                Unit.BYTES,
-                _("Database size in use"),
-                _("The rest is reclaimable by defragmentation."),
-                (),
+        chart, number = self._of_members, Unit.NUMBER
+        checks = _("Includes the panel's health checks.")
+        reclaimable = _("The rest is reclaimable by defragmentation.")
+        lagging = _("Watchers that lag behind the current revision.")
+        return (
+            chart(
+                Series.SIZE, Unit.BYTES, _("Database size"), "", self._quota_limits()
             ),
-            (Series.MEMORY, Unit.BYTES, _("Memory"), _("Resident set size."), ()),
-            (Series.FSYNC, Unit.SECONDS, _("WAL fsync latency, p99"), "", fsync),
-            (Series.COMMIT, Unit.SECONDS, _("Backend commit latency, p99"), "", commit),
-            (Series.PEER_ROUND_TRIP, Unit.SECONDS, _("Peer round trip, p99"), "", peer),
-            (
-                Series.REQUESTS,
+            chart(Series.IN_USE, Unit.BYTES, _("Database size in use"), reclaimable),
+            chart(Series.KEYS, number, _("Keys")),
+            self._of_cluster(
+                {Series.READS: _("Reads"), Series.WRITES: _("Writes")},
                 Unit.RATE,
-                _("Requests"),
-                _("Includes the panel's health checks."),
-                (),
+                _("Reads and writes"),
             ),
-            (Series.FAILED_PROPOSALS, Unit.COUNT, _("Failed proposals"), per_step, ()),
-            (Series.LEADER_CHANGES, Unit.COUNT, _("Leader changes"), per_step, ()),
+            chart(Series.REQUESTS, Unit.RATE, _("Requests"), checks),
+            self._request_latency(),
+            self._of_cluster(
+                {
+                    Series.RECEIVED: _("Received from clients"),
+                    Series.SENT: _("Sent to clients"),
+                },
+                Unit.BYTE_RATE,
+                _("Client traffic"),
+            ),
+            chart(Series.WATCHERS, number, _("Watchers")),
+            chart(Series.SLOW_WATCHERS, number, _("Slow watchers"), lagging),
+            chart(Series.FSYNC, Unit.SECONDS, _("WAL fsync latency, p99"), "", fsync),
+            chart(
+                Series.COMMIT,
+                Unit.SECONDS,
+                _("Backend commit latency, p99"),
+                "",
+                commit,
+            ),
+            chart(
+                Series.PEER_ROUND_TRIP,
+                Unit.SECONDS,
+                _("Peer round trip, p99"),
+                "",
+                peer,
+            ),
+            chart(Series.MEMORY, Unit.BYTES, _("Memory"), _("Resident set size.")),
+            chart(Series.FAILED_PROPOSALS, Unit.COUNT, _("Failed proposals"), per_step),
+            chart(Series.LEADER_CHANGES, Unit.COUNT, _("Leader changes"), per_step),
         )
-        return tuple(
-            Chart(
-                key=series,
-                group="metrics",
-                title=title,
-                note=note,
-                unit=unit,
-                start=self.timeline.start.timestamp(),
-                end=self.timeline.end.timestamp(),
-                times=self.timeline.times,
-                lines=self._lines(series),
-                limits=limits,
+
+    def _of_members(
+        self,
+        series: Series,
+        unit: Unit,
+        title: str,
+        note: str = "",
+        limits: Sequence[Limit] = (),
+    ) -> Chart:
+        return Chart(
+            key=series,
+            group="metrics",
+            title=title,
+            note=note,
+            unit=unit,
+            start=self.timeline.start.timestamp(),
+            end=self.timeline.end.timestamp(),
+            times=self.timeline.times,
+            lines=self._lines(series),
+            limits=limits,
+        )
+
+    def _of_cluster(self, names: Mapping[Series, str], unit: Unit, title: str) -> Chart:
+        """Return a chart with one line for each series instead of each member."""
+        lines = [
+            Line(
+                name=name, style=f"line-{n}", values=values, latest=self._latest(values)
             )
-            for series, unit, title, note, limits in rows
+            for n, (series, name) in enumerate(names.items(), 1)
+            if has_values(values := self._totals(series))
+        ]
+        chart = self._of_members(
+            next(iter(names)), unit, title, _("The whole cluster.")
         )
+        return replace(chart, lines=lines)
+
+    def _totals(self, series: Series) -> Values:
+        return cluster_values(series, (m.series[series] for m in self.timeline.members))
+
+    def _request_latency(self) -> Chart:
+        title = _("Request latency, p99")
+        chart = self._of_members(Series.REQUEST_LATENCY, Unit.SECONDS, title)
+        # Health checks read, so even an idle member that exposes latencies has some.
+        is_unexposed = not chart.lines and has_values(self._totals(Series.READS))
+        return replace(chart, is_unexposed=is_unexposed)
 
     def _lines(self, series: Series) -> list[Line]:
         named = [

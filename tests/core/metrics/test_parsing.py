@@ -1,6 +1,8 @@
 """A page gives its valid series, whatever else it contains."""
 
 import math
+import re
+from collections import defaultdict
 
 import pytest
 from hypothesis import given
@@ -9,7 +11,7 @@ from hypothesis import strategies as st
 from clusters.core.metrics.histograms import Histogram, quantile, subtract
 from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.series import Series
-from tests.metric_pages import FSYNC, metrics_page
+from tests.metric_pages import FSYNC, duration_lines, load_lines, metrics_page
 
 pytestmark = pytest.mark.quick
 
@@ -32,6 +34,18 @@ def test_a_page_is_read():
         2: 1,
         3: 0,
     }
+
+
+@pytest.mark.parametrize("is_reversed", [False, True])
+def test_metrics_with_headers_are_found_in_any_order(is_reversed):
+    page = PAGE + load_lines(revision=8) + duration_lines({"Put": [1]}, of_grpc=True)
+    families = defaultdict(str)
+    for line in page.splitlines()[1:]:
+        families[re.match(r"\w+", line)[0].removesuffix("_bucket")] += f"{line}\n"
+    ordered = sorted(families.items(), reverse=is_reversed)
+    typed = "".join(f"# TYPE {name} untyped\n{lines}" for name, lines in ordered)
+    assert parse_page(typed) == parse_page(page)
+    assert parse_page(typed).request_durations.counts[-1] == 1
 
 
 def test_timestamps_and_carriage_returns_are_accepted():

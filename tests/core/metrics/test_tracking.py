@@ -9,7 +9,7 @@ from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.series import Series
 from clusters.core.metrics.tracking import Attempt, MemberState, track
-from tests.metric_pages import metrics_page
+from tests.metric_pages import duration_lines, load_lines, metrics_page
 
 pytestmark = pytest.mark.quick
 
@@ -24,8 +24,8 @@ class Member:
     def __init__(self, interval=30):
         self.state, self.schedule = MemberState(), Schedule(interval, interval)
 
-    def scrape(self, at, **values):
-        return self._track(Attempt(at, parse_page(metrics_page(**values)), {}))
+    def scrape(self, at, more="", **values):
+        return self._track(Attempt(at, parse_page(metrics_page(**values) + more), {}))
 
     def fail(self, at, problem=ScrapeProblem.NO_RESPONSE, sizes=None):
         return self._track(Attempt(at, problem, sizes or {}))
@@ -56,6 +56,7 @@ def test_rates_and_counts_describe_the_time_between_two_scrapes(member):
     assert (sample.since, sample.seconds) == (0, 30)
     assert {s: v for s, v in sample.values.items() if s not in GAUGES} == {
         Series.REQUESTS: 10,
+        Series.READS: 0,
         Series.FAILED_PROPOSALS: 4,
         Series.LEADER_CHANGES: 1,
         Series.FSYNC: pytest.approx(0.00398),
@@ -165,3 +166,34 @@ def test_the_backoff_doubles_up_to_ten_minutes_but_not_for_a_member_that_is_down
         member.fail(at, ScrapeProblem.MEMBER_DOWN)
     waits = [member.state.is_backing_off(at, member.schedule) for at in (0, 60, 70)]
     assert waits == [False, True, False]
+
+
+def test_a_transaction_is_a_write_and_its_comparison_is_no_read(member):
+    member.scrape(0, load_lines(ranges=5, revision=100))
+    busy = load_lines(ranges=65, txns=900, revision=700, sent=3000, watchers=500)
+    _, sample, recent = member.scrape(30, busy)
+    expected = {
+        Series.REQUESTS: 32,
+        Series.READS: 2,
+        Series.WRITES: 20,  # 300 transactions failed their comparison
+        Series.SENT: 100,
+        Series.RECEIVED: 200,
+        Series.WATCHERS: 500,
+        Series.KEYS: 0,
+    }
+    assert {series: sample.values[series] for series in expected} == expected
+    assert (recent.watchers, recent.slow_watchers, recent.keys) == (500, 0, 0)
+    assert recent.request_p99 is None
+
+
+@pytest.mark.parametrize("of_grpc", [True, False])
+def test_request_latency_covers_the_reads_and_writes_of_keys(member, of_grpc):
+    member.scrape(0, duration_lines({"Range": [5.0]}, of_grpc=of_grpc))
+    seconds = {
+        "Range": [5.0, *[0.0005] * 50],
+        "Txn": [0.003] * 50,  # its series appears with the first one
+        "Defragment": [4.0] * 9,
+    }
+    _, sample, recent = member.scrape(30, duration_lines(seconds, of_grpc=of_grpc))
+    assert sample.values[Series.REQUEST_LATENCY] == pytest.approx(0.00396)
+    assert recent.request_p99 == pytest.approx(0.00396)

@@ -45,6 +45,17 @@ def gain(counter):
     return f"{counter}{SHOP} - {counter}{SHOP} offset WINDOW"
 
 
+def rate(counter):
+    return f"rate({counter}{SHOP}[WINDOW])"
+
+
+READS = 'grpc_server_started_total{cluster="shop", grpc_method=~"Range.*"}'
+DURATIONS = (
+    "sum by (member, le) (irate(etcd_server_request_duration_seconds_bucket"
+    '{cluster="shop", type=~"Range|Put|DeleteRange|Txn|ReadonlyTxn"}[1m]))'
+)
+# Nothing in the scenario fails or watches.
+MAY_BE_ZERO = {Series.FAILED_PROPOSALS, Series.WATCHERS, Series.SLOW_WATCHERS}
 REQUESTS = (
     'grpc_server_started_total{cluster="shop", grpc_type="unary", '
     'grpc_service!~".*(Maintenance|Cluster)"}'
@@ -65,6 +76,14 @@ EQUIVALENTS = {
     Series.REQUESTS: (f"sum by (member) (rate({REQUESTS}[WINDOW]))", 0.2),
     Series.FAILED_PROPOSALS: (gain("etcd_server_proposals_failed_total"), 0),
     Series.LEADER_CHANGES: (gain("etcd_server_leader_changes_seen_total"), 0),
+    Series.KEYS: (peak(f"etcd_debugging_mvcc_keys_total{SHOP}"), 0.05),
+    Series.WATCHERS: (peak(f"etcd_debugging_mvcc_watcher_total{SHOP}"), 0),
+    Series.SLOW_WATCHERS: (peak(f"etcd_debugging_mvcc_slow_watcher_total{SHOP}"), 0),
+    Series.READS: (f"sum by (member) (rate({READS}[WINDOW]))", 0.3),
+    Series.WRITES: (rate("etcd_debugging_mvcc_current_revision"), 0.2),
+    Series.RECEIVED: (rate("etcd_network_client_grpc_received_bytes_total"), 0.3),
+    Series.SENT: (rate("etcd_network_client_grpc_sent_bytes_total"), 0.3),
+    Series.REQUEST_LATENCY: (peak(f"histogram_quantile(0.99, {DURATIONS}) > 0"), 0.3),
 }
 
 
@@ -204,7 +223,7 @@ class Comparison:
 
     def record(self, series, name, pair, tolerance):
         ours, theirs = pair
-        is_telling = ours or (ours == 0 and series == Series.FAILED_PROPOSALS)
+        is_telling = ours or (ours == 0 and series in MAY_BE_ZERO)
         if is_telling and math.isclose(ours, theirs, rel_tol=tolerance):
             self.pending.pop((series, name), None)
         elif (series, name) in self.pending:

@@ -55,7 +55,30 @@ def test_legends_have_the_latest_lowest_and_highest_value(visitor, cluster):
     ]
     assert legend(page, Series.LEADER_CHANGES)[0] == "etcd1 0 6 2"  # 6 is the total
     assert legend(page, Series.REQUESTS)[0] == "etcd1 25/s 25/s 25/s"
-    assert len(page.root.all("figure")) == len(Series) - 1  # the quota is a limit
+    # The quota is a limit. Reads and writes share a chart, as does all traffic.
+    assert len(page.root.all("figure")) == len(Series) - 3
+
+
+def test_a_replicated_write_counts_once_and_the_members_reads_add_up(visitor, cluster):
+    store_minutes(cluster, "etcd1", 5, 0, watchers=500)
+    store_minutes(cluster, "etcd2", 5, 0)
+    store_minutes(cluster, "etcd3", 5, 0, writes_per_second=9000)  # it catches up
+    page = visitor.get(PATH)
+    assert legend(page, Series.READS) == [
+        "Reads 45/s 45/s 45/s",
+        "Writes 30/s 30/s 30/s",
+    ]
+    assert legend(page, Series.RECEIVED)[1].startswith("Sent to clients 150.0 KB/s")
+    assert legend(page, Series.WATCHERS)[0] == "etcd1 500 500 500"
+    assert legend(page, Series.REQUEST_LATENCY)[0] == "etcd1 12 ms 12 ms 12 ms"
+
+
+def test_the_chart_says_why_request_latency_is_missing(visitor, cluster):
+    now = time.time()
+    store_history(cluster, "etcd1", now - 60, now, {Series.READS: 0.2})
+    figure = chart(visitor.get(PATH), Series.REQUEST_LATENCY)
+    assert "only with --metrics=extensive" in figure.text
+    assert visitor.get(figure.one("a")["href"]).status == 200
 
 
 @pytest.mark.parametrize(

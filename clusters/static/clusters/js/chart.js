@@ -82,6 +82,7 @@ export class Chart {
     const { unit, group } = this.data;
     const tick = valueFormat(unit, this.figure.dataset.sayRate, { isTick: true });
     const axis = { ...look.axis, ticks: { show: false } };
+    const size = ["byte_rate", "number"].includes(unit) ? 76 : 62; // their labels are longer
     return {
       ...this.size(),
       padding: [14, 16, 0, 0],
@@ -103,7 +104,7 @@ export class Chart {
           space: 64,
           values: (_plot, times, _axis, _space, step) => times.map((at) => formatTick(at, step)),
         },
-        { ...axis, ...verticalTicks(unit), size: 62, space: 24, values: (_plot, at) => at.map(tick) },
+        { ...axis, ...verticalTicks(unit), size, space: 24, values: (_plot, at) => at.map(tick) },
       ],
       series: [
         {},

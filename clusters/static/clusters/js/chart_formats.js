@@ -36,7 +36,9 @@ export function valueFormat(unit, rate, { isTick = false } = {}) {
     bytes,
     seconds: (value) => `${number(value * 1000)}\u00a0ms`,
     rate: (value) => rate.replace("{n}", number(value)),
+    byte_rate: (value) => rate.replace("{n}", bytes(value)),
     count: number,
+    number,
   }[unit];
   return (value) => (value === null || value === undefined ? "–" : format(value));
 }

@@ -12,10 +12,9 @@ const SMALLEST_LATENCY = 1e-5;
 const powers = (base, from, to) =>
   Array.from({ length: to - from + 1 }, (_, index) => base ** (from + index));
 
-const TICK_SPACINGS = {
-  bytes: powers(2, 0, 44),
-  count: powers(10, 0, 9).flatMap((power) => [power, 2 * power, 5 * power]),
-};
+const BINARY = powers(2, 0, 44);
+const WHOLE = powers(10, 0, 9).flatMap((power) => [power, 2 * power, 5 * power]);
+const TICK_SPACINGS = { bytes: BINARY, byte_rate: BINARY, count: WHOLE, number: WHOLE };
 
 // Latencies get a logarithmic scale, which shows both 2 ms and a threshold of 500 ms.
 export function verticalScale(unit, getLimits) {
