@@ -179,6 +179,11 @@ def observed_facts(cluster: Cluster) -> ClusterHealthFacts:
     return observation.cluster_facts if observation else {}
 
 
+def fresh_facts(cluster: Cluster) -> ClusterHealthFacts:
+    """Return what the last check found, or nothing if it is too old to be trusted."""
+    return observed_facts(cluster) if vars(cluster)["is_fresh"] else {}
+
+
 def row_fields(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> list[dict[str, Any]]:

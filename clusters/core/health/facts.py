@@ -85,6 +85,7 @@ class ClusterHealthFacts(TypedDict, total=False):
     authentication: bool | None
     db_size: int | None
     space: Serialized | None
+    trend: Sequence[Sequence[float]]  # the latest checks' TrendPoints
     proposed_quota: int | None
     reached: Serialized  # a RevisionWatermark
     timed_revision: int  # the reported revision, or 0; see RevisionTime

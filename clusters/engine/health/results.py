@@ -13,6 +13,7 @@ from django.db.models.functions import Now
 
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.space import SpaceUsage
+from clusters.core.health.trend import TrendPoint, extend_trend, read_trend
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import revision_times, space_samples
 from clusters.engine.health.external_transitions import member_transitions
@@ -162,6 +163,7 @@ class _Batch:
         )
         result.observation.cluster_facts.update(start.as_facts() | reached.as_facts())
         self._time_revision(result, stored)
+        self._extend_trend(result, stored)
         self._replace(old, result.observation)
         self._transitions += member_transitions(result.observation, stored)
         if result.space and space_samples.is_due(old.seen_at if old else None):
@@ -201,6 +203,14 @@ class _Batch:
             self._revisions[result.cluster.pk] = revision_times.RevisionChange(
                 result.cluster.etcd_id, revision, result.start.time, stored
             )
+
+    def _extend_trend(self, result: CheckResult, stored: ClusterHealthFacts) -> None:
+        facts = result.observation.cluster_facts
+        facts["trend"] = []
+        if result.space and (revision := facts["timed_revision"]):
+            at = round(self._now.timestamp(), 1)
+            point = TrendPoint(at, result.space.size, revision)
+            facts["trend"] = extend_trend(read_trend(stored), point)
 
     def _replace(self, old: Observation | None, new: Observation) -> None:
         new.seen_at = self._now

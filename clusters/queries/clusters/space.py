@@ -2,25 +2,18 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
-from clusters.core.etcd.auto_compaction import auto_compacts
-from clusters.core.health.space import (
-    DAY,
-    MONTH,
-    Resolution,
-    Sample,
-    seconds_until_full,
-)
-from clusters.core.text import say, say_count
-from clusters.models import Cluster
-from clusters.queries.cluster_rows import find_cluster, observed_facts
-from clusters.queries.texts import translate
+from django.utils import timezone
 
-_HOUR, _DAY = 3_600, 86_400
-# Times of up to two days are shown in hours.
-_IN_HOURS = 2 * _DAY
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.health.forecast import forecast_growth
+from clusters.core.health.space import DAY, MONTH, Resolution, Sample
+from clusters.core.text import say
+from clusters.models import Cluster
+from clusters.queries.cluster_rows import find_cluster, fresh_facts, observed_facts
+from clusters.queries.texts import translate
 
 
 class SizeSample(NamedTuple):
@@ -58,14 +51,17 @@ def database_space(name: str) -> DatabaseSpace:
     current: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
     size, in_use, quota = (current.get(key) for key in ("size", "in_use", "quota"))
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
-    seconds = _seconds_until_full(day, quota) or _seconds_until_full(month, quota)
+    now = timezone.now().timestamp()
+    found = forecast_growth(fresh_facts(cluster), now, _timed(day), _timed(month))
     return DatabaseSpace(
         size=size,
         in_use=in_use,
         free=None if size is None or in_use is None else max(size - in_use, 0),
         quota=quota,
-        full_at=day[-1].at + timedelta(seconds=seconds) if seconds and day else None,
-        outlook=_outlook(seconds) if seconds else "",
+        full_at=datetime.fromtimestamp(found.at + found.seconds, UTC)
+        if found
+        else None,
+        outlook=translate(found.describe()) if found else "",
         day=day,
         month=month,
         is_quota_known=cluster.is_managed
@@ -96,25 +92,5 @@ def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeSample, ...]
     return tuple(map(SizeSample._make, rows.values_list("at", "size", "in_use")))
 
 
-def _seconds_until_full(sizes: Sequence[SizeSample], quota: int | None) -> float | None:
-    samples = [
-        Sample(sample.at.timestamp(), sample.size, sample.in_use) for sample in sizes
-    ]
-    return seconds_until_full(samples, quota)
-
-
-def _outlook(seconds: float) -> str:
-    if seconds < _IN_HOURS:
-        hours = max(round(seconds / _HOUR), 1)
-        text = say_count(
-            hours,
-            "Full in about {count} hour at this pace.",
-            "Full in about {count} hours at this pace.",
-        )
-    else:
-        text = say_count(
-            round(seconds / _DAY),
-            "Full in about {count} day at this pace.",
-            "Full in about {count} days at this pace.",
-        )
-    return translate(text)
+def _timed(sizes: Sequence[SizeSample]) -> list[Sample]:
+    return [Sample(one.at.timestamp(), one.size, one.in_use) for one in sizes]

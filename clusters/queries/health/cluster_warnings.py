@@ -13,6 +13,7 @@ from django.db.models import Max, Q, QuerySet, Subquery
 from django.utils import timezone
 
 from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.health.forecast import forecast_sudden_rise
 from clusters.core.health.reachability import HostWarning
 from clusters.core.health.status import ClusterState
 from clusters.core.members.tls_notes import describe_unfinished
@@ -94,6 +95,7 @@ def find_warnings(
     yield from (
         *_paused_operations(clusters, running),
         *_unusable_hosts(remaining),
+        *_sudden_rises(remaining),
         *_superseded_members(remaining),
         *_problems_by_id(remaining),
         *_unfinished_tls_changes(remaining, running),
@@ -130,6 +132,15 @@ def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
         for stored in facts.get("host_warnings", ()):
             texts = (Text.from_json(stored[key]) for key in ("label", "what", "do"))
             yield cluster, _warning(stored["code"], *texts)
+
+
+def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
+    label = say("filling fast")
+    do = say("Find the client that writes more than usual.")
+    for cluster in (one for one in clusters if vars(one).get("is_fresh")):
+        if found := forecast_sudden_rise(cluster.observation.cluster_facts):
+            what = say("The database is growing fast. {when}", when=found.describe())
+            yield cluster, _warning("filling_fast", label, what, do)
 
 
 def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:

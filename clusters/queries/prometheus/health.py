@@ -4,10 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from prometheus_client.core import Metric
 
-from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Operation
-from clusters.queries.cluster_rows import observed_facts, serving_count
+from clusters.queries.cluster_rows import fresh_facts, serving_count
 from clusters.queries.health.cluster_warnings import find_warnings
 from clusters.queries.prometheus.gauges import gauge
 
@@ -47,11 +46,6 @@ def health_metrics(
             ["cluster"],
             ((c.name, (fresh_facts(c).get("space") or {}).get(key)) for c in clusters),
         )
-
-
-def fresh_facts(cluster: Cluster) -> ClusterHealthFacts:
-    """Return what the last check found, or nothing if it is too old to be trusted."""
-    return observed_facts(cluster) if vars(cluster)["is_fresh"] else {}
 
 
 def _state_metrics(

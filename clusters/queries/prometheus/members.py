@@ -10,9 +10,9 @@ from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.spec import Role
 from clusters.models import Cluster
+from clusters.queries.cluster_rows import fresh_facts
 from clusters.queries.metrics.recent import recent_metrics
 from clusters.queries.prometheus.gauges import gauge
-from clusters.queries.prometheus.health import fresh_facts
 
 _LABELS = ("cluster", "member")
 # A field of MemberMetrics, and the name and description of its metric

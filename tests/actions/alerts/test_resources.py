@@ -23,6 +23,7 @@ from tests.alert_evaluation import (
     override,
 )
 from tests.builders import end, operation_row
+from tests.size_trends import checks
 from tests.stored_metrics import store_recent
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -142,6 +143,31 @@ def test_steady_growth_is_extrapolated(alerts, sizes, now, hours, minutes):
     expected = [("firing", "quota_filling_fast", "a")] if minutes else []
     assert alerts.lasting(600) == expected
     assert all(f"about {minutes} min" in str(e.cause) for e in alerts.events)
+
+
+def watch_growth(alerts, size_at, seconds):
+    """Check and evaluate every 5 s; return the events by second."""
+    cluster, events = checked_cluster(), {}
+    for second, facts in checks(size_at, seconds, quota=190 * MB):
+        check(cluster, **facts)
+        events[second] = alerts.after(5)
+    return {second: found for second, found in events.items() if found}
+
+
+def test_a_sudden_rise_fires_within_a_minute(alerts):
+    events = watch_growth(alerts, lambda second: (1 + second) * MB, 60)
+    assert events == {50: [("firing", "quota_filling_fast", "a")]}
+    assert "reaches the quota in about 2 min" in str(alerts.events[0].cause)
+    assert active_alerts() == [("quota_filling_fast", "firing")]
+
+
+def test_an_import_that_ends_within_the_hold_time_does_not_fire(alerts):
+    assert watch_growth(alerts, lambda second: (1 + 2 * min(second, 40)) * MB, 70) == {}
+
+
+def test_a_longer_hold_time_also_delays_a_sudden_rise(alerts):
+    override("quota_filling_fast", hold_seconds=1200)
+    assert list(watch_growth(alerts, lambda second: (1 + second) * MB, 70)) == [70]
 
 
 def test_full_host_disk_is_one_alert_that_outlasts_an_outage(alerts):

@@ -51,7 +51,7 @@ def stored(name="a"):
 
 
 def stable_facts():
-    changing = {"began_at", "probed_at", "reached", "log_read_at"}
+    changing = {"began_at", "probed_at", "reached", "log_read_at", "trend"}
     rows = Observation.objects.filter(host=None).order_by("pk")
     return [{k: v for k, v in row.facts.items() if k not in changing} for row in rows]
 
@@ -109,6 +109,23 @@ def test_a_new_size_is_stored_without_an_evaluation(cluster, run_round, monkeypa
     facts = stable_facts()
     full_check.observe_cluster(cluster)
     assert stable_facts() == facts
+
+
+def test_repeated_and_full_checks_extend_the_trend(cluster, run_round, monkeypatch):
+    def added_by(check):
+        row = stored()
+        row.facts["trend"] = [[at - 5, *rest] for at, *rest in row.facts["trend"]]
+        row.save()
+        report_changes(monkeypatch, db_size=4096, revision=3)
+        check()
+        before, after = stored().facts["trend"][-2:]
+        return after[1] - before[1], after[2] - before[2]
+
+    run_round()
+    run_round()
+    evaluated = calls_of(monkeypatch, full_check, "evaluate")
+    assert (added_by(run_round), evaluated) == ((4096, 3), [])
+    assert added_by(lambda: full_check.observe_cluster(cluster)) == (4096, 3)
 
 
 def test_a_size_near_the_quota_is_evaluated(cluster, run_round, monkeypatch):

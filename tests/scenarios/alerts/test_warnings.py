@@ -18,7 +18,7 @@ from tests.scenarios.alerts.clusters import (
 )
 from tests.scenarios.alerts.injection import nearly_full_disk, slow_disk, slow_link
 from tests.scenarios.alerts.on_call import change_rule
-from tests.sequences.etcd import Connection, Endpoint
+from tests.sequences.etcd import Connection, Endpoint, call
 from tests.tls_clients import issue
 
 pytestmark = pytest.mark.extended
@@ -46,6 +46,18 @@ def test_a_database_fills_its_quota_fast(panel, on_call, name):
     on_call.await_resolved(alert)
     assert "it reaches the quota in about" in alert["cause"]
     assert "Find the client" in alert["next_step"]
+
+
+def test_a_hot_key_is_noticed_without_a_size_history(panel, on_call, name):
+    (member,) = create(panel, name, options={"quota_backend_bytes": 512 * MIB})
+    with rewriting_one_key(member["endpoint"]):
+        link = f"/clusters/{name}/metrics/"
+        alert = on_call.await_firing("quota_filling_fast", name, link)
+        warnings = panel.get(f"/clusters/{name}/")["warnings"]
+        outlook = panel.get(f"/clusters/{name}/space/")["outlook"]
+    on_call.await_resolved(alert)
+    assert [warning["code"] for warning in warnings] == ["filling_fast"]
+    assert "minutes at this pace" in outlook
 
 
 def test_a_hosts_disk_is_nearly_full(panel, on_call, name):
@@ -128,6 +140,25 @@ for minutes, size in {sizes}.items():
     samples.create(every=300, at=at, size=size, in_use=size)
 """
     panel.manage("shell", "-c", script)
+
+
+@contextmanager
+def rewriting_one_key(endpoint):
+    """Write 20 kB to one key, up to 50 times a second."""
+    over = threading.Event()
+    put = etcdrpc.PutRequest(key=b"/app/state", value=bytes(20_000))
+
+    def write(etcd: Connection):
+        while not over.wait(0.02):
+            etcd.kv.Put(put, **etcd.options)
+
+    writer = threading.Thread(target=call, args=(Endpoint(endpoint), write))
+    writer.start()
+    try:
+        yield
+    finally:
+        over.set()
+        writer.join()
 
 
 @contextmanager

@@ -11,6 +11,7 @@ from clusters import queries
 from clusters.core.text import say
 from clusters.models import Cluster, Observation, Place, PlaceCopy, SnapshotSchedule
 from tests import builders
+from tests.size_trends import hot_key_facts
 
 
 @pytest.fixture
@@ -52,6 +53,12 @@ def copy_overdue(_cluster):
     destination()
 
 
+def filling_fast(cluster):
+    row = Observation.objects.get(cluster=cluster)
+    row.facts |= hot_key_facts()
+    row.save()
+
+
 def operation_paused(_cluster):
     builders.operation_row(kind="upgrade", paused_at=timezone.now())
 
@@ -72,6 +79,7 @@ def command(*arguments):
         backup_failed,
         backup_overdue,
         copy_overdue,
+        filling_fast,
         operation_paused,
     ],
 )

@@ -1,8 +1,9 @@
 """The rules about space: the database's quota and the hosts' disks."""
 
+import math
 import uuid
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
 
@@ -10,8 +11,9 @@ from django.db.models import Min
 
 from clusters.core.alerts.conditions import Absence, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.health.forecast import MIN_SAMPLES, PERIODS, forecast_growth
 from clusters.core.health.issue import IssueCode
-from clusters.core.health.space import DAY, Sample, SpaceUsage, seconds_until_full
+from clusters.core.health.space import DAY, Sample, SpaceUsage
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, SpaceSample
@@ -29,10 +31,10 @@ _QUOTA_RULES = (RuleName.QUOTA_NEARLY_FULL, RuleName.QUOTA_FILLING_FAST)
 RULES = (*_QUOTA_RULES, RuleName.HOST_DISK_NEARLY_FULL)
 CRITICAL_QUOTA_PERCENT = 95
 CRITICAL_DISK_PERCENT = 98
-# A short trend shows a sudden fast growth; only a long one reaches far ahead.
-_TRENDS = (timedelta(minutes=20), timedelta(hours=1), timedelta(hours=4))
-_MIN_SAMPLES = 3
-_SHORTEST_TREND_SECONDS = (_MIN_SAMPLES - 1) * DAY.every
+_SHORTEST_TREND_SECONDS = (MIN_SAMPLES - 1) * DAY.every
+_MIN_HISTORY_SECONDS = 4 * 3_600
+# A sudden rise leaves no time to wait: 20 s instead of the default 10 minutes.
+_SUDDEN_HOLD_DIVISOR = 30
 _QUOTA_ADVICE = say(
     "Compact old revisions and defragment the members, or raise the quota. At the "
     "quota, etcd refuses writes."
@@ -93,34 +95,34 @@ def _report_growth(context: Context, usage: Mapping[Cluster, SpaceUsage]) -> Non
     horizon = timedelta(hours=rule.limit).total_seconds()
     samples = _load_samples(context, usage, horizon)
     for cluster, space in usage.items():
-        seconds = _forecast(context, samples.get(cluster.pk, ()), space)
-        if seconds is None or seconds > horizon:
+        day = samples.get(cluster.pk, ())
+        found = forecast_growth(observed_facts(cluster), context.now.timestamp(), day)
+        if found is None or found.seconds > horizon:
             continue
         outlook = say(
             "At its current growth, it reaches the quota in about {minutes} min.",
-            minutes=max(round(seconds / 60), 1),
+            minutes=max(round(found.seconds / 60), 1),
         )
         advice = say("Find the client that writes more than usual.")
         texts = (
             join_sentences(_describe_usage(space), outlook),
             join_sentences(advice, _QUOTA_ADVICE),
         )
-        context.findings.add(
-            cluster_condition(rule.name, cluster, texts, tab="metrics")
-        )
-
-
-def _trends(horizon: float) -> list[timedelta]:
-    """Return the periods to extrapolate; a forecast reaches ten times as far."""
-    longest = min(timedelta(seconds=horizon / 5), timedelta(seconds=DAY.kept))
-    return [*_TRENDS, longest] if longest > _TRENDS[-1] else list(_TRENDS)
+        condition = cluster_condition(rule.name, cluster, texts, tab="metrics")
+        if found.is_sudden:
+            # Only a later check shows that the growth goes on.
+            hold = math.ceil(rule.hold_seconds / _SUDDEN_HOLD_DIVISOR)
+            condition = replace(condition, hold_seconds=hold, observed_at=found.at)
+        context.findings.add(condition)
 
 
 def _load_samples(
     context: Context, usage: Mapping[Cluster, SpaceUsage], horizon: float
 ) -> dict[uuid.UUID, list[Sample]]:
     """Load the samples of the few clusters that have grown enough to matter."""
-    period = (context.now - _trends(horizon)[-1], context.now)
+    needed = max(horizon, _MIN_HISTORY_SECONDS)
+    longest = next((seconds for seconds in PERIODS if seconds >= needed), PERIODS[-1])
+    period = (context.now - timedelta(seconds=longest), context.now)
     rows = SpaceSample.objects.filter(every=DAY.every, at__range=period)
     own = rows.filter(cluster__in=[cluster.pk for cluster in usage]).order_by()
     smallest = dict(own.values_list("cluster").annotate(Min("size")))
@@ -140,22 +142,6 @@ def _load_samples(
     for pk, at, size, in_use in columns:
         samples[pk].append(Sample(at.timestamp(), size, in_use))
     return samples
-
-
-def _forecast(
-    context: Context, samples: Sequence[Sample], space: SpaceUsage
-) -> float | None:
-    """Return the seconds until the quota is reached, by the latest steady trend."""
-    if not samples or space.size < samples[-1].size:  # it was defragmented
-        return None
-    hours = context.rules[RuleName.QUOTA_FILLING_FAST].limit
-    for trend in _trends(timedelta(hours=hours).total_seconds()):
-        begins = (context.now - trend).timestamp()
-        recent = [sample for sample in samples if sample.at >= begins]
-        seconds = seconds_until_full(recent, space.quota, _MIN_SAMPLES)
-        if seconds is not None:
-            return seconds
-    return None
 
 
 def _report_disks(context: Context) -> None:

@@ -1,0 +1,28 @@
+"""The facts that health checks store while a database changes."""
+
+import json
+import time
+
+from clusters.core.health.trend import TrendPoint, extend_trend, read_trend
+
+MB = 1_000_000
+
+
+def checks(size_at, seconds, *, quota=190 * MB, every=5, end=None):
+    """Yield the second and the facts of each check, with 50 writes a second."""
+    facts, began = {}, (end or time.time()) - seconds
+    for second in range(0, seconds + 1, every):
+        size = int(size_at(second))
+        point = TrendPoint(began + second, size, 1 + 50 * second)
+        facts = {
+            "db_size": size,
+            "space": {"size": size, "in_use": size, "quota": quota},
+            "trend": json.loads(json.dumps(extend_trend(read_trend(facts), point))),
+        }
+        yield second, facts
+
+
+def hot_key_facts():
+    """Return the facts of a database that grows by 1 MB a second, 80 s from full."""
+    *_, (_, facts) = checks(lambda second: (50 + second) * MB, 60)
+    return facts
