@@ -12,16 +12,19 @@ from clusters.core.backups.change_log import Segment
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import MemberHealth, summarize_health
+from clusters.core.metrics.series import Series
 from clusters.core.text import say
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
     Check,
+    MetricScrape,
     Observation,
     Operation,
     SnapshotSchedule,
 )
 from tests import builders
+from tests.stored_metrics import TYPICAL, store_history, store_recent
 
 MB = 1_000_000
 
@@ -66,6 +69,7 @@ def fill() -> None:
         _add_history(cluster)
         _observe(cluster, sample)
     _add_change_log(cluster)
+    _add_metrics(cluster)
 
 
 def refresh() -> None:
@@ -120,6 +124,24 @@ def _add_change_log(cluster) -> None:
     ChangeRecorder.objects.create(schedule=schedule, log=log, revision=segment.last)
 
 
+def _add_metrics(cluster) -> None:
+    """Record an hour of load for the Overview's charts."""
+    now = time.time()
+
+    def values(at):
+        wave = 1 + math.sin(at / 400) / 4 + at * 7 % 23 / 100
+        moving = (Series.READS, Series.WRITES, Series.REQUEST_LATENCY)
+        size = 420 * MB - (now - at) * 9000
+        return {**TYPICAL, Series.SIZE: size, **{s: wave * TYPICAL[s] for s in moving}}
+
+    latest = {"keys": 46_370, "watchers": 120, "slow_watchers": 0, "request_p99": 0.012}
+    for member in cluster.members.all():
+        store_history(cluster, member.name, now - 3600, now, values)
+        store_recent(cluster, member.name, reads_per_second=15, **latest)
+    # They stay current while the pictures are taken.
+    MetricScrape.objects.update(interval=3600)
+
+
 def _observe(cluster, sample) -> None:
     definition = cluster.to_spec()
     members = []
@@ -144,4 +166,9 @@ def _observe(cluster, sample) -> None:
     summary = summarize_health(members)
     space = {"size": 420 * MB, "in_use": 310 * MB, "quota": 2 * 1024**3}
     facts = summary.as_json() | {"serving": sample.serving, "space": space}
+    facts["db_size"] = space["size"]
+    facts["trend"] = [
+        [0, space["size"], 1],
+        [30, space["size"], 180 * len(sample.name)],
+    ]
     Observation.keep(summary.state, facts, cluster=cluster)

@@ -50,6 +50,10 @@ class ClientCommands:
     wants_login: bool = False
     snippets: tuple[SnippetView, ...] = ()
 
+    @property
+    def endpoint_list(self) -> list[str]:
+        return self.endpoints.split(",")
+
 
 def client_commands(cluster: ClusterPage) -> ClientCommands:
     """Return the commands; with a password instead of TLS, they prompt for it."""

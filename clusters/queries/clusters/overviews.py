@@ -25,7 +25,9 @@ from django.db.models.functions import Coalesce
 from clusters.core.etcd.releases import Version
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
+from clusters.core.health.space import SpaceUsage
 from clusters.core.health.status import ClusterState
+from clusters.core.health.trend import read_trend, write_rate
 from clusters.models import Cluster, Member, Observation, Operation, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.rollout import OPEN_STATES
@@ -34,6 +36,7 @@ from clusters.queries.cluster_rows import (
     PAGE_SIZE,
     ClusterRow,
     active_operations,
+    fresh_facts,
     observed_facts,
     row_fields,
     with_observation,
@@ -89,7 +92,8 @@ class OverviewRow(ClusterRow):
     """One overview row. `cause` and `act` are short, and empty while healthy.
 
     `db_size` is the largest member's database in bytes; `since` is when the state
-    began. `backed_up_at` is when the newest verified snapshot was taken.
+    began. `backed_up_at` is when the newest verified snapshot was taken. `space` and
+    `writes_per_second` are None without a recent health check.
     """
 
     cause: str
@@ -98,6 +102,9 @@ class OverviewRow(ClusterRow):
     since: datetime | None
     backed_up_at: datetime | None
     is_backup_old: bool
+    space: SpaceUsage | None = None
+    is_quota_known: bool = True
+    writes_per_second: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -268,6 +275,7 @@ def _row(
         cause, act = summary.why, ""
     else:
         cause, act = summary.what, summary.do
+    fresh = fresh_facts(cluster)
     return OverviewRow(
         **row,
         cause=cause,
@@ -276,6 +284,9 @@ def _row(
         since=_since(cluster, running, summary.state),
         backed_up_at=backed_up_at,
         is_backup_old=backed_up_at is not None and is_old(backed_up_at),
+        space=SpaceUsage(**space) if (space := fresh.get("space")) else None,
+        is_quota_known=facts.get("is_quota_known", True),
+        writes_per_second=write_rate(read_trend(fresh)),
     )
 
 

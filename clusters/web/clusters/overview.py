@@ -15,6 +15,8 @@ from clusters.queries.alerts.listing import alert_counts
 from clusters.queries.alerts.marks import alert_marks
 from clusters.queries.clusters.overviews import SORTS, STATES
 from clusters.queries.rollouts.views import find_waiting
+from clusters.web.clusters.charts import Unit
+from clusters.web.clusters.space_charts import build_usage_bar
 from clusters.web.labels import LazyText
 from clusters.web.parameters import choice_param, parse_number, text_param
 from clusters.web.responses import handle_panel_errors, is_partial_request
@@ -23,7 +25,7 @@ from clusters.web.responses import handle_panel_errors, is_partial_request
 _COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
     ("name", gettext_lazy("Name"), False),
     ("state", gettext_lazy("State"), False),
-    ("", gettext_lazy("Cause and next step"), False),
+    ("", gettext_lazy("Usage or problem"), False),
     ("size", gettext_lazy("Members"), True),
     ("version", gettext_lazy("Version"), False),
     ("host", gettext_lazy("Host"), False),
@@ -61,7 +63,15 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
     context: dict[str, Any] = {
         "found": found,
         "alert_counts": counts,
-        "rows": [(row, alerts.get(row.name)) for row in found.rows],
+        "rows": [
+            (
+                row,
+                alerts.get(row.name),
+                build_usage_bar(row.space) if row.space else None,
+                Unit.RATE.format_value(row.writes_per_second),
+            )
+            for row in found.rows
+        ],
         "waiting": find_waiting(found.in_rollouts),
         "can_upgrade": any(row.can_upgrade for row in found.rows),
         "search": search,

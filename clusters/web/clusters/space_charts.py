@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from django.utils import timezone
 from django.utils.translation import gettext as _
 
-from clusters.core.health.space import DAY, MONTH, Resolution
+from clusters.core.health.space import DAY, MONTH, Resolution, SpaceUsage
 from clusters.queries import DatabaseSpace, SizeSample
 from clusters.web.clusters.charts import Chart, Line, Unit, quota_limit
 
@@ -21,7 +21,7 @@ class UsageBar:
     in_use: str
 
 
-def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
+def build_usage_bar(space: DatabaseSpace | SpaceUsage) -> UsageBar | None:
     """Return the bar, or None if there is no quota or the size is unknown."""
     if not space.quota or space.size is None or space.in_use is None:
         return None

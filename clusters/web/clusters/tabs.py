@@ -29,7 +29,7 @@ from clusters.queries.rollouts.views import find_waiting
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.alerts import cluster_cards
 from clusters.web.backups import recorded_changes, snapshots
-from clusters.web.clusters import certificates, checkup, logs, metrics
+from clusters.web.clusters import certificates, checkup, dashboard, logs, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.clusters.topology import build_topology
 from clusters.web.keyspace import pages as keys
@@ -95,6 +95,7 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "cluster": cluster,
         "tab": tab,
         "tabs": [each for each in TABS if each.is_offered(request, cluster)],
+        "offers_keys": keys.is_offered(request, cluster),
         "active_operation": _active_operation(cluster),
         "waiting_rollout": find_waiting([name]).get(name),
         "commands": commands,
@@ -120,7 +121,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
     space = queries.database_space(cluster.name)
     return {
         "space": space,
-        "bar": build_usage_bar(space),
+        **dashboard.tile_context(cluster.name, space),
         "topology": build_topology(cluster.members, broken_links(cluster.name)),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
         **snapshots.card_context(cluster.name, only_newest=True),

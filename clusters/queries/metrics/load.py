@@ -1,0 +1,63 @@
+"""A whole cluster's load, now and in the last hour."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+
+from django.utils import timezone
+
+from clusters.core.health.trend import read_trend, write_rate
+from clusters.core.metrics.series import Series
+from clusters.core.metrics.totals import cluster_value, cluster_values
+from clusters.queries.cluster_rows import find_cluster, fresh_facts
+from clusters.queries.metrics.history import metric_history
+from clusters.queries.metrics.recent import recent_metrics
+
+_CHARTED = (
+    *(Series.SIZE, Series.READS, Series.WRITES),
+    *(Series.REQUEST_LATENCY, Series.FSYNC),
+)
+# The fields of MemberMetrics
+_LATEST = {
+    Series.KEYS: "keys",
+    Series.WATCHERS: "watchers",
+    Series.SLOW_WATCHERS: "slow_watchers",
+    Series.READS: "reads_per_second",
+    Series.REQUEST_LATENCY: "request_p99",
+    Series.FSYNC: "fsync_p99",
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClusterLoad:
+    """The `latest` values, and a `history` at the Unix `times`. None is unknown.
+
+    `lacks_metrics` means that the last scrape failed for every member.
+    """
+
+    latest: Mapping[Series, float | None]
+    times: list[int]
+    history: Mapping[Series, list[float | None]]
+    lacks_metrics: bool
+
+
+def cluster_load(name: str) -> ClusterLoad:
+    cluster, now = find_cluster(name), timezone.now()
+    scrape = recent_metrics([cluster.pk]).get(cluster.pk)
+    members, problems = (scrape.members, scrape.problems) if scrape else ({}, {})
+    latest = {
+        series: cluster_value(series, (getattr(m, field) for m in members.values()))
+        for series, field in _LATEST.items()
+    }
+    # As in the cluster list. Health checks have it sooner, and without /metrics.
+    latest[Series.WRITES] = write_rate(read_trend(fresh_facts(cluster)))
+    found = metric_history(cluster, now - timedelta(hours=1), now, _CHARTED)
+    return ClusterLoad(
+        latest=latest,
+        times=found.times,
+        history={
+            series: cluster_values(series, (m[series] for m in found.members.values()))
+            for series in _CHARTED
+        },
+        lacks_metrics=bool(problems) and members.keys() <= problems.keys(),
+    )
