@@ -1,0 +1,1 @@
+"""Tests of the analysis of what fills and loads a cluster."""
