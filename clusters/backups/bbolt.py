@@ -27,6 +27,8 @@ _PAGE_SIZES = tuple(1 << power for power in range(10, 17))
 _MAX_DEPTH = 16
 _MAX_KEY_BYTES = 32768
 _MAX_RESIDENT_BYTES = 8 << 20
+# Linux maps this much around each page that is read.
+_FAULT_AROUND_BYTES = 1 << 16
 # Limits for buckets that are read at once, such as the members with their addresses.
 MAX_SMALL_ENTRIES = 100
 _MAX_SMALL_VALUE_BYTES = 1 << 14
@@ -88,7 +90,7 @@ def fnv(content: bytes) -> int:
     return checksum
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)  # a frozen one takes three times as long to create
 class Leaf:
     """A leaf page: its start and end offsets and its number of keys."""
 
@@ -98,12 +100,13 @@ class Leaf:
 
 
 class Database:
-    """The B+ trees of one bbolt file."""
+    """The B+ trees of one bbolt file. `bytes_walked` sums the pages visited."""
 
     def __init__(self, data: mmap.mmap, meta: Meta) -> None:
         self.data = data
         self._meta = meta
         self._end = min(meta.size, len(data))
+        self.bytes_walked = 0
 
     def buckets(self) -> dict[bytes, int]:
         """Map each bucket's name to the offset of its header."""
@@ -125,22 +128,25 @@ class Database:
                 found[key] = self.data[value : min(end, value + _MAX_SMALL_VALUE_BYTES)]
         return found
 
-    def leaves(self, bucket: int) -> Iterator[Leaf]:
-        """Yield a bucket's leaf pages in key order."""
+    def root_page(self, bucket: int) -> int:
+        """Return its number; 0 for a small bucket, which is stored inline."""
         if bucket + BUCKET.size > self._end:
             raise DamagedDatabaseError
-        page, _ = BUCKET.unpack_from(self.data, bucket)
-        # A small bucket is stored inline and has no page of its own.
-        yield from self._leaves(self._page(page) if page else bucket + BUCKET.size)
+        return int(BUCKET.unpack_from(self.data, bucket)[0])
+
+    def leaves(self, bucket: int, *, reverse: bool = False) -> Iterator[Leaf]:
+        """Yield a bucket's leaf pages in key order."""
+        page = self.root_page(bucket)
+        root = self._page(page) if page else bucket + BUCKET.size
+        return self._leaves(root, reverse=reverse)
 
     def entries(self, leaf: Leaf) -> Iterator[tuple[bytes, int, int]]:
         """Yield each key with the start and end offsets of its value."""
         for _, key, value, end in self._entries(leaf):
             yield key, value, end
 
-    def _leaves(self, root: int) -> Iterator[Leaf]:
-        remaining = self._meta.size
-        release_at = remaining - _MAX_RESIDENT_BYTES
+    def _leaves(self, root: int, *, reverse: bool = False) -> Iterator[Leaf]:
+        remaining, resident, previous = self._meta.size, 0, root
         levels = [iter((root,))]
         while levels:
             start = next(levels[-1], None)
@@ -151,13 +157,17 @@ class Database:
             remaining -= end - start
             if remaining < 0 or len(levels) > _MAX_DEPTH:
                 raise DamagedDatabaseError
-            if remaining < release_at:  # pages read count as this process's memory
-                release_at = remaining - _MAX_RESIDENT_BYTES
+            self.bytes_walked += end - start
+            is_far = abs(start - previous) > _FAULT_AROUND_BYTES
+            resident += end - start + is_far * _FAULT_AROUND_BYTES
+            previous = start
+            if resident > _MAX_RESIDENT_BYTES:  # it counts as this process's memory
+                resident = 0
                 self.data.madvise(mmap.MADV_DONTNEED)
             if kind == IS_LEAF:
                 yield Leaf(start, end, count)
             elif kind == IS_BRANCH:
-                levels.append(self._children(start, end, count))
+                levels.append(self._children(start, end, count, reverse=reverse))
             else:
                 raise DamagedDatabaseError
 
@@ -169,11 +179,14 @@ class Database:
         end = start + self._meta.page_size * (overflow + 1)
         return kind, count, min(end, self._end)
 
-    def _children(self, start: int, end: int, count: int) -> Iterator[int]:
+    def _children(
+        self, start: int, end: int, count: int, *, reverse: bool
+    ) -> Iterator[int]:
         first = start + PAGE_HEADER.size
         if first + count * BRANCH_ENTRY.size > end:
             raise DamagedDatabaseError
-        for at in range(first, first + count * BRANCH_ENTRY.size, BRANCH_ENTRY.size):
+        offsets = range(first, first + count * BRANCH_ENTRY.size, BRANCH_ENTRY.size)
+        for at in reversed(offsets) if reverse else offsets:
             yield self._page(BRANCH_ENTRY.unpack_from(self.data, at)[2])
 
     def _entries(self, leaf: Leaf) -> Iterator[tuple[int, bytes, int, int]]:
