@@ -22,13 +22,13 @@ from clusters.backups.bbolt import (
 from clusters.backups.live_keys import LiveKeyCounter, TableFullError, count_passes
 
 # A key in the `key` bucket is 8 bytes, `_` and 8 bytes, plus `t` for a deletion.
-_REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
+REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
 # More than a member could load. Each takes at least a leaf entry and a revision key.
 _MAX_REVISIONS = 50_000_000
-_MIN_ENTRY_BYTES = 16 + _REVISION_BYTES
-_LOW_SEVEN_BITS = 0x7F
+_MIN_ENTRY_BYTES = 16 + REVISION_BYTES
+LOW_SEVEN_BITS = 0x7F
 # The protobuf tag with which every KeyValue begins.
-_KEY_FIELD = 0x0A
+KEY_FIELD = 0x0A
 _MAX_NAME_LENGTH = 100
 _RELEASE = re.compile(r"\d{1,3}\.\d{1,3}\.\d{1,4}", re.ASCII)
 
@@ -192,7 +192,7 @@ def iter_revisions(
     for leaf in database.leaves(bucket):
         for revision, value, end in database.entries(leaf):
             is_valid = (
-                len(revision) in {_REVISION_BYTES, _TOMBSTONE_BYTES}
+                len(revision) in {REVISION_BYTES, _TOMBSTONE_BYTES}
                 and revision > previous
             )
             if not is_valid:
@@ -202,22 +202,22 @@ def iter_revisions(
                 yield revision, b"", False, value, end
                 continue
             key = value + 2  # most keys have a length that takes one byte
-            if key <= end and (size := data[value + 1]) <= _LOW_SEVEN_BITS:
+            if key <= end and (size := data[value + 1]) <= LOW_SEVEN_BITS:
                 key_end = key + size
             else:
-                key, key_end = _read_length_prefixed(data, value + 1)
-            if data[value] != _KEY_FIELD or key_end > end:
+                key, key_end = read_length_prefixed(data, value + 1)
+            if data[value] != KEY_FIELD or key_end > end:
                 raise DamagedDatabaseError
-            is_put = len(revision) == _REVISION_BYTES
+            is_put = len(revision) == REVISION_BYTES
             yield revision, data[key:key_end], is_put, value, end
 
 
-def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
+def read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
     """Return the start and end of a field that is prefixed by a varint length."""
     size = 0
     for index, byte in enumerate(data[at : at + 5]):
-        size |= (byte & _LOW_SEVEN_BITS) << 7 * index
-        if byte <= _LOW_SEVEN_BITS:
+        size |= (byte & LOW_SEVEN_BITS) << 7 * index
+        if byte <= LOW_SEVEN_BITS:
             start = at + index + 1
             return start, start + size
     raise DamagedDatabaseError

@@ -169,7 +169,7 @@ class _Search:
     def _find_parts(self, parent: Group) -> dict[Group, int]:
         """Weigh the disjoint parts that have at least half the weight of a row."""
         first, end = self._locate(parent)
-        step, parts = max(int(self._least / 2), 1), set()
+        step, parts = max(int(self._least / 2), 1), set[Group]()
         # No such part fits between two of these points.
         for point in range(self._totals[first], self._totals[end], step):
             key = self._key_at(point)

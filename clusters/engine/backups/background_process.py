@@ -24,13 +24,18 @@ _POLL_SECONDS = 1.0
 _STOP_SECONDS = 10.0
 
 
+def child_environment() -> dict[str, str]:
+    """Return an environment in which `python -P -m` finds this package."""
+    paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
+    return os.environ | {"PYTHONPATH": os.pathsep.join(paths)}
+
+
 def start_background_process(module: str, supervisor: int, *arguments: object) -> None:
     # The process keeps this working directory, because settings may hold relative
     # paths.
-    paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
     process = subprocess.Popen(  # noqa: S603 (a module of this package)
         [sys.executable, "-P", "-m", module, *map(str, (supervisor, *arguments))],
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
+        env=child_environment(),
         stdin=subprocess.DEVNULL,
     )
     threading.Thread(target=process.wait, name="reap", daemon=True).start()

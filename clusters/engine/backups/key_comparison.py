@@ -20,7 +20,7 @@ from clusters.core.backups.key_import import ImportOptions
 from clusters.core.backups.manifest import USE_A_COPY
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.keyspace.wire import from_wire, to_wire
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.engine import wiring
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
@@ -47,7 +47,8 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
             staging = wiring.get_snapshot_catalog().folder.imports
             open_source = partial(staging.open, params["file"], options)
         else:
-            path, sha256 = _find_file(params["snapshot"])
+            advice = say("Fix the destination, then compare again.")
+            path, sha256 = find_snapshot_file(params["snapshot"], advice)
             open_source = partial(_indexes.open, path, sha256, scope.prefix)
 
     def read() -> Any:
@@ -69,7 +70,7 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
     return read
 
 
-def _find_file(key: str) -> tuple[Path, str]:
+def find_snapshot_file(key: str, advice_if_away: Text) -> tuple[Path, str]:
     """Return the snapshot's file and its SHA-256, or request its download."""
     catalog = wiring.get_snapshot_catalog()
     status = None if catalog.folder.manifest(key) else catalog.request_download(key)
@@ -82,7 +83,6 @@ def _find_file(key: str) -> tuple[Path, str]:
             advice=USE_A_COPY,
         )
     if not Place.objects.filter(copies__snapshot__key=key, code="").exists():
-        advice = say("Fix the destination, then compare again.")
-        raise ConflictError(status, code="snapshot_away", advice=advice)
+        raise ConflictError(status, code="snapshot_away", advice=advice_if_away)
     advice = say("Try again in a moment.")
     raise ConflictError(status, code=SNAPSHOT_DOWNLOADING, advice=advice)
