@@ -14,6 +14,7 @@ from tests.bench import machine
 from tests.bench.figures import (
     alerts,
     analysis_sample,
+    analysis,
     apply,
     backups,
     change_log,
@@ -74,6 +75,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "apply": apply.measure,
     "key-scan": key_scan.measure,
     "key-restore": key_restore.measure,
+    "analysis": analysis.measure,
     "log-writing": change_log.measure_writing,
     "log-recording": change_log.measure_recording,
     "log-disaster": change_log.measure_disaster,
