@@ -1,6 +1,7 @@
 """Database models: desired state, operations in progress, and observed state."""
 
 from clusters.models.alert import Alert, AlertEvaluation, AlertRuleOverride, Silence
+from clusters.models.analysis import Analysis
 from clusters.models.api_token import ApiToken
 from clusters.models.audit import AuditEntry
 from clusters.models.auth import AuthEvent, AuthObservation
@@ -46,6 +47,7 @@ __all__ = [
     "Alert",
     "AlertEvaluation",
     "AlertRuleOverride",
+    "Analysis",
     "ApiToken",
     "AuditEntry",
     "AuthEvent",

@@ -25,8 +25,9 @@ def load_history(cluster_uuid: str) -> History:
     with suppress(ValueError):  # manifests and folders may have any name
         cluster = Cluster.objects.filter(pk=uuid.UUID(cluster_uuid)).first()
     rows = list(Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None))
+    backups = (row for row in rows if not (row.is_point_in_time or row.is_for_analysis))
     history = History(
-        (Manifest.from_json(row.manifest) for row in rows if not row.is_point_in_time),
+        (Manifest.from_json(row.manifest) for row in backups),
         load_window(cluster_uuid),
         RevisionTime.read(cluster) if cluster else RevisionTimes(()),
         _load_state(cluster, rows) if cluster else None,

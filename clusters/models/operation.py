@@ -13,6 +13,7 @@ from django.db.models.lookups import In
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.operations.kinds import OPERATIONS, OperationRules, select_kinds
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
@@ -86,6 +87,8 @@ class OperationKind(models.TextChoices):
 
 
 READ_ONLY_KINDS = select_kinds(lambda rules: rules.is_read_only)
+# The snapshots for analyses, which say nothing about a cluster's backups.
+FOR_ANALYSIS = Q(request__has_key=SnapshotReason.ANALYSIS.value)
 
 
 class Via(models.TextChoices):

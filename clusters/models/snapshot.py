@@ -11,20 +11,24 @@ from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.manifest import Manifest, SnapshotReason, get_snapshot_id
-from clusters.core.backups.retention import RetentionEntry
+from clusters.core.backups.retention import ANALYSIS_SECONDS, RetentionEntry
 from clusters.core.clock import MAX_SKEW
 
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
 # The order in which a cluster's snapshots were taken, whatever the clock showed.
 ORDER = Coalesce("ordered_at", "taken_at")
+# The snapshots that can count as a cluster's newest backup.
+IS_BACKUP = models.Q(is_point_in_time=False, is_for_analysis=False)
+# Those that are deleted soon, and therefore are not copied to destinations.
+STAYS_LOCAL = models.Q(is_for_analysis=True, pinned=False)
 
 
 class _TakenManager(models.Manager["Snapshot"]):
-    """The snapshots that can count as a cluster's newest: no point-in-time ones."""
+    """The snapshots that `IS_BACKUP` selects."""
 
     def get_queryset(self) -> models.QuerySet["Snapshot"]:
-        return super().get_queryset().filter(is_point_in_time=False)
+        return super().get_queryset().filter(IS_BACKUP)
 
     def plausible(self) -> models.QuerySet["Snapshot"]:
         """Leave out those with a time in the future, whose age is unknown."""
@@ -72,6 +76,9 @@ class Snapshot(models.Model):
     is_point_in_time = models.BooleanField(
         default=False, db_default=False, editable=False
     )
+    is_for_analysis = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
 
     objects: ClassVar[models.Manager["Snapshot"]] = models.Manager()
     taken: ClassVar[_TakenManager] = _TakenManager()
@@ -91,11 +98,14 @@ class Snapshot(models.Model):
         """Return the fields that retention rules need."""
         since = timezone.now() - _UNCAPPED_AFTER_FETCH
         is_uncapped = self.fetched_at is not None and self.fetched_at > since
+        expires_at = self.manifest.get("rewind", {}).get("expires_at", 0)
+        if self.is_for_analysis and not self.pinned:  # it must displace no backup
+            is_uncapped, expires_at = True, self.taken_at.timestamp() + ANALYSIS_SECONDS
         return RetentionEntry(
             key=self.key,
             at=self.taken_at.timestamp(),
             order=(self.ordered_at or self.taken_at).timestamp(),
-            expires_at=self.manifest.get("rewind", {}).get("expires_at", 0),
+            expires_at=expires_at,
             reason=SnapshotReason.parse(self.manifest.get("reason")),
             keys=self.manifest.get("keys", 0),
             keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
@@ -128,5 +138,6 @@ class Snapshot(models.Model):
             manifest=manifest.as_json(),
             pinned=manifest.pinned,
             is_point_in_time=is_point_in_time,
+            is_for_analysis=manifest.reason == SnapshotReason.ANALYSIS,
             proven_at=parse_datetime(manifest.verified_at),
         )

@@ -11,7 +11,7 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
-from clusters.models.snapshot import ORDER, of_last_cluster
+from clusters.models.snapshot import IS_BACKUP, ORDER, of_last_cluster
 from clusters.queries.snapshot_losses import find_last_before_reset
 
 ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
@@ -112,7 +112,7 @@ def _newest_snapshot(snapshots: QuerySet[Snapshot], name: str) -> list[uuid.UUID
     """Return the newest snapshot, never that of a former cluster if the name is
     reused.
     """
-    named = snapshots.filter(cluster_name=name, is_point_in_time=False)
+    named = snapshots.filter(IS_BACKUP, cluster_name=name)
     named = named.order_by(ORDER.desc(), "-pk")
     cluster = Cluster.objects.filter(name=name).first()
     own = (

@@ -23,7 +23,7 @@ from clusters.actions.submission import (
     get_active_operation,
     run_idempotent,
 )
-from clusters.core.backups.manifest import FOLDER, snapshot_file_path
+from clusters.core.backups.manifest import FOLDER, SnapshotReason, snapshot_file_path
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.models import Operation, PlaceCopy, Snapshot
@@ -50,6 +50,14 @@ def take_snapshot(actor: Actor, name: str) -> Operation:
     return run_idempotent(
         actor, OperationKind.SNAPSHOT, request, partial(_take, actor, request)
     )
+
+
+@action("snapshot.take", Policy.CHANGE_CLUSTER, cluster="name")
+def take_analysis_snapshot(actor: Actor, name: str) -> Operation:
+    """Start a snapshot that is no backup, and whose failure the analysis reports."""
+    operation = _take(actor, {"name": name, SnapshotReason.ANALYSIS.value: True})
+    Operation.objects.filter(pk=operation.pk).update(dismissed_at=Now())
+    return operation
 
 
 def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:

@@ -62,6 +62,7 @@ class SnapshotReason(StrEnum):
     AFTER_RESTORE = "after_restore"
     BEFORE_REWIND = "before_rewind"
     POINT_IN_TIME = "point_in_time"
+    ANALYSIS = "analysis"
 
     @classmethod
     def parse(cls, stored: object) -> "SnapshotReason":
@@ -289,6 +290,7 @@ def reason_label(manifest: Manifest) -> Text:
         SnapshotReason.RECOVERY: say("for a recovery"),
         SnapshotReason.BEFORE_REWIND: say("source of a point-in-time snapshot"),
         SnapshotReason.POINT_IN_TIME: say("point in time"),
+        SnapshotReason.ANALYSIS: say("for an analysis"),
         SnapshotReason.BEFORE_DELETE: say("before disconnecting")
         if manifest.external
         else say("before deletion"),

@@ -18,6 +18,7 @@ _THURSDAY = 3 * _DAY
 # Seven days are guaranteed after the change ends; the snapshot precedes its start.
 SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
+ANALYSIS_SECONDS = _DAY
 _SAFETY = (
     SnapshotReason.BEFORE_CHANGE,
     SnapshotReason.BEFORE_RESTORE,
@@ -46,7 +47,7 @@ class RetentionEntry:
     """One snapshot of a cluster; `size` is what it occupies on the panel's disk.
 
     `order` replaces `at` in deciding which is newer. `expires_at` is set for a
-    point-in-time snapshot that was written only for a restore.
+    snapshot that exists only for a restore or an analysis.
     """
 
     key: str
@@ -94,7 +95,7 @@ def select_expired(
 
 
 def select_temporary(snapshots: Iterable[RetentionEntry], now: float) -> list[str]:
-    """Return the keys of the snapshots for a restore whose time is up."""
+    """Return the keys of the snapshots for a restore or analysis whose time is up."""
     free = (one for one in snapshots if not (one.pinned or one.in_use))
     return [one.key for one in free if 0 < one.expires_at <= now]
 
@@ -216,8 +217,9 @@ def _earliest_expiry(
 
 
 def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
-    """Omit point-in-time snapshots, which replace no other."""
-    taken = (one for one in snapshots if one.reason != SnapshotReason.POINT_IN_TIME)
+    """Omit point-in-time snapshots and those for analyses, which replace no other."""
+    omitted = (SnapshotReason.POINT_IN_TIME, SnapshotReason.ANALYSIS)
+    taken = (one for one in snapshots if one.reason not in omitted)
     return sorted(taken, key=lambda one: (one.position, one.key), reverse=True)
 
 

@@ -21,6 +21,7 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
+from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import get_keys_in_use
 
 _CHUNK_BYTES = 1 << 20
@@ -33,7 +34,7 @@ DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
     """Return local snapshots that the destination lacks, newest first."""
     local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    return local_snapshots.exclude(copies__place=destination)
+    return local_snapshots.exclude(STAYS_LOCAL).exclude(copies__place=destination)
 
 
 def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:

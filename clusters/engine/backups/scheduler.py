@@ -32,6 +32,7 @@ from clusters.models.event import LogLine
 from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
+    FOR_ANALYSIS,
     READ_ONLY_KINDS,
     OperationKind,
     OperationState,
@@ -126,7 +127,9 @@ def _start_snapshot_after(restore: Operation, now: datetime) -> bool:
             get_expected_cluster_id(cluster, cluster.to_spec())
         ),
     )
-    attempts = cluster.operations.filter(kind=kind, created_at__gt=restore.created_at)
+    attempts = cluster.operations.filter(
+        ~FOR_ANALYSIS, kind=kind, created_at__gt=restore.created_at
+    )
     if own.exists() or attempts.filter(state=OperationState.SUCCEEDED).exists():
         return False
     if attempts.exists() and not _may_try(cluster, kind, now):
@@ -224,8 +227,9 @@ def _find_verified_clusters(now: datetime) -> set[str]:
 
 
 def _past_operations(cluster: Cluster, now: datetime) -> QuerySet[Operation]:
-    """Leave out those that a wrong clock has dated in the future."""
-    return cluster.operations.filter(created_at__lte=now + timedelta(seconds=MAX_SKEW))
+    """Leave out those for analyses, and those that a wrong clock has postdated."""
+    rows = cluster.operations.exclude(FOR_ANALYSIS)
+    return rows.filter(created_at__lte=now + timedelta(seconds=MAX_SKEW))
 
 
 def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:

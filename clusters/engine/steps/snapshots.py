@@ -140,8 +140,9 @@ def _reason(job: Job) -> SnapshotReason:
         return SnapshotReason.BEFORE_REWIND
     rows = Operation.objects.values_list("kind", "via", "request")
     kind, via, request = rows.get(pk=job.operation)
-    if request.get(SnapshotReason.AFTER_RESTORE):
-        return SnapshotReason.AFTER_RESTORE
+    for reason in (SnapshotReason.AFTER_RESTORE, SnapshotReason.ANALYSIS):
+        if request.get(reason):
+            return reason
     if kind == OperationKind.SNAPSHOT:
         return SnapshotReason.SCHEDULED if via == Via.PANEL else SnapshotReason.MANUAL
     return _REASONS.get(kind, SnapshotReason.BEFORE_CHANGE)

@@ -13,6 +13,7 @@ from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
 from clusters.models.machines import machine_key
+from clusters.models.snapshot import STAYS_LOCAL
 from clusters.queries.texts import translate_stored
 
 
@@ -146,7 +147,7 @@ def _row(destination: Place) -> DestinationRow:
     totals = Snapshot.objects.filter(
         copies__place=destination, deleted_at=None
     ).aggregate(count=Count("pk"), size=Sum("size"))
-    local = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    local = Snapshot.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
     location, creator = destination.address, destination.created_by
     return DestinationRow(
         name=destination.name,

@@ -5,7 +5,7 @@ from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.text import say
 from clusters.models import ExternalCluster, Operation, Snapshot
 from clusters.models.external_rules import require_managed
-from clusters.models.operation import FAILED_STATES, OperationKind
+from clusters.models.operation import FAILED_STATES, FOR_ANALYSIS, OperationKind
 from clusters.models.verification_hosts import choose_verification_host
 from clusters.queries.texts import translate, translate_stored
 
@@ -54,7 +54,7 @@ def backup_warnings(cluster_uuid: str) -> tuple[str, ...]:
     taken = Operation.objects.filter(
         cluster__pk=cluster_uuid, kind=OperationKind.SNAPSHOT, state__in=FAILED_STATES
     )
-    failed = taken.order_by("created_at").last()
+    failed = taken.exclude(FOR_ANALYSIS).order_by("created_at").last()
     warnings = []
     if failed and (
         newest is None or newest.taken_at < failed.created_at.replace(microsecond=0)

@@ -30,7 +30,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, OperationKind
-from clusters.models.snapshot import ORDER
+from clusters.models.snapshot import IS_BACKUP, ORDER
 from clusters.queries.backups.expiry import expiry_times, explain_overdue
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate, translate_stored
@@ -111,7 +111,7 @@ def snapshot_list(
     """
     rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
     if not with_point_in_time:
-        rows = rows.filter(is_point_in_time=False)
+        rows = rows.filter(IS_BACKUP)
     rows = rows.annotate(order=ORDER if cluster_uuid else F("taken_at"))
     if before:
         last = get_snapshot(before)
