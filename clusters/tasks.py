@@ -14,12 +14,14 @@ from celery import shared_task
 from django.db.models import QuerySet
 
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
+from clusters.engine.analysis import run as analyses
 from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
+from clusters.engine.read_requests import ReadRequestJob
 from clusters.engine.tls import delivery
 from clusters.engine.worker_identity import is_home_queue
 from clusters.models import (
@@ -38,6 +40,8 @@ from clusters.models.credential_test import REQUEST_EXPIRES
 WATCH_EXPIRES = 10
 # A worker that starts later than this finds its work by polling.
 FORWARD_EXPIRES = 60
+# The threads in which a repeating `reconcile` runs analyses.
+_read_requests = ReadRequestJob()
 
 
 @shared_task(soft_time_limit=3500, time_limit=3600)
@@ -272,8 +276,10 @@ def reconcile(
     store_monitor.observe_stores()
     if background_copies:
         start_recorder(os.getpid())
+        _read_requests.start_analyses()
     else:  # a repeating caller must stay free for operations
         collector.collect_due()
+        analyses.run_ready()
     _maintain_snapshots()
     for destination_id in destination_sync.get_due_destinations():
         if not wiring.get_snapshot_catalog().is_usable():

@@ -11,6 +11,7 @@ from clusters.api.events import Events
 from clusters.api.views import (
     accounts,
     alerts,
+    analyses,
     audit,
     authentication,
     automatic_maintenance,
@@ -66,6 +67,7 @@ _ROUTES = [
     *members.action_routes(CLUSTER_ACTIONS),
     *accounts.routes(),
     *alerts.routes(),
+    *analyses.routes(),
     *audit.routes(),
     *authentication.routes(),
     *checkup.routes(),

@@ -1,4 +1,4 @@
-"""Answer the stored requests that any user may make: host checks, and etcd's users.
+"""Answer the stored requests of any user: host checks, etcd's users, and analyses.
 
 They run in threads of the monitor process. As Celery tasks, a few that wait for a hung
 host would occupy the pool processes that operations need.
@@ -8,15 +8,27 @@ import threading
 import uuid
 from collections.abc import Callable, Hashable
 from functools import partial
+from typing import Any
 
 from django.db import connection
+from django.db.models import QuerySet
 
 from clusters.core.errors import LimitError
 from clusters.core.text import NOTHING
 from clusters.engine import credential_tests, sweep
+from clusters.engine.analysis import run as analyses
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.preflight import check_runner
 from clusters.limits import Limit, Slot
+from clusters.models import Analysis
+from clusters.models.compiled import compiled_once
+
+
+@partial(compiled_once, converts=False)
+def _any_check_or_analysis() -> QuerySet[Any, Any]:
+    """Select the unfinished ones in one statement, which is all that idle polls run."""
+    pending = Analysis.pending().order_by().values_list("pk")
+    return pending.union(sweep.unfinished_checks().values_list("pk"), all=True)
 
 
 class ReadRequestJob:
@@ -27,15 +39,23 @@ class ReadRequestJob:
         # Each thread has a database connection.
         self._checks = Limit(what=NOTHING, per_user=2, total=3)
         self._auth_reads = Limit(what=NOTHING, per_user=1, total=3)  # by cluster
+        self._analyses = Limit(what=NOTHING, per_user=2, total=2)
         self._running: set[uuid.UUID] = set()
 
     def tick(self) -> None:
         for cluster_id in credential_tests.get_clusters_with_reads():
             answer = partial(credential_tests.answer_reads, cluster_id)
             self._start(self._auth_reads, cluster_id, cluster_id, answer)
+        if not _any_check_or_analysis():
+            return
         for check_id, user_id in sweep.get_claimable_checks():
             run = partial(check_runner.run_check, check_id)
             self._start(self._checks, user_id, check_id, run)
+        self.start_analyses()
+
+    def start_analyses(self) -> None:
+        for pk in analyses.get_claimable():
+            self._start(self._analyses, None, pk, partial(analyses.run_analysis, pk))
 
     def _start(
         self,

@@ -112,8 +112,6 @@ def get_pending_checks() -> tuple[uuid.UUID, ...]:
 
 def get_claimable_checks() -> list[tuple[uuid.UUID, int | None]]:
     """Return the checks that this worker can begin, oldest first, with their users."""
-    if not _any_unfinished_check():
-        return []
     rows = _claimable_checks().order_by("created_at")
     own = set(routing.without_foreign_checks(rows))
     return [row for row in rows.values_list("pk", "actor") if row[0] in own]
@@ -124,10 +122,14 @@ def _claimable_checks() -> QuerySet[Check]:
     return free.exclude(state=CheckState.DONE).filter(expires_at__gt=Now())
 
 
+def unfinished_checks() -> QuerySet[Check]:
+    rows = Check.objects.filter(state__in=(CheckState.QUEUED, CheckState.RUNNING))
+    return rows.filter(expires_at__gt=Now()).order_by()
+
+
 @compiled_once
 def _any_unfinished_check() -> QuerySet[Check, Any]:
-    rows = Check.objects.filter(state__in=(CheckState.QUEUED, CheckState.RUNNING))
-    return rows.filter(expires_at__gt=Now()).order_by().values_list("pk")[:1]
+    return unfinished_checks().values_list("pk")[:1]
 
 
 def get_pending_tokens() -> tuple[uuid.UUID, ...]:

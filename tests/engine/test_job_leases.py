@@ -11,9 +11,11 @@ from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from clusters import actions, queries
+from clusters.actions.analysis import request_analysis
 from clusters.actions.automatic_maintenance import start_due_defragmentation
 from clusters.actions.notifications import attempts
 from clusters.actions.rollouts.runner import advance_rollouts
+from clusters.core.analysis.results import AnalysisResult
 from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
@@ -21,12 +23,14 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.request import ClusterRequest
 from clusters.engine import wiring
+from clusters.engine.analysis import run as analyses
 from clusters.engine.backups import destination_sync, interruption
 from clusters.engine.change_log.leases import claim_clusters
 from clusters.engine.change_log.recording import Recording
 from clusters.engine.preflight import check_runner
 from clusters.engine.tls import delivery
 from clusters.models import (
+    Analysis,
     ChangeRecorder,
     Channel,
     Check,
@@ -61,6 +65,7 @@ JOBS = {
     ChangeRecorder: "recording",
     TlsDelivery: "tls_delivery",
     Check: "host_check",
+    Analysis: "analysis",
 }
 
 
@@ -205,6 +210,20 @@ def host_check(host, monkeypatch):
         run=lambda: check_runner.run_check(check.pk),
         freezes_at=(check_runner, "_all_findings"),
         count_results=Check.objects.filter(state="done").count,
+    )
+
+
+@pytest.fixture
+def analysis(cluster, monkeypatch):
+    monkeypatch.setattr(analyses, "current_owner", name_worker)
+    for part in ("measure_writes", "count_clients", "find_slow_requests"):
+        monkeypatch.setattr(analyses, part, lambda *_: AnalysisResult())
+    view = request_analysis(ACTOR, "a", snapshot="none")
+    return Job(
+        row=Analysis.objects.all(),
+        run=lambda: analyses.run_analysis(view.id),
+        freezes_at=(analyses, "find_cause"),
+        count_results=Analysis.objects.filter(state="succeeded").count,
     )
 
 

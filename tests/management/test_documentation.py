@@ -52,6 +52,7 @@ def test_command_list_is_complete():
         "align_cluster",
         "allow_key_writes",
         "allow_maintenance",
+        "analyze_cluster",
         "apply",
         "approve_destination",
         "backup_panel",

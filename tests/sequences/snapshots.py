@@ -15,8 +15,9 @@ from tests.sequences.rest import Rest
 
 RETENTION = timedelta(days=7)
 CHECKED_RETENTION = RETENTION - timedelta(hours=12)  # the run itself takes time
-# The panel takes these in the background, so one may appear during any step.
-BACKGROUND_REASONS = ("scheduled", "after_restore")
+# The panel takes these in the background, so one may appear during any step, or for an
+# analysis, which promises nothing about its snapshot.
+BACKGROUND_REASONS = ("scheduled", "after_restore", "analysis")
 
 
 @dataclass
@@ -117,6 +118,8 @@ class Snapshots:
                 raise GuaranteeError(3, f"the snapshot of step {number} {problem}")
 
     def _note(self, row: Any) -> None:
+        if row.get("reason") == "analysis":  # retention compares no keys with it
+            return
         last = self._newest.get(row["cluster_uuid"], {})
         if last.get("reason") == "scheduled" and 2 * row["keys"] < last["keys"]:
             self._before_drop[last["id"]] = timedelta()

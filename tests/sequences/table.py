@@ -174,6 +174,7 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(space.fill, "", HEALTHY, weight=3),
     StepDefinition(space.delete_keys, "", (has_space,)),
+    StepDefinition(space.analyze, "snapshot", weight=0),
     StepDefinition(space.compact, "compact", (all_up,)),
     StepDefinition(space.defragment, "defragment", (all_up,)),
     StepDefinition(

@@ -21,8 +21,8 @@ RUNS = {
     ),
     "recovery and a full quota": Run(
         host="processes",
-        sequence="recover-lagging fill connect clear-alarms recover:killed quota:raise "
-        "lose:3",
+        sequence="recover-lagging fill analyze connect clear-alarms recover:killed "
+        "quota:raise lose:3",
     ),
     "continuous backup": Run(
         host="processes",

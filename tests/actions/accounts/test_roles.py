@@ -28,6 +28,7 @@ VIEWER_ACTIONS = {
     "preview_apply",
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
+    *("request_analysis", "read_analysis"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
@@ -39,6 +40,8 @@ MODULE_ACTIONS = {
         "create_password_path",
     ),
     "accounts.token_listing": ("get_identity", "list_api_tokens", "find_api_token"),
+    "analysis": ("request_analysis", "read_analysis"),
+    "backups.snapshots": ("take_analysis_snapshot",),
     "backups.destinations": ("approve_archives",),
     "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
     "backups.key_restore": ("preview_key_restore", "restore_keys"),

@@ -1,13 +1,16 @@
-"""Steps that fill the database and free it again."""
+"""Steps that fill the database, analyze it and free it again."""
 
 from clusters.etcd.compat import etcdrpc
 from tests.sequences.checks import check_keys
 from tests.sequences.etcd import WRITES, Connection, call, prefix_range
+from tests.sequences.failures import SequenceError
+from tests.sequences.rest import OPERATION_SECONDS
 from tests.sequences.steps.members import downtime_consent
 from tests.sequences.world import HEADROOM, MB, World
 from tests.up.panels import until
 
 BLOCKED = ("writes_blocked",)
+CHECKSUM = 32  # the bytes that follow the database in a snapshot file
 
 
 def fill(world: World, _: str) -> None:
@@ -41,6 +44,31 @@ def delete_keys(world: World, _: str) -> None:
         known_keys.verified = {
             key: at for key, at in keys if not key.startswith(WRITES)
         }
+
+
+def analyze(world: World, _: str) -> None:
+    """Analyze a new snapshot, whose rows must add up to the size of its file."""
+    world.await_idle()
+    status, asked = world.rest.ask("POST", world.path("analyses/"), {"snapshot": "new"})
+    if status != 202:
+        raise SequenceError(f"the analysis is refused: {asked}")
+    path = world.path(f"analyses/{asked['id']}/")
+    until(
+        lambda: world.rest.get(path)["state"] in ("succeeded", "failed"),
+        OPERATION_SECONDS,
+    )
+    found = world.rest.get(path)
+    if not (found["snapshot"] and found["finding"]):
+        raise SequenceError(f"the analysis has no history or no finding: {found}")
+    file = world.rest.snapshots()[found["snapshot"]["id"]]
+    rows = found["history"]
+    total = sum(row["bytes"] for row in rows)
+    if total != found["snapshot"]["size"] or not 0 <= file["size"] - total <= CHECKSUM:
+        raise SequenceError(f"the history has {total} of {file['size']} bytes: {rows}")
+    if any(row["bytes"] < row["current_bytes"] + row["old_bytes"] for row in rows):
+        raise SequenceError(f"a row has fewer bytes than its revisions: {rows}")
+    if world.is_full and max(rows, key=lambda r: r["old_bytes"])["prefix"] != "filler":
+        raise SequenceError(f"the history does not name the key that filled it: {rows}")
 
 
 def compact(world: World, _: str) -> None:

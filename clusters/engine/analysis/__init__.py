@@ -1,0 +1,1 @@
+"""Collect what fills and loads a cluster."""

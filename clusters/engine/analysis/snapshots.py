@@ -1,0 +1,115 @@
+"""Find the snapshots that an analysis reads, and delete those that it left behind."""
+
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import replace
+
+from django.db.models.functions import Now
+from django.utils import timezone
+
+from clusters.core.analysis.results import Gap
+from clusters.core.keyspace.wire import from_wire
+from clusters.core.text import Text, say
+from clusters.models import Analysis, Cluster, Operation, Snapshot
+from clusters.models.analysis import (
+    LATEST,
+    NEW,
+    PREVIOUS,
+    find_latest_snapshot,
+    readable_snapshots,
+)
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.snapshot import ORDER, STAYS_LOCAL
+from clusters.models.snapshot_capacity import get_keys_in_use
+
+MAX_WAIT_SECONDS = 600.0
+_POLL_SECONDS = 0.5
+# Two, so that the next analysis can be compared with the last one.
+_KEPT = 2
+_NO_SNAPSHOT = Gap(
+    part="history",
+    code="no_stored_snapshot",
+    message=say("What fills the database is unknown: no snapshot is stored to read."),
+    advice=say("An Operator can take one for the analysis, or fetch one."),
+)
+_NO_BASELINE = Gap(
+    part="growth",
+    code="no_baseline",
+    message=say("What grew is unknown: no other snapshot is stored to compare with."),
+    advice=say("Compare again after the next snapshot."),
+)
+_UNFINISHED = Gap(
+    part="history",
+    code="snapshot_unfinished",
+    message=say("Its operation did not finish."),
+)
+
+
+def choose(
+    row: Analysis, on_wait: Callable[[], None]
+) -> tuple[Snapshot | None, Snapshot | None, tuple[Gap, ...]]:
+    """Return the snapshot, the one to compare it with, and why either is missing."""
+    stored, gaps = readable_snapshots(row.cluster), []
+    failure = _await_new(row, on_wait) if row.snapshot == NEW else None
+    if row.snapshot == NEW and failure is None:
+        snapshot = stored.filter(manifest__operation=str(row.operation_id)).first()
+    elif row.snapshot in {NEW, LATEST}:
+        snapshot = find_latest_snapshot(row.cluster)
+    else:
+        snapshot = stored.filter(pk=row.snapshot).first()
+    if failure:
+        gaps.append(replace(failure, message=_explain(failure.message, snapshot)))
+    if snapshot is None:
+        return None, None, (*gaps, _NO_SNAPSHOT)
+    baseline = _find_baseline(row, snapshot) if row.compare_with else None
+    if row.compare_with and baseline is None:
+        gaps.append(_NO_BASELINE)
+    return snapshot, baseline, tuple(gaps)
+
+
+def _await_new(row: Analysis, on_wait: Callable[[], None]) -> Gap | None:
+    """Wait for the operation, and return why it gave no snapshot."""
+    if row.refusal:
+        return from_wire(Gap, row.refusal)
+    operations = Operation.objects.filter(pk=row.operation_id)  # type: ignore[misc]
+    deadline = time.monotonic() + MAX_WAIT_SECONDS
+    while operations.filter(state__in=ACTIVE_STATES) and time.monotonic() < deadline:
+        on_wait()
+        threading.Event().wait(_POLL_SECONDS)
+    if Snapshot.objects.filter(manifest__operation=str(row.operation_id)).exists():
+        return None
+    ended = operations.exclude(state__in=ACTIVE_STATES).first()
+    if ended is None or not ended.code:
+        return _UNFINISHED
+    why, advice = Text.from_json(ended.explanation), Text.from_json(ended.advice)
+    return Gap(part="history", code=ended.code, message=why, advice=advice)
+
+
+def _explain(why: Text, instead: Snapshot | None) -> Text:
+    if instead is None:
+        return say("No new snapshot was taken. {why}", why=why)
+    return say(
+        "No new snapshot was taken. {why} The history is that of {when} UTC, "
+        "{minutes} min ago.",
+        why=why,
+        when=f"{instead.taken_at:%Y-%m-%d %H:%M}",
+        minutes=max(int((timezone.now() - instead.taken_at).total_seconds() / 60), 0),
+    )
+
+
+def _find_baseline(row: Analysis, snapshot: Snapshot) -> Snapshot | None:
+    others = readable_snapshots(row.cluster).exclude(pk=snapshot.pk)
+    if row.compare_with != PREVIOUS:
+        return others.filter(pk=row.compare_with).first()
+    taken = others.filter(is_point_in_time=False).alias(order=ORDER)
+    return taken.filter(order__lte=snapshot.ordered_at or snapshot.taken_at).first()
+
+
+def delete_surplus(cluster: Cluster) -> None:
+    """Mark the older snapshots of analyses as deleted, unless they may be in use."""
+    own = readable_snapshots(cluster).filter(STAYS_LOCAL)
+    old = list(own.values_list("pk", flat=True)[_KEPT:])
+    if old and not Analysis.pending().filter(cluster=cluster).exists():
+        unused = own.filter(pk__in=old).exclude(key__in=get_keys_in_use())
+        unused.update(deleted_at=Now(), is_settled=False)
