@@ -20,6 +20,7 @@ TOPICS = {
     "overview": "guides/monitoring/",
     "members": "guides/operating/",
     "keys": "guides/keys/",
+    "analysis": "guides/analysis/",
     "metrics": "guides/metrics/#charts",
     "logs": "guides/metrics/#logs",
     "backups": "guides/backups/",

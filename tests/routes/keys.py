@@ -22,6 +22,8 @@ row("", get(VIEWER))
 row("watch/", get(VIEWER))
 row("leases/", get(VIEWER))
 row("space/", get(VIEWER))
+row("analyze/", post(VIEWER, UNAUDITED, {"snapshot": "latest"}),
+    post(OPERATOR, "snapshot.take", {"snapshot": "new"}), external=External.WORKS)
 row("key/", get(OPERATOR))
 row("download/", get(OPERATOR))
 row("new/", form(OPERATOR, "key.put", _KEY))

@@ -10,6 +10,7 @@ from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.parameters import ListDetails, parse_prefix
 from clusters.core.keyspace.results import KeyPage
 from clusters.queries.key_access import key_writes_view
+from clusters.web.keyspace import analysis
 from clusters.web.keyspace.links import breadcrumbs
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import get_actor
@@ -62,9 +63,15 @@ def _list_page(request: HttpRequest, name: str, prefix: str, revision: int) -> K
 
 
 def space(request: HttpRequest, name: str) -> dict[str, Any]:
+    """Measure the current values. Links keep `prefix`, which selects this view."""
+    if analysis.is_shown(request):
+        return {}
     prefix, separator = request.GET.get("prefix", ""), request.GET.get("separator")
+    query = request.GET.copy()
+    query["prefix"] = prefix
     return {
-        "usage": measure_space(get_actor(request), name, prefix, separator=separator)
+        "usage": measure_space(get_actor(request), name, prefix, separator=separator),
+        "query": query,
     }
 
 

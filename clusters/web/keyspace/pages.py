@@ -14,7 +14,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.queries import ClusterPage
 from clusters.queries.key_access import key_writes_view
-from clusters.web.keyspace import key_page, listings
+from clusters.web.keyspace import analysis, key_page, listings
 from clusters.web.keyspace.links import SEPARATORS, breadcrumbs, parent_prefix
 from clusters.web.responses import error_context, error_status, get_actor
 
@@ -36,15 +36,19 @@ def is_offered(request: HttpRequest, cluster: ClusterPage) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class KeysPage:
-    """One page of the tab. `read` returns the part of its context that is in etcd."""
+    """One page of the tab. `read` returns the part of its context that is in etcd.
+
+    `live` returns the part that is in the panel's database, and is updated live.
+    """
 
     subpage: str
     template: str
     read: Callable[[HttpRequest, str], Context] = lambda *_: {}
     authorize: Callable[[HttpRequest, str], None] = lambda *_: None
+    live: Callable[[HttpRequest, str], Context] = lambda *_: {}
 
     def navigation(self, request: HttpRequest, cluster: ClusterPage) -> Context:
-        """Return the links to the sections, which keep the current prefix."""
+        """Return the links to the sections, which keep the prefix, and `live`."""
         key = request.GET.get("key", "")
         prefix = request.GET.get("prefix", parent_prefix(key))
         query = {"prefix": prefix} if prefix else {}
@@ -54,7 +58,7 @@ class KeysPage:
             url_name = f"cluster_keys_{subpage}".rstrip("_")
             url = reverse(url_name, args=[cluster.name], query=query)
             sections.append((title, url, subpage == current))
-        return {"sections": sections}
+        return {"sections": sections, **self.live(request, cluster.name)}
 
     def content(self, request: HttpRequest, cluster: ClusterPage) -> Context:
         """Read from etcd. A failure is shown below the tabs, beside the health."""
@@ -91,5 +95,5 @@ PAGES = (
     KeysPage("key", "keys/key.html", key_page.content, key_page.authorize_values),
     KeysPage("watch", "keys/watch.html"),
     KeysPage("leases", "keys/leases.html", listings.leases),
-    KeysPage("space", "keys/space.html", listings.space),
+    KeysPage("space", "keys/space.html", listings.space, live=analysis.live_context),
 )

@@ -3,6 +3,7 @@
 from django.urls import URLPattern, path
 
 from clusters.web.keyspace import (
+    analysis,
     deletion,
     editing,
     key_page,
@@ -19,6 +20,7 @@ def routes() -> list[URLPattern]:
             ("download", "key_download", key_page.download),
             ("pane", "key_pane", key_page.pane),
             ("search", "key_search", search.search),
+            ("analyze", "key_analyze", analysis.start),
             ("import", "key_import", transfer.upload),
             ("import/<slug:file_id>", "key_import_preview", transfer.preview),
             ("copy", "key_copy", transfer.copy),

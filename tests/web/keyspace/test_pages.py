@@ -278,7 +278,9 @@ def test_a_viewer_sees_names_leases_and_sizes_but_no_value(visitor, etcd, ann):
     leases = follow(visitor, page.root.one("tbody"), "lease")
     assert names(leases) == [f"{lease.id:016x}"]
     assert leases.root.one("tbody").text.endswith("1 h lock")
-    assert names(follow(visitor, page.root, "Space")) == ["big/", "lock"]
+    space = follow(visitor, page.root, "Space")
+    folders = follow(visitor, space.root, "Current values by folder")
+    assert names(folders) == ["big/", "lock"]
     for link in {a["href"] for a in page.root.id("main").all("a")}:
         opened = visitor.get(link)
         assert opened.status == 200, link
