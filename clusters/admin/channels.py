@@ -35,7 +35,7 @@ class ChannelAdmin(_SuperuserAdmin):
     list_display = ("name", "service", "redacted_url", "is_enabled", "reason")
     fields = (
         *("name", "service", "redacted_url", "min_severity", "language", "is_enabled"),
-        *("delivered_at", "failing_since", "reason", "created_at"),
+        *("send_key_names", "delivered_at", "failing_since", "reason", "created_at"),
     )
     actions = ("send_test", "enable", "disable")
 

@@ -45,7 +45,7 @@ def _alert_row(alert: AlertRow) -> tuple[str, ...]:
         _label(alert.severity),
         alert.rule,
         _printable(alert.subject),
-        _printable(alert.cause),
+        _printable(f"{alert.cause} {alert.finding}".rstrip()),
     )
 
 

@@ -1,6 +1,6 @@
 """Arguments and output shared by the commands for channels and the heartbeat."""
 
-from argparse import Namespace
+from argparse import BooleanOptionalAction, Namespace
 from collections.abc import Sequence
 from dataclasses import asdict
 from datetime import datetime
@@ -40,6 +40,11 @@ def add_setting_arguments(parser: CommandParser) -> None:
         help=_("lowest severity to send: warning or critical"),
     )
     parser.add_argument("--language", help=_("language of the messages: en or zh-hans"))
+    parser.add_argument(
+        "--send-key-names",
+        action=BooleanOptionalAction,
+        help=_("name the keys that fill or load a cluster; off by default"),
+    )
 
 
 def read_url(args: Namespace) -> str | None:

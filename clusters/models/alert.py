@@ -21,7 +21,8 @@ class AlertState(models.TextChoices):
 class Alert(models.Model):
     """One occurrence of a problem. `key` identifies its cause within the rule.
 
-    `cause` and `next_step` are stored messages. `cluster_names` outlives `clusters`.
+    `cluster_names` outlives `clusters`. `cause` and `next_step` are stored messages.
+    So is `finding`, from an analysis; it may name keys, which those two never do.
     It `is_suppressed` while another alert or an operation accounts for the problem, and
     `is_recovering` while its condition does not hold but may return.
     """
@@ -39,6 +40,7 @@ class Alert(models.Model):
     )
     cause = models.JSONField(default=dict)
     next_step = models.JSONField(default=dict)
+    finding = models.JSONField(null=True)
     path = models.CharField(max_length=300)
     is_silenced = models.BooleanField(default=False)
     is_suppressed = models.BooleanField(default=False)

@@ -36,6 +36,9 @@ class Channel(Leased):
     )
     language = models.CharField(_("language"), max_length=10, default="en")
     is_enabled = models.BooleanField(_("enabled"), default=True)
+    send_key_names = models.BooleanField(
+        _("names of keys"), default=False, db_default=False
+    )
     created_at = models.DateTimeField(_("created"), db_default=Now())
     needs_current_alerts = models.BooleanField(default=True)
     due_at = models.DateTimeField(null=True, db_default=Now())

@@ -324,6 +324,7 @@ def test_space_endpoint_returns_size_and_samples(api, create):
         **space,
         "is_quota_known": True,
         "free": 200,
+        "compactable_bytes": None,
         "full_at": None,
         "compaction_note": "Auto-compaction is off: old revisions fill the database "
         "unless a client such as Kubernetes compacts them. Set "

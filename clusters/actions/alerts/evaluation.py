@@ -12,6 +12,7 @@ from django.db import transaction
 from django.db.models import F, Func, IntegerField, QuerySet
 from django.db.models.functions import Now
 
+from clusters.actions.alerts.analyses import request_analyses
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
 from clusters.actions.audit.retention import delete_expired_entries
 from clusters.core.alerts.clock import Clock
@@ -100,6 +101,8 @@ def evaluate_alerts() -> bool:
         with transaction.atomic():
             if _claim(last, now, clock, next_full_at=next_full_at):
                 changes.save()
+    if is_full:
+        request_analyses(context, alerts)
     return is_full
 
 

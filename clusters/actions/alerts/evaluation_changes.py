@@ -7,6 +7,7 @@ from typing import Any
 
 from django.db.models import Exists, OuterRef, QuerySet
 
+from clusters.actions.alerts.analyses import add_finding, load_findings
 from clusters.actions.notifications.outbox import create_event, enqueue_notifications
 from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
 from clusters.core.alerts.lifecycle import (
@@ -31,7 +32,7 @@ _HISTORY_PATH = "/alerts/history/"
 _FIELDS = (
     *("severity", "state", "subject", "cluster_names", "host_id", "cause", "next_step"),
     *("path", "is_silenced", "is_suppressed", "is_recovering", "progress"),
-    *("fired_at", "notified_at", "resolved_at"),
+    *("fired_at", "notified_at", "resolved_at", "finding"),
 )
 
 
@@ -60,6 +61,7 @@ class AlertChanges:
         self._forgotten: list[Alert] = []
         self._links: dict[Alert, Collection[str]] = {}
         self._events: list[AlertEvent] = []
+        self._analyses = load_findings(context.findings.conditions.values())
         for key, alert in alerts.items():
             if self._end_if_obsolete(key, alert) or key.rule in evaluated:
                 self._update(key, alert)
@@ -169,10 +171,13 @@ class AlertChanges:
         names = sorted(condition.clusters.values())
         if names != alert.cluster_names:
             self._links[alert] = condition.clusters.keys()
+            alert.finding = None  # it may be of a cluster that has left
         alert.cluster_names, alert.host_id = names, condition.host_id
         alert.subject, alert.path = condition.subject[:_MAX_SUBJECT], condition.path
         alert.cause = condition.cause.as_json()
         alert.next_step = condition.next_step.as_json()
+        if condition.needs_analysis:
+            add_finding(alert, condition, self._analyses)
 
     def _apply(self, key: AlertKey, alert: Alert, step: Step) -> None:
         now, progress = self._context.now, step.progress

@@ -167,7 +167,7 @@ def describe_channel(row: Channel) -> Subject:
     names = ("name", "service", "redacted_url", "min_severity", "language")
     return Subject(
         target=row.name,
-        settings=_read(row, (*names, "is_enabled")),
+        settings=_read(row, (*names, "is_enabled", "send_key_names")),
         hidden=_read(row, ("encrypted_secrets",)),
     )
 

@@ -59,6 +59,7 @@ class ChannelRequest:
     min_severity: str | None = None
     language: str | None = None
     enabled: bool | None = None
+    send_key_names: bool | None = None
 
 
 class SavedChannel(NamedTuple):
@@ -100,10 +101,11 @@ def change_channel(
     values = _parse(request)
     with _unique_name(), _locked(reference) as channel:
         before = subjects.describe_channel(channel)
+        is_revoked = channel.send_key_names and request.send_key_names is False
         saved = _save(channel, values)
         after = subjects.describe_channel(channel)
         record_settings(actor, after, before=before)
-        if "url" in values or not channel.is_enabled:
+        if "url" in values or is_revoked or not channel.is_enabled:
             cancel_pending(channel)
         if "url" in values:
             channel.alerts.update(is_announced=False)
@@ -188,9 +190,8 @@ def _parse(request: ChannelRequest, required: tuple[str, ...] = ()) -> dict[str,
             problems += error.problems
     if problems:
         raise SpecError(problems)
-    if request.enabled is not None:
-        values["is_enabled"] = request.enabled
-    return values
+    switches = {"is_enabled": request.enabled, "send_key_names": request.send_key_names}
+    return values | {name: on for name, on in switches.items() if on is not None}
 
 
 def _save(channel: Channel, values: dict[str, Any]) -> SavedChannel:

@@ -8,6 +8,7 @@ from datetime import datetime
 from django.db.models import Case, When
 from django.utils import translation
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.alerts.notification import AlertEvent, EventKind
 from clusters.core.alerts.rules import Severity
 from clusters.core.notifications import schedule
@@ -152,6 +153,8 @@ def _events(rows: Sequence[ChannelAlert]) -> list[AlertEvent]:
 
 def _event(row: ChannelAlert) -> AlertEvent:
     event = load_event(row.event)
+    if row.channel.send_key_names:
+        event = replace(event, cause=join_sentences(event.cause, event.finding))
     is_first = event.kind == EventKind.REPEATED and not row.is_announced
     return replace(event, kind=EventKind.FIRING) if is_first else event
 

@@ -110,6 +110,7 @@ def create_event(alert: Alert, kind: EventKind) -> AlertEvent:
         clusters=tuple(alert.cluster_names),
         cause=Text.from_json(alert.cause),
         next_step=Text.from_json(alert.next_step),
+        finding=Text.from_json(alert.finding),
         path=alert.path,
         fired_at=(alert.fired_at or alert.started_at).timestamp(),
         resolved_at=alert.resolved_at.timestamp() if alert.resolved_at else None,

@@ -24,6 +24,10 @@ class ChannelBody(StrictSerializer):
         required=False, help_text="The messages' language: `en` (default) or `zh-hans`."
     )
     enabled = StrictBooleanField(required=False, help_text="True by default.")
+    send_key_names = StrictBooleanField(
+        required=False,
+        help_text="Add an alert's `finding`, which may name keys. False by default.",
+    )
 
     def as_request(self) -> ChannelRequest:
         return ChannelRequest(**self.validated_data)

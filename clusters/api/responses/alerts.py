@@ -24,6 +24,8 @@ class AlertAnswer(Answer):
     subject = described("The cluster, host or destination.")
     clusters = described("The affected clusters.")
     host = described("The affected host, or empty.")
+    finding = described("What an analysis found, which may name keys; or empty.")
+    analysis_path = described("Path of the page with the analysis, or empty.")
     path = described("Path of the panel's page that shows the problem.")
     started_at = described("When the condition was first seen.")
 

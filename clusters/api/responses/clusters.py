@@ -278,6 +278,10 @@ class SpaceAnswer(Answer):
     size = described("Bytes.")
     in_use = described("Bytes.")
     free = described("Bytes that defragmentation can reclaim.")
+    compactable_bytes = described(
+        "Bytes of old revisions, which compaction would free, in the snapshot that an "
+        "analysis read in the last 10 minutes."
+    )
     quota = described("Bytes. Null: no limit.")
     is_quota_known = described(
         "False if an external cluster does not report its quota, which is then null."

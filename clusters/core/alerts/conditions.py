@@ -26,6 +26,7 @@ class Condition:
 
     `severity`, `hold_seconds` and `repeat_seconds` replace the rule's if set.
     `observed_at` identifies the health check that found the problem, if one did.
+    If it `needs_analysis`, the clusters' keys or clients may be the cause.
     """
 
     rule: RuleName
@@ -40,6 +41,7 @@ class Condition:
     hold_seconds: int | None = None
     repeat_seconds: int | None = None
     observed_at: float | None = None
+    needs_analysis: bool = False
 
 
 class Absence(Enum):

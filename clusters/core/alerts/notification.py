@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.text import Text
+from clusters.core.text import NOTHING, Text
 
 
 class EventKind(StrEnum):
@@ -21,6 +21,7 @@ class AlertEvent:
 
     `subject` names the cluster, host or destination. `path` is the page that shows the
     problem, without the panel's address. Times are Unix timestamps.
+    `finding` may name keys, so only the channels that allow it are sent that.
     """
 
     kind: EventKind
@@ -34,3 +35,4 @@ class AlertEvent:
     path: str
     fired_at: float
     resolved_at: float | None = None
+    finding: Text = NOTHING

@@ -27,6 +27,7 @@ class RuleName(StrEnum):
     SLOW_DISK = "slow_disk"
     SLOW_PEER_LINK = "slow_peer_link"
     FREQUENT_ELECTIONS = "frequent_elections"
+    MANY_WATCHERS = "many_watchers"
     BACKUP_OVERDUE = "backup_overdue"
     BACKUP_VERIFICATION_FAILED = "backup_verification_failed"
     DESTINATION_FAILING = "destination_failing"
@@ -159,6 +160,12 @@ _DEFAULTS = (
         say("Frequent elections"),
         5 * _MINUTE,
         Threshold(4, Unit.COUNT, 1, 1000),
+    ),
+    _warning(
+        RuleName.MANY_WATCHERS,
+        say("Many watchers"),
+        5 * _MINUTE,
+        Threshold(10_000, Unit.COUNT, 1, 10_000_000),
     ),
     _warning(RuleName.BACKUP_OVERDUE, say("Backup overdue"), 5 * _MINUTE),
     _warning(

@@ -38,6 +38,7 @@ OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free
 FREQUENT_WRITES, NEW_KEYS = "frequent_writes", "new_keys"
 MANY_LEASES, CAUSE_UNKNOWN = "many_leases", "cause_unknown"
 MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
+NOTHING_STANDS_OUT = "nothing_stands_out"
 _SAME_CAUSE = {(FREQUENT_WRITES, OLD_REVISIONS), (NEW_KEYS, CURRENT_KEYS)}
 
 _IMMINENT = 6 * HOUR
@@ -255,7 +256,7 @@ def _calm(load: Load) -> Finding:
     )
     if not top.prefix:
         text = say("Nothing stands out among {keys}.", keys=count_keys(top.keys))
-    return Finding(code="nothing_stands_out", message=text, prefix=top.prefix)
+    return Finding(code=NOTHING_STANDS_OUT, message=text, prefix=top.prefix)
 
 
 def _describe_outlook(load: Load, spec: ClusterSpec) -> Text:

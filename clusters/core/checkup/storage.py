@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
+from clusters.core.analysis.advice import suggest_analysis
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.checkup.results import (
@@ -197,6 +198,7 @@ def _quota_fix(facts: ClusterFacts, larger: int) -> Fix:
         if facts.is_managed
         else f"--quota-backend-bytes={larger}",
     )
+    text = say("{first} {second}", first=text, second=suggest_analysis(facts.name))
     if facts.is_managed or facts.allows_maintenance:
         return panel_fix(facts, text, "free_space")
     return Fix(

@@ -32,6 +32,7 @@ class Command(PanelCommand):
             url=channels.read_url(args),
             min_severity=args.min_severity,
             language=args.language,
+            send_key_names=args.send_key_names,
         )
         saved = actions.add_channel(self.actor, request)
         channels.print_saved(self, args, saved)

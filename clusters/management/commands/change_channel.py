@@ -40,6 +40,7 @@ class Command(PanelCommand):
             url=channels.read_url(args),
             min_severity=args.min_severity,
             language=args.language,
+            send_key_names=args.send_key_names,
             enabled=args.enable if args.enable or args.disable else None,
         )
         saved = actions.change_channel(self.actor, args.name, request)

@@ -12,6 +12,7 @@ from django.db.models.functions import Cast
 
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.errors import NotFoundError
+from clusters.core.health.issue import IssueCode
 from clusters.core.text import say
 from clusters.models import Alert, Cluster, Outage
 from clusters.models.alert import AlertState
@@ -22,6 +23,7 @@ from clusters.queries.alerts.paging import newest_first
 from clusters.queries.texts import translate, translate_stored
 
 PAGE_SIZE = 50
+_ANALYSIS_PAGE = "keys/space/"
 CURRENT, ALL = "current", "all"
 STATE_FILTERS = (CURRENT, *AlertState.values, ALL)
 
@@ -48,6 +50,8 @@ class AlertRow:
     fired_at: datetime | None
     notified_at: datetime | None
     resolved_at: datetime | None
+    finding: str = ""
+    analysis_path: str = ""
 
     @property
     def silence_fields(self) -> dict[str, str]:
@@ -225,7 +229,8 @@ def _visible_ids(selection: AlertFilter) -> QuerySet[Cluster, Any]:
 
 
 def _visible_rows(alerts: Iterable[Alert], scope: ClusterScope) -> tuple[AlertRow, ...]:
-    rows = tuple(map(_row, alerts))
+    """Only these rows have a finding, since their reader may list its keys."""
+    rows = tuple(replace(_row(a), finding=translate_stored(a.finding)) for a in alerts)
     if not scope.is_limited:
         return rows
     clusters = scope.filter(Cluster.objects.all(), "pk")
@@ -245,8 +250,17 @@ def _hide_other_clusters(row: AlertRow, visible: Collection[str]) -> AlertRow:
         subject=row.host or ", ".join(own),
         cause=translate(cause),
         next_step="",
+        finding="",
+        analysis_path="",
         path="/alerts/",
     )
+
+
+def _analysis_path(alert: Alert) -> str:
+    """The alert of a full database links to its cure, and this beside it."""
+    if alert.key.endswith(f"/{IssueCode.NO_SPACE}") and not alert.resolved_at:
+        return alert.path + _ANALYSIS_PAGE
+    return alert.path if alert.path.endswith(_ANALYSIS_PAGE) else ""
 
 
 def _row(alert: Alert) -> AlertRow:
@@ -265,6 +279,7 @@ def _row(alert: Alert) -> AlertRow:
         cause=translate_stored(alert.cause),
         next_step=translate_stored(alert.next_step),
         path=alert.path,
+        analysis_path=_analysis_path(alert),
         started_at=alert.started_at,
         fired_at=alert.fired_at,
         notified_at=alert.notified_at,

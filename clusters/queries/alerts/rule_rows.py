@@ -43,6 +43,9 @@ _CONDITIONS = {
     RuleName.FREQUENT_ELECTIONS: gettext_noop(
         "The number of leader changes in 15 minutes has reached the threshold."
     ),
+    RuleName.MANY_WATCHERS: gettext_noop(
+        "The number of watchers over all members has reached the threshold."
+    ),
     RuleName.BACKUP_OVERDUE: gettext_noop("A scheduled snapshot failed or is overdue."),
     RuleName.BACKUP_VERIFICATION_FAILED: gettext_noop(
         "The last verification of a cluster's snapshot failed."

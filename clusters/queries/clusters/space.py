@@ -12,6 +12,7 @@ from clusters.core.health.forecast import forecast_growth
 from clusters.core.health.space import DAY, MONTH, Resolution, Sample
 from clusters.core.text import say
 from clusters.models import Cluster
+from clusters.queries.analysis import recent_findings
 from clusters.queries.cluster_rows import find_cluster, fresh_facts, observed_facts
 from clusters.queries.texts import translate
 
@@ -31,7 +32,8 @@ class DatabaseSpace:
     `free` is what defragmenting would reclaim. Without a `quota` there is no limit,
     unless `is_quota_known` is false: an external cluster may not report it.
     `full_at` and its message `outlook` are set only during steady growth. `day` has one
-    sample per five minutes, `month` one per three hours.
+    sample per five minutes, `month` one per three hours. `compactable_bytes` is what
+    compacting would add to `free`, by a recent analysis.
     """
 
     size: int | None
@@ -44,6 +46,7 @@ class DatabaseSpace:
     month: tuple[SizeSample, ...]
     compaction_note: str = ""
     is_quota_known: bool = True
+    compactable_bytes: int | None = None
 
 
 def database_space(name: str) -> DatabaseSpace:
@@ -53,10 +56,12 @@ def database_space(name: str) -> DatabaseSpace:
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
     now = timezone.now().timestamp()
     found = forecast_growth(fresh_facts(cluster), now, _timed(day), _timed(month))
+    analysis = recent_findings([cluster.pk]).get(cluster.pk)
     return DatabaseSpace(
         size=size,
         in_use=in_use,
         free=None if size is None or in_use is None else max(size - in_use, 0),
+        compactable_bytes=analysis.compactable_bytes if analysis else None,
         quota=quota,
         full_at=datetime.fromtimestamp(found.at + found.seconds, UTC)
         if found

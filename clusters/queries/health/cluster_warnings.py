@@ -12,6 +12,7 @@ from datetime import timedelta
 from django.db.models import Max, Q, QuerySet, Subquery
 from django.utils import timezone
 
+from clusters.core.analysis.advice import suggest_analysis
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.forecast import forecast_sudden_rise
 from clusters.core.health.reachability import HostWarning
@@ -136,10 +137,10 @@ def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
 
 def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
     label = say("filling fast")
-    do = say("Find the client that writes more than usual.")
     for cluster in (one for one in clusters if vars(one).get("is_fresh")):
         if found := forecast_sudden_rise(cluster.observation.cluster_facts):
             what = say("The database is growing fast. {when}", when=found.describe())
+            do = suggest_analysis(cluster.name)
             yield cluster, _warning("filling_fast", label, what, do)
 
 

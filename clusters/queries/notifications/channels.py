@@ -30,6 +30,7 @@ class ChannelRow:
     min_severity: str
     language: str
     enabled: bool
+    send_key_names: bool
     state: str
     error: str
     queued: int
@@ -131,6 +132,7 @@ def _channel_row(channel: Channel, queued: int) -> ChannelRow:
         min_severity=channel.min_severity,
         language=channel.language,
         enabled=channel.is_enabled,
+        send_key_names=channel.send_key_names,
         state=state if channel.is_enabled else "disabled",
         error=error,
         queued=queued,

@@ -42,6 +42,9 @@ class ChannelForm(_ActionForm):
         choices=[("en", "English"), ("zh-hans", "简体中文")],
     )
     enabled = forms.BooleanField(label=_("Send alerts to this channel"), required=False)
+    send_key_names = forms.BooleanField(
+        label=_("Name the keys that fill or load a cluster"), required=False
+    )
 
     def to_request(self) -> ChannelRequest:
         values = self.cleaned_data

@@ -205,7 +205,8 @@ def test_metric_fires_survives_missing_data_and_resolves(alerts, metrics, rule, 
     scrape(cluster, **metrics)
     assert [event[:2] for event in alerts.lasting(600)] == [("firing", rule)]
     assert text in str(alerts.events[0].cause)
-    assert alerts.events[0].path == "/clusters/a/metrics/"
+    tab = "keys/space" if rule == "slow_disk" else "metrics"
+    assert alerts.events[0].path == f"/clusters/a/{tab}/"
     for member in ("etcd1", "etcd2", "etcd3"):
         store_recent(cluster, member, sampled_at=time.time() - 600)
     assert alerts.lasting(1_800) == []

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.extended
 def test_a_database_is_near_its_quota(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 16 * MIB})
     grow(member["endpoint"], 13 * MIB)
-    link = f"/clusters/{name}/members/"
+    link = f"/clusters/{name}/keys/space/"
     alert = on_call.await_firing("quota_nearly_full", name, link)
     on_call.await_repeat(alert)
     free_space(panel, name)
@@ -39,19 +39,19 @@ def test_a_database_fills_its_quota_fast(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 32 * MIB})
     grow(member["endpoint"], 12 * MIB)
     store_earlier_sizes(panel, name, {15: 3 * MIB, 10: 6 * MIB, 5: 9 * MIB})
-    link = f"/clusters/{name}/metrics/"
+    link = f"/clusters/{name}/keys/space/"
     alert = on_call.await_firing("quota_filling_fast", name, link)
     on_call.await_repeat(alert)
     free_space(panel, name)
     on_call.await_resolved(alert)
     assert "it reaches the quota in about" in alert["cause"]
-    assert "Find the client" in alert["next_step"]
+    assert f"analyze-cluster {name}" in alert["next_step"]
 
 
 def test_a_hot_key_is_noticed_without_a_size_history(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 512 * MIB})
     with rewriting_one_key(member["endpoint"]):
-        link = f"/clusters/{name}/metrics/"
+        link = f"/clusters/{name}/keys/space/"
         alert = on_call.await_firing("quota_filling_fast", name, link)
         warnings = panel.get(f"/clusters/{name}/")["warnings"]
         outlook = panel.get(f"/clusters/{name}/space/")["outlook"]
@@ -78,7 +78,7 @@ def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
         (leader, _), (follower, _), _ = leader_and_followers(etcd)
         writer.switch([leader.url])
         with slow_disk(follower.process.pid, milliseconds=600):
-            link = f"/clusters/{name}/metrics/"
+            link = f"/clusters/{name}/keys/space/"
             cause = f"The disk of {name}/{follower.name} is slow: WAL fsync takes"
             alert = on_call.await_firing("slow_disk", name, link, cause)
             on_call.await_repeat(alert)
@@ -113,6 +113,20 @@ def test_the_leader_changes_often(panel, on_call, name, tmp_path):
             on_call.await_repeat(alert)
         on_call.await_resolved(alert)
     assert "The leader changed" in alert["cause"]
+
+
+def test_a_client_has_many_watchers(panel, on_call, name):
+    (member,) = create(panel, name)
+    change_rule(panel, "many_watchers", threshold=50)
+    try:
+        with watching(member["endpoint"], 60):
+            link = f"/clusters/{name}/keys/space/"
+            alert = on_call.await_firing("many_watchers", name, link)
+            on_call.await_repeat(alert)
+        on_call.await_resolved(alert)
+    finally:
+        change_rule(panel, "many_watchers", threshold=10_000)
+    assert "never cancels" in alert["next_step"]
 
 
 def test_a_client_certificate_expires_soon(panel, on_call, name):
@@ -159,6 +173,17 @@ def rewriting_one_key(endpoint):
     finally:
         over.set()
         writer.join()
+
+
+@contextmanager
+def watching(endpoint, count):
+    """Hold watchers on one stream, which etcd keeps open after its last request."""
+    create_request = etcdrpc.WatchCreateRequest(key=b"/app/state")
+    requests = [etcdrpc.WatchRequest(create_request=create_request)] * count
+    with grpc.insecure_channel(endpoint) as channel:
+        responses = etcdrpc.WatchStub(channel).Watch(iter(requests))
+        assert all(next(responses).created for _ in requests)
+        yield
 
 
 @contextmanager

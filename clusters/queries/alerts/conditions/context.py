@@ -92,6 +92,7 @@ def cluster_condition(
     *,
     tab: str = "",
     detail: str = "",
+    needs_analysis: bool = False,
 ) -> Condition:
     """Return a condition of one cluster, with `texts` as its cause and next step."""
     return Condition(
@@ -104,7 +105,13 @@ def cluster_condition(
         path=f"/clusters/{cluster.name}/{tab}/"
         if tab
         else f"/clusters/{cluster.name}/",
+        needs_analysis=needs_analysis,
     )
+
+
+def analysis_tab(cluster: Cluster) -> str:
+    """Return the tab that shows the cause. Viewers may not open a store's keys."""
+    return "metrics" if cluster.serves else "keys/space"
 
 
 def host_scope(host_id: int) -> str:

@@ -237,7 +237,13 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             advice = join_sentences(first, advice)
         if code == cluster.facts.get("code"):
             advice = add_command(cluster, advice)
-        condition = cluster_condition(rule, cluster.row, (cause, advice), detail=code)
+        condition = cluster_condition(
+            rule,
+            cluster.row,
+            (cause, advice),
+            detail=code,
+            needs_analysis=code == IssueCode.NO_SPACE,
+        )
         if is_covered or (is_side_effect and rule != RuleName.WRITES_REFUSED):
             context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
         else:

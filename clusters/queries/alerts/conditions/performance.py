@@ -1,4 +1,4 @@
-"""The rules that use members' metrics: slow disks, slow links and elections."""
+"""The rules that use members' metrics: slow disks and links, elections, watchers."""
 
 import uuid
 from collections.abc import Mapping
@@ -16,6 +16,7 @@ from clusters.models import Alert, Cluster
 from clusters.models.alert import AlertState
 from clusters.queries.alerts.conditions.context import (
     Context,
+    analysis_tab,
     cluster_condition,
     find_issues,
 )
@@ -27,7 +28,12 @@ from clusters.queries.alerts.conditions.slow_disks import (
 )
 from clusters.queries.metrics.recent import ClusterMetrics, recent_metrics
 
-RULES = (RuleName.SLOW_DISK, RuleName.SLOW_PEER_LINK, RuleName.FREQUENT_ELECTIONS)
+RULES = (
+    RuleName.SLOW_DISK,
+    RuleName.SLOW_PEER_LINK,
+    RuleName.FREQUENT_ELECTIONS,
+    RuleName.MANY_WATCHERS,
+)
 _CAUSES_OF_ELECTIONS = (
     RuleName.SLOW_DISK,
     RuleName.NO_QUORUM,
@@ -53,6 +59,7 @@ def find_slowness(context: Context) -> None:
         found, disrupted_at = metrics.get(cluster.pk), disruptions.get(cluster.pk)
         current = _current_metrics(found)
         disks.mark_unmeasured(cluster, current)
+        _report_watchers(context, cluster, current)
         if not current:
             context.findings.mark(Absence.NO_DATA, str(cluster.pk), *RULES)
         if found is None:
@@ -76,6 +83,25 @@ def find_slowness(context: Context) -> None:
             is_explained=is_explained,
         )
     disks.report()
+
+
+def _report_watchers(
+    context: Context, cluster: Cluster, members: Mapping[str, MemberMetrics]
+) -> None:
+    rule = context.rules[RuleName.MANY_WATCHERS]
+    counts = [one.watchers for one in members.values() if one.watchers is not None]
+    if not counts:
+        context.findings.mark(Absence.NO_DATA, str(cluster.pk), rule.name)
+    elif sum(counts) >= rule.limit:
+        cause = say("The cluster has {count} watchers.", count=f"{sum(counts):,}")
+        advice = say(
+            "If your clients do not need that many, find the one that never cancels "
+            "its watches: the number drops when it restarts."
+        )
+        texts, tab = (cause, advice), analysis_tab(cluster)
+        context.findings.add(
+            cluster_condition(rule.name, cluster, texts, tab=tab, needs_analysis=True)
+        )
 
 
 def _find_reported_causes(

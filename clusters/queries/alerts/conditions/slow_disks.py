@@ -14,7 +14,7 @@ from clusters.core.alerts.rules import COMMIT_SHARE, Rule, RuleName
 from clusters.core.metrics.recent import MemberMetrics
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host
-from clusters.queries.alerts.conditions.context import Context, host_scope
+from clusters.queries.alerts.conditions.context import Context, analysis_tab, host_scope
 from clusters.queries.cluster_rows import observed_facts
 
 _RULE = RuleName.SLOW_DISK
@@ -108,7 +108,8 @@ class SlowDisks:
             host_id=first.host.pk if first.host else None,
             cause=join_first_sentences(member.description for member in members),
             next_step=_ADVICE,
-            path=f"/clusters/{first.cluster.name}/metrics/",
+            path=f"/clusters/{first.cluster.name}/{analysis_tab(first.cluster)}/",
+            needs_analysis=True,
             hold_seconds=min(holds),
         )
 

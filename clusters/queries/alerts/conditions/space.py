@@ -11,6 +11,7 @@ from django.db.models import Min
 
 from clusters.core.alerts.conditions import Absence, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.analysis.advice import suggest_analysis
 from clusters.core.health.forecast import MIN_SAMPLES, PERIODS, forecast_growth
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.space import DAY, Sample, SpaceUsage
@@ -19,6 +20,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, SpaceSample
 from clusters.queries.alerts.conditions.context import (
     Context,
+    analysis_tab,
     cluster_condition,
     find_issues,
     host_scope,
@@ -84,7 +86,9 @@ def _report_quota(context: Context, cluster: Cluster, space: SpaceUsage) -> None
     issues = find_issues(cluster)
     issue = issues.get(IssueCode.QUOTA_EXCEEDED) or issues.get(IssueCode.QUOTA_NEAR)
     texts = (_describe_usage(space), issue[1] if issue else _QUOTA_ADVICE)
-    condition = cluster_condition(rule.name, cluster, texts, tab="members")
+    condition = cluster_condition(
+        rule.name, cluster, texts, tab=analysis_tab(cluster), needs_analysis=True
+    )
     if percent >= CRITICAL_QUOTA_PERCENT:
         condition = replace(condition, severity=Severity.CRITICAL)
     context.findings.add(condition)
@@ -103,12 +107,13 @@ def _report_growth(context: Context, usage: Mapping[Cluster, SpaceUsage]) -> Non
             "At its current growth, it reaches the quota in about {minutes} min.",
             minutes=max(round(found.seconds / 60), 1),
         )
-        advice = say("Find the client that writes more than usual.")
         texts = (
             join_sentences(_describe_usage(space), outlook),
-            join_sentences(advice, _QUOTA_ADVICE),
+            join_sentences(suggest_analysis(cluster.name), _QUOTA_ADVICE),
         )
-        condition = cluster_condition(rule.name, cluster, texts, tab="metrics")
+        condition = cluster_condition(
+            rule.name, cluster, texts, tab=analysis_tab(cluster), needs_analysis=True
+        )
         if found.is_sudden:
             # Only a later check shows that the growth goes on.
             hold = math.ceil(rule.hold_seconds / _SUDDEN_HOLD_DIVISOR)
