@@ -13,8 +13,8 @@ from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     alerts,
-    analysis_sample,
     analysis,
+    analysis_sample,
     apply,
     backups,
     change_log,

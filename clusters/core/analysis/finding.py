@@ -106,15 +106,20 @@ def _find_stored(result: AnalysisResult, load: Load) -> _Cause:
     causes = [_Cause(CAUSE_UNKNOWN, text)]
     if (free := load.size - load.in_use) > load.in_use or (free > 0 and load.history):
         text = say(
-            "{share} % of the database is free pages, which etcd reuses but never "
+            "{share} of the database is free pages, which etcd reuses but never "
             "releases by itself.",
-            share=round(100 * free / load.size),
+            share=_percent(free / load.size),
         )
         causes.append(_Cause(FREE_PAGES, text, bytes=free))
     if load.history and result.snapshot:
         size = result.snapshot.size
         causes += [_describe_old(load, size), _describe_current(load, size)]
     return max(causes, key=attrgetter("bytes"))
+
+
+def _percent(share: float) -> str:
+    """Return the number with its sign, which gettext would take for a placeholder."""
+    return f"{round(100 * share)} %"
 
 
 def _select(load: Load, column: str) -> tuple[HistoryRow, Text | str, list[HistoryRow]]:
@@ -131,16 +136,16 @@ def _select(load: Load, column: str) -> tuple[HistoryRow, Text | str, list[Histo
 
 def _describe_old(load: Load, size: int) -> _Cause:
     top, subject, rows = _select(load, "old_bytes")
-    share = round(100 * sum(row.old_bytes for row in rows) / size)
+    share = _percent(sum(row.old_bytes for row in rows) / size)
     writer = next((row for row in load.writes if row.prefix == top.prefix), None)
     text = say(
-        "{share} % of the database is old revisions of {subject}.",
+        "{share} of the database is old revisions of {subject}.",
         share=share,
         subject=subject,
     )
     if writer and rows == [top]:
         text = say(
-            "{share} % of the database is old revisions of {subject}, which is written "
+            "{share} of the database is old revisions of {subject}, which is written "
             "{rate} times a second.",
             share=share,
             subject=subject,
@@ -153,9 +158,9 @@ def _describe_current(load: Load, size: int) -> _Cause:
     top, subject, rows = _select(load, "current_bytes")
     stored, keys = sum(r.current_bytes for r in rows), sum(r.keys for r in rows)
     text = say(
-        "{share} % of the database is {keys} in {subject}, with {size} bytes each on "
+        "{share} of the database is {keys} in {subject}, with {size} bytes each on "
         "average.",
-        share=round(100 * stored / size),
+        share=_percent(stored / size),
         keys=count_keys(keys),
         subject=subject,
         size=f"{stored // max(keys, 1):,}",
@@ -264,8 +269,8 @@ def _describe_outlook(load: Load, spec: ClusterSpec) -> Text:
     if seconds == 0:
         return say("The database is full.")
     if seconds is None and load.is_nearly_full and load.quota:
-        share = int(100 * load.size / load.quota)
-        return say("The database is at {share} % of its quota.", share=share)
+        share = f"{100 * load.size // load.quota} %"
+        return say("The database is at {share} of its quota.", share=share)
     if seconds is None:
         is_bounded = load.rate and load.quota and load.kept < math.inf
         bounded = say("Compaction should keep the database below its quota.")
