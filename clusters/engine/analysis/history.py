@@ -134,8 +134,12 @@ def _parse(outcome: Any) -> AnalysisResult:
                 raise DamagedDatabaseError
             case {"unreadable": why}:
                 raise OSError(why)
-    raise BackendError(
-        say("The process that reads the snapshot ended without a result."),
-        code="snapshot_unreadable",
-        advice=say("Check the worker's log and its free memory, then analyze again."),
-    )
+            case _:
+                raise BackendError(
+                    say("The process that reads the snapshot ended without a result."),
+                    code="snapshot_unreadable",
+                    advice=say(
+                        "Check the worker's log and its free memory, then analyze "
+                        "again."
+                    ),
+                )

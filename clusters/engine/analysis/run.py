@@ -138,9 +138,11 @@ class _Run:
         """Return the result so far as JSON, with the current size and a finding."""
         observed = Observation.objects.filter(cluster=self._cluster).first()
         space = (observed.cluster_facts.get("space") if observed else None) or {}
-        sizes = {name: space.get(name) for name in ("size", "in_use", "quota")}
+        size, in_use, quota = map(space.get, ("size", "in_use", "quota"))
         # Viewers read the finding, so it must not come from slow requests.
-        public = replace(self._result, slow_requests=(), **sizes)
+        public = replace(
+            self._result, slow_requests=(), size=size, in_use=in_use, quota=quota
+        )
         found = _attempt("finding", partial(self._find_cause, public), public)
         return to_wire(replace(found, slow_requests=self._result.slow_requests))
 
