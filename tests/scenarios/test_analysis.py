@@ -143,7 +143,8 @@ def test_a_user_limited_to_a_prefix_is_told_what_is_covered(embedded, name, tmp_
         etcd.etcdctl("user", "grant-role", "app", "app")
         etcd.etcdctl("put", "/private/name", "1")
         etcd.enable_auth()
-        connect(embedded, name, etcd.body | {"user": "app", "password": "secret"})
+        login = {"user": "app", "password": "secret", "accept": ["no_snapshots"]}
+        connect(embedded, name, etcd.body | login)
         found = analyze(embedded, name)
     gaps = {gap["part"]: gap["code"] for gap in found["gaps"]}
     assert found["write_period"]["prefix"] == "/app/"
@@ -153,7 +154,7 @@ def test_a_user_limited_to_a_prefix_is_told_what_is_covered(embedded, name, tmp_
 
 @pytest.mark.extended
 def test_a_cluster_without_a_quorum_gets_a_result_with_gaps(embedded, name):
-    _, second = create(embedded, name, size=2)
+    _, second = create(embedded, name, size=2, accept=["size_even"])
     with frozen(embedded, name, second["name"]):
         embedded.await_check(name, lambda c: c["verdict"]["state"] != "healthy")
         found = analyze(embedded, name, snapshot="latest")
