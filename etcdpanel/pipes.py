@@ -7,8 +7,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Literal, TextIO
 
-from etcdpanel.up.console import print_error
-
 
 class OutputError(OSError):
     """A write to standard output or standard error failed."""
@@ -38,7 +36,8 @@ def run_with_streams(run: Callable[[], int]) -> int:
         finally:
             sys.stdout.flush()
     except OutputError as error:
-        print_error(f"Cannot write the output: {error.strerror}. Any changes remain.")
+        message = f"Cannot write the output: {error.strerror}. Any changes remain.\n"
+        sys.stderr.write(message)
         # Python flushes the rest at exit, and would report the error again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1

@@ -80,7 +80,9 @@ def request_analysis(
         text = say("A comparison needs two different snapshots.")
         raise field_error("compare_with", "invalid", text)
     if not wanted.snapshot:
-        is_enough = actor.is_viewer or (not compare_with and _is_represented(cluster))
+        is_enough = actor.is_viewer or (
+            not compare_with and _is_latest_current(cluster)
+        )
         wanted.snapshot = LATEST if is_enough else NEW
     try:
         row = _submit(actor, wanted)
@@ -126,7 +128,7 @@ def _parse(cluster: Cluster, field: str, given: str, words: tuple[str, ...]) -> 
     return str(found[0])
 
 
-def _is_represented(cluster: Cluster) -> bool:
+def _is_latest_current(cluster: Cluster) -> bool:
     """Return whether a new snapshot would show about the same as the latest one."""
     latest = find_latest_snapshot(cluster)
     if latest is None:

@@ -19,15 +19,19 @@ from clusters.models.step import StepRecord, StepState
 _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 
-def load_history(cluster_uuid: str) -> History:
-    """Return the history, also of a cluster that the database does not have."""
+def load_history(cluster_uuid: str, *, only_backups: bool = False) -> History:
+    """Return the history, also of a cluster that the database does not have.
+
+    `only_backups` omits the snapshots of analyses. They may hold the newest data, but
+    expire soon, so nothing that is kept may rely on them.
+    """
     cluster = None
     with suppress(ValueError):  # manifests and folders may have any name
         cluster = Cluster.objects.filter(pk=uuid.UUID(cluster_uuid)).first()
     rows = list(Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None))
-    backups = (row for row in rows if not (row.is_point_in_time or row.is_for_analysis))
+    rows = [row for row in rows if not (only_backups and row.is_for_analysis)]
     history = History(
-        (Manifest.from_json(row.manifest) for row in backups),
+        (Manifest.from_json(row.manifest) for row in rows if not row.is_point_in_time),
         load_window(cluster_uuid),
         RevisionTime.read(cluster) if cluster else RevisionTimes(()),
         _load_state(cluster, rows) if cluster else None,

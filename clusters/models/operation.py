@@ -212,6 +212,12 @@ class Operation(models.Model):
         return f"{kind} {self.cluster_name}: {state}"
 
     @property
+    def is_preemptible(self) -> bool:
+        """Return whether a user's request cancels it instead of being refused."""
+        is_incidental = self.via == Via.PANEL or SnapshotReason.ANALYSIS in self.request
+        return is_incidental and self.rules.is_preemptible
+
+    @property
     def rules(self) -> OperationRules:
         """Return the rules for this kind of operation."""
         return OPERATIONS[self.kind]

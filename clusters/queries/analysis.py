@@ -14,7 +14,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import Text, say
 from clusters.models import Analysis, Cluster
-from clusters.models.analysis import AnalysisState
+from clusters.models.analysis import LATEST, NEW, AnalysisState
 from clusters.queries.texts import translate
 
 FINDING_LIFETIME = timedelta(minutes=10)
@@ -129,6 +129,7 @@ def recent_findings(
     rows = Analysis.objects.filter(
         cluster__in=cluster_ids,
         cluster__serves="",
+        snapshot__in=(NEW, LATEST),
         prefix="",  # otherwise the writer may be outside it
         updated_at__gt=Now() - FINDING_LIFETIME,
         result__finding__has_key="code",

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external.survey import build_survey
-from clusters.core.external.v2_keys import V2Usage
 from clusters.etcd.external import v2_keys
 from clusters.etcd.http import PlainResponse
 from tests.engine.external.surveys import answers_of

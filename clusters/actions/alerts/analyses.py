@@ -53,7 +53,7 @@ def add_finding(
                 "Analysis of {name} at {time}: {finding}",
                 name=name,
                 time=f"{found.at:%Y-%m-%d %H:%M} UTC",
-                finding=found.finding.message,
+                finding=found.finding.cause or found.finding.message,
             ).as_json()
             if found.finding.code != NOTHING_STANDS_OUT:
                 return  # of several clusters on a slow disk, one with a cause

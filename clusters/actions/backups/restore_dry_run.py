@@ -14,7 +14,7 @@ from clusters.actions.submission import (
     require_idle,
 )
 from clusters.core.provisioning.validation import unaccepted_problems
-from clusters.models.operation import OperationKind, Via
+from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import InPlacePreview, in_place_preview
 from clusters.queries.backups.external import manual_restore_error
@@ -34,7 +34,7 @@ def preview_restore_in_place(
     authorize(actor, AccessLevel.VIEW, cluster=cluster)
     require_current_definition(cluster, OperationKind.RESTORE)
     running = get_active_operation(cluster.name)
-    if running and not (running.via == Via.PANEL and running.rules.is_preemptible):
+    if running and not running.is_preemptible:
         require_idle(cluster.name)
     refresh_users(actor, cluster.name, row)
     preview = in_place_preview(cluster, row)

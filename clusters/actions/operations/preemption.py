@@ -65,7 +65,7 @@ def preempt_operation(actor: Actor, running: Operation) -> datetime | None:
     may still complete, so the successor waits until the lease would have expired or the
     worker stops. Returns that expiry time.
     """
-    if running.via != Via.PANEL or not running.rules.is_preemptible:
+    if not running.is_preemptible:
         return None
     # Lock the row: a worker may be claiming or finishing it right now.
     rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE_STATES)

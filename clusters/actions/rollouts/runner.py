@@ -346,9 +346,7 @@ class _Turn:
 
     def _await_health(self, *, may_be_full: bool = False) -> None:
         running = get_active_operation(self._name)
-        if running is not None and not (
-            running.via == Via.PANEL and running.rules.is_preemptible
-        ):
+        if running is not None and not (running.is_preemptible):
             self._save(since=None)
             raise _WaitError(
                 say(

@@ -72,6 +72,7 @@ class AnalysisFindingAnswer(Answer):
     """The main cause, and the steps that cure it, in order."""
 
     message = CharField()
+    cause = CharField(help_text="The message without its forecast; or empty.")
     cures = CureAnswer(many=True)
 
 

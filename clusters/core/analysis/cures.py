@@ -83,7 +83,10 @@ class Advisor:
         yield self._set_options(CureKind.QUOTA, text, {QUOTA: str(quota)})
 
     def free_space(self) -> Cure:
-        text = say("Compact and defragment. This drops all old revisions, once.")
+        text = say(
+            "Compact and defragment. This drops all old revisions, but new ones will "
+            "accumulate. Each member pauses, and watchers that lag must start over."
+        )
         return self._maintain(text, "free-space")
 
     def defragment(self) -> Cure:

@@ -80,10 +80,16 @@ def find_cause(
         finding = Finding(
             code=cause.code,
             message=join(cause.message, _describe_outlook(load, spec)),
+            cause=cause.message,
             prefix=cause.row.prefix,
             cures=tuple(_get_cures(cause, advisor)),
         )
-    return replace(result, finding=finding or _calm(load), seconds_until_full=seconds)
+    return replace(
+        result,
+        finding=finding or _calm(result, load),
+        seconds_until_full=seconds,
+        compactable_bytes=result.compactable_bytes if load.has_snapshot else None,
+    )
 
 
 def _find_space_cause(result: AnalysisResult, load: Load) -> _Cause | None:
@@ -245,7 +251,10 @@ def _find_watchers(result: AnalysisResult, load: Load) -> Finding | None:
     return Finding(code=code, message=text, cures=(cure,)) if text else None
 
 
-def _calm(load: Load) -> Finding:
+def _calm(result: AnalysisResult, load: Load) -> Finding:
+    if not load.has_snapshot and any(gap.part == "writes" for gap in result.gaps):
+        text = say("The cause is unknown: too little could be measured.")
+        return Finding(code=CAUSE_UNKNOWN, message=text)
     if not load.has_snapshot:
         text = say(
             "Nothing stands out, but only a new snapshot can show what is stored."

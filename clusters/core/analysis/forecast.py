@@ -13,12 +13,18 @@ HOUR = 3600
 _HORIZON = 30 * 24 * HOUR
 # kube-apiserver compacts every 5 minutes, to the revision of its previous run.
 _KUBERNETES_KEEPS = 600
+# Other programs also write under /registry/, as in /registry/services/.
+_KUBERNETES_RESOURCES = (
+    *("configmaps", "pods", "masterleases", "clusterroles", "serviceaccounts"),
+    *("deployments", "replicasets", "apiservices.apiregistration.k8s.io"),
+)
 # bbolt's page, the part of it that etcd fills, and what it stores with each revision.
 _PAGE, _PAGE_FILL, _REVISION_OVERHEAD = 4096, 0.9, 56
 # Fewer new keys than this share of the writes are the noise of a short sample.
 _MIN_NEW_SHARE = 0.1
 # A snapshot describes a database that differs by at most this share plus these bytes.
 _MAX_DRIFT, _MAX_DRIFT_BYTES = 0.25, 256 * 1024
+_SAME_RUN_SECONDS = 10
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -89,7 +95,8 @@ class Load:
 
 
 def get_load(result: AnalysisResult, spec: ClusterSpec) -> Load:
-    is_kubernetes = any(row.resource for row in (*result.history, *result.writes))
+    resources = {row.resource for row in (*result.history, *result.writes)}
+    is_kubernetes = not resources.isdisjoint(_KUBERNETES_RESOURCES)
     writes = tuple(row for row in result.writes if row.writes_per_second > 0)
     kept = kept_seconds(spec.options, sum(row.writes_per_second for row in writes))
     kinds = {RowKind.PREFIX, RowKind.KEY, RowKind.OTHER_KEYS}
@@ -135,6 +142,10 @@ def _is_stale(result: AnalysisResult, rate: float) -> bool:
         return snapshot is None
     free = sum(row.bytes for row in result.history if row.kind == RowKind.FREE_PAGES)
     age = period.ended_at - snapshot.taken_at if period else 0
+    is_same_run = period and abs(age) <= _SAME_RUN_SECONDS
+    has_room = not (result.quota and is_full(result.size, result.quota))
+    if is_same_run and has_room and (result.in_use or 0) >= snapshot.size - free:
+        return False  # a small database outgrows even a new snapshot
     drift = max(
         abs(result.size - snapshot.size),
         abs(result.in_use - snapshot.size + free) if result.in_use else 0,

@@ -137,11 +137,13 @@ class Cure:
 class Finding:
     """The main cause, and the steps that cure it, in order.
 
-    `prefix` is the one that the message names, if any.
+    `prefix` is the one that the message names, if any. If the message may end with a
+    forecast, which is soon outdated, `cause` is its beginning.
     """
 
     code: str
     message: Text
+    cause: Text = NOTHING
     prefix: str = ""
     cures: tuple[Cure, ...] = ()
 

@@ -19,6 +19,8 @@ _THURSDAY = 3 * _DAY
 SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
 ANALYSIS_SECONDS = _DAY
+# Two, so that the next analysis can be compared with the last one.
+_ANALYSES_KEPT = 2
 _SAFETY = (
     SnapshotReason.BEFORE_CHANGE,
     SnapshotReason.BEFORE_RESTORE,
@@ -94,10 +96,16 @@ def select_expired(
     )
 
 
-def select_temporary(snapshots: Iterable[RetentionEntry], now: float) -> list[str]:
+def select_temporary(snapshots: Collection[RetentionEntry], now: float) -> list[str]:
     """Return the keys of the snapshots for a restore or analysis whose time is up."""
+    analyzed = [
+        one
+        for one in snapshots
+        if one.reason == SnapshotReason.ANALYSIS and not one.pinned
+    ]
+    surplus = sorted(analyzed, key=lambda one: one.position)[:-_ANALYSES_KEPT]
     free = (one for one in snapshots if not (one.pinned or one.in_use))
-    return [one.key for one in free if 0 < one.expires_at <= now]
+    return [one.key for one in free if 0 < one.expires_at <= now or one in surplus]
 
 
 def predict_expiry(

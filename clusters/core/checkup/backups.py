@@ -13,7 +13,7 @@ from clusters.core.checkup.results import (
     Unchecked,
     panel_fix,
 )
-from clusters.core.external.v2_keys import MIGRATION_ADVICE
+from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.text import Text, say
 
 # Or two snapshot intervals, if that is longer.

@@ -5,7 +5,7 @@ from dataclasses import asdict, dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Self
 
-from clusters.core.external.v2_keys import V2Usage
+from clusters.core.etcd.v2_keys import V2Usage
 
 # Other flags are not stored, because they can hold passwords and tokens.
 STORED_FLAGS = (

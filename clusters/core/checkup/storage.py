@@ -4,7 +4,6 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.core.analysis.advice import suggest_analysis
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.checkup.results import (
@@ -20,6 +19,7 @@ from clusters.core.checkup.results import (
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.defragmentation import describe_risk
+from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.text import Text, say
 

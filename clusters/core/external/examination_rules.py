@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.releases import Version
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external import endpoint_errors as errors
 from clusters.core.external.examination import (
     Examination,
@@ -18,7 +19,6 @@ from clusters.core.external.examination import (
 from clusters.core.external.examination_warnings import as_warning, find_warnings
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, Survey
-from clusters.core.external.v2_keys import V2Usage
 from clusters.core.observed import MemberReport
 
 _NEEDS_PASSWORD = {"login_needed", "status_needs_root"}

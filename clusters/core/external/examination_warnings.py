@@ -5,12 +5,12 @@ from ipaddress import ip_address
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint
+from clusters.core.etcd.v2_keys import MIGRATION_ADVICE, V2Usage
 from clusters.core.external.endpoint_errors import grant_root_advice
 from clusters.core.external.examination import Examination, ExaminedEndpoint
 from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import Route
-from clusters.core.external.v2_keys import MIGRATION_ADVICE, V2Usage
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Text, quote, say
 

@@ -75,7 +75,6 @@ def run_analysis(pk: uuid.UUID) -> bool:
             _Run(row, owner).run()
             state = AnalysisState.SUCCEEDED
         Analysis.release(rows, owner, state=state, stage="", updated_at=Now())
-        snapshots.delete_surplus(row.cluster)
     return True
 
 

@@ -1,17 +1,16 @@
-"""Find the snapshots that an analysis reads, and delete those that it left behind."""
+"""Find the snapshots that an analysis reads."""
 
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.analysis.results import Gap
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import Text, say
-from clusters.models import Analysis, Cluster, Operation, Snapshot
+from clusters.models import Analysis, Operation, Snapshot
 from clusters.models.analysis import (
     LATEST,
     NEW,
@@ -20,13 +19,10 @@ from clusters.models.analysis import (
     readable_snapshots,
 )
 from clusters.models.operation import ACTIVE_STATES
-from clusters.models.snapshot import ORDER, STAYS_LOCAL
-from clusters.models.snapshot_capacity import get_keys_in_use
+from clusters.models.snapshot import ORDER
 
 MAX_WAIT_SECONDS = 600.0
 _POLL_SECONDS = 0.5
-# Two, so that the next analysis can be compared with the last one.
-_KEPT = 2
 _NO_SNAPSHOT = Gap(
     part="history",
     code="no_stored_snapshot",
@@ -42,7 +38,7 @@ _NO_BASELINE = Gap(
 _UNFINISHED = Gap(
     part="history",
     code="snapshot_unfinished",
-    message=say("Its operation did not finish."),
+    message=say("Taking it did not finish."),
 )
 
 
@@ -104,12 +100,3 @@ def _find_baseline(row: Analysis, snapshot: Snapshot) -> Snapshot | None:
         return others.filter(pk=row.compare_with).first()
     taken = others.filter(is_point_in_time=False).alias(order=ORDER)
     return taken.filter(order__lte=snapshot.ordered_at or snapshot.taken_at).first()
-
-
-def delete_surplus(cluster: Cluster) -> None:
-    """Mark the older snapshots of analyses as deleted, unless they may be in use."""
-    own = readable_snapshots(cluster).filter(STAYS_LOCAL)
-    old = list(own.values_list("pk", flat=True)[_KEPT:])
-    if old and not Analysis.pending().filter(cluster=cluster).exists():
-        unused = own.filter(pk__in=old).exclude(key__in=get_keys_in_use())
-        unused.update(deleted_at=Now(), is_settled=False)

@@ -16,6 +16,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.core.health.issue import IssueCode
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.errors import PERMISSION_DENIED
+from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import quote, say
 from clusters.engine import wiring
 from clusters.engine.analysis.calls import call_all, to_gap
@@ -33,6 +34,7 @@ _MAX_LOG_AGE_SECONDS = 15.0
 # A file is read from its start, and a merged one has ten minutes of changes.
 _READ_SECONDS = 2.0
 _CALL_SECONDS = 12
+_KEPT_SECONDS = 24 * 3600
 
 
 def measure_writes(cluster: Cluster, prefix: bytes = b"") -> AnalysisResult:
@@ -42,6 +44,8 @@ def measure_writes(cluster: Cluster, prefix: bytes = b"") -> AnalysisResult:
     with suppress(BackendError):  # a file is damaged, or only at a destination
         recorded = _read_log(cluster, prefix, is_full=is_full)
     if is_full:
+        if not (recorded and recorded.writes):
+            recorded = _find_last_measured(cluster, prefix) or recorded
         return replace(recorded or AnalysisResult(), gaps=(_full_gap(recorded),))
     if recorded:
         return recorded
@@ -50,6 +54,17 @@ def measure_writes(cluster: Cluster, prefix: bytes = b"") -> AnalysisResult:
         return call_all([sample], _CALL_SECONDS)[0]()
     except PanelError as error:
         return AnalysisResult(gaps=(to_gap("writes", cluster, error),))
+
+
+def _find_last_measured(cluster: Cluster, prefix: bytes) -> AnalysisResult | None:
+    """Return the writes that an earlier analysis saw while the database filled."""
+    rows = cluster.analyses.filter(prefix=key_to_text(prefix)).order_by("-created_at")
+    for stored in rows.values_list("result", flat=True):
+        earlier = from_wire(AnalysisResult, stored)
+        period = earlier.write_period
+        if earlier.writes and period and time.time() - period.ended_at < _KEPT_SECONDS:
+            return AnalysisResult(write_period=period, writes=earlier.writes)
+    return None
 
 
 def _is_full(cluster: Cluster) -> bool:
@@ -63,7 +78,7 @@ def _full_gap(recorded: AnalysisResult | None) -> Gap:
     message = say("The database is full, so there are no writes to measure.")
     advice = say("Analyze the cluster again once it accepts writes.")
     if recorded:
-        message = say("The database is full. These are the last writes before that.")
+        message = say("The database is full. These writes were measured before that.")
     return Gap(part="writes", code=IssueCode.NO_SPACE, message=message, advice=advice)
 
 

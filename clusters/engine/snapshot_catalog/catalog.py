@@ -100,7 +100,8 @@ class SnapshotCatalog:
             schedule_version=schedule.version if schedule else 0,
         )
         if manifest.reason != SnapshotReason.POINT_IN_TIME:
-            branch = load_history(manifest.cluster_uuid).describe_next(numbered)
+            history = load_history(manifest.cluster_uuid, only_backups=True)
+            branch = history.describe_next(numbered)
             numbered = replace(numbered, branch=branch)
         return self.folder.save(numbered, chunks, guard, complete)
 

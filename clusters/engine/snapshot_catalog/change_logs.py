@@ -74,7 +74,7 @@ def _delete(cluster_uuid: str, rows: QuerySet[ChangeSegment]) -> None:
     """While several branches may be the live one, spare the newest data of each."""
     if not rows.exists():
         return
-    newest = list_newest(load_history(cluster_uuid))
+    newest = list_newest(load_history(cluster_uuid, only_backups=True))
     for one in newest if len(newest) > 1 else ():
         needed = find_segments(one.source, one.revision) if one.source else None
         rows = rows.exclude(name__in=[segment.name for segment in needed or ()])

@@ -83,7 +83,8 @@ def apply_retention(
 
 def _spare_newest_data(keys: set[str]) -> set[str]:
     """Spare the newest data of each branch that may be the live one."""
-    histories = map(load_history, {key.partition("/")[0] for key in keys})
+    clusters = {key.partition("/")[0] for key in keys}
+    histories = (load_history(one, only_backups=True) for one in clusters)
     newest = (one for history in histories for one in list_newest(history))
     return keys - {one.source.key for one in newest if one.source}
 

@@ -113,7 +113,9 @@ class TakeSnapshot(StepHandler):
             return Failed(code=error.code, why=error.text, advice=error.advice)
         if observed.capacity < report.db_size and _reason(job) not in _UNCAPPED:
             return cap_reached_failure(report.db_size, max(observed.capacity, 0))
-        needed = report.db_size + DISK_NEEDED
+        # An analysis must leave room for the next backup.
+        copies = 2 if _reason(job) == SnapshotReason.ANALYSIS else 1
+        needed = copies * report.db_size + DISK_NEEDED
         return (
             disk_full_failure(needed, observed.free) if observed.free < needed else None
         )

@@ -14,8 +14,8 @@ from clusters.core.discovery.compatibility import NO_V2_STORE
 from clusters.core.discovery_config import V2_KEYS
 from clusters.core.etcd.access import MemberAccess
 from clusters.core.etcd.releases import Version
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external.survey import PROXY_ID, Survey
-from clusters.core.external.v2_keys import V2Usage
 from clusters.etcd.connection import client_arguments
 from clusters.etcd.http import PlainResponse, http_get
 

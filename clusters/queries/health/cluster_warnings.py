@@ -12,8 +12,8 @@ from datetime import timedelta
 from django.db.models import Max, Q, QuerySet, Subquery
 from django.utils import timezone
 
-from clusters.core.analysis.advice import suggest_analysis
 from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.forecast import forecast_sudden_rise
 from clusters.core.health.reachability import HostWarning
 from clusters.core.health.status import ClusterState

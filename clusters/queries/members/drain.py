@@ -11,7 +11,7 @@ from clusters.core.request import HostCandidate
 from clusters.core.spec import MemberSpec
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation
-from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
+from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
@@ -85,7 +85,7 @@ def preview_drain(request: DrainRequest) -> DrainPreview:
             problems.append(_store_warning(cluster.name, host.name))
         elif active and _empties_host(active, cluster, host.name):
             running.append(RunningDrain(cluster=cluster.name, operation=str(active.pk)))
-        elif active and not (active.via == Via.PANEL and active.rules.is_preemptible):
+        elif active and not active.is_preemptible:
             problems.append(_of_cluster(cluster.name, busy_problem(active)))
         else:
             change = member_change(cluster.name, request.change_request, candidates)

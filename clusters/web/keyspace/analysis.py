@@ -2,6 +2,7 @@
 
 import shlex
 from contextlib import suppress
+from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
@@ -29,6 +30,8 @@ _STAGES = {
     "snapshot": gettext_lazy("Waiting for the snapshot"),
     "reading": gettext_lazy("Reading the snapshot"),
 }
+# After this, the banner's forecast is closer to the truth than the finding's.
+_FORECAST_LIFETIME = timedelta(seconds=20)
 # The section that shows the gaps of each part. Any other gap goes with the finding.
 _SECTIONS = {
     **{part: part for part in ("history", "growth", "writes", "slow_requests")},
@@ -97,7 +100,10 @@ def _build_report(view: AnalysisView) -> Context:
         gaps.setdefault(_SECTIONS.get(gap["part"], "finding"), []).append(gap)
     for number, cure in enumerate(finding.cures if finding else ()):
         report["finding"]["cures"][number] |= _link_form(view.cluster, cure)
-    is_stale = timezone.now() - view.updated_at > FINDING_LIFETIME
+    age = timezone.now() - view.updated_at
+    if finding and finding.cause and age > _FORECAST_LIFETIME:
+        report["finding"]["message"] = report["finding"]["cause"]
+    is_stale = age > FINDING_LIFETIME
     return report | {
         "gaps": gaps,
         "is_over": view.is_over,

@@ -129,7 +129,8 @@ def test_unscheduled_snapshots_do_not_evict_a_small_cluster(reason):
 
 
 @pytest.mark.parametrize(
-    "reason", sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED})
+    "reason",  # those of analyses expire by `select_temporary`
+    sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED, SnapshotReason.ANALYSIS}),
 )
 def test_other_snapshots_stay_seven_days_or_until_deleted(reason):
     taken = history("a", 1, 3, reason=reason)

@@ -13,7 +13,7 @@ from clusters.core.checkup.evidence import (
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
 from clusters.core.checkup.results import DAY, ItemCode, Severity
 from clusters.core.checkup.rules import RULES, run_checkup
-from clusters.core.external.v2_keys import V2Usage
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.text import say
 
 pytestmark = pytest.mark.quick

@@ -3,6 +3,7 @@
 import pytest
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external.examination_rules import (
     Admission,
     build_examination,
@@ -10,7 +11,6 @@ from clusters.core.external.examination_rules import (
 )
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
-from clusters.core.external.v2_keys import V2Usage
 from clusters.core.external.warnings import permission_warnings
 from clusters.core.observed import ListedMember, MemberReport
 

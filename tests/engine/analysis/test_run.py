@@ -30,6 +30,7 @@ from clusters.core.analysis.results import (
     WriteRow,
     WriteScope,
 )
+from clusters.core.backups.choice import list_newest
 from clusters.core.errors import BackendError, ConflictError, PanelError, SpecError
 from clusters.core.text import quote
 from clusters.engine import wiring
@@ -487,12 +488,23 @@ def test_a_snapshot_of_an_analysis_is_no_backup(cluster, finish):
     (entry,) = load_snapshots_by_cluster()[str(cluster.pk)]
     assert (schedule.find_due_time(), entry.size) == (due, 0)
     assert not pending_uploads(place)
-    assert not any(one.snapshots for one in load_history(str(cluster.pk)).branches)
+    backups = load_history(str(cluster.pk), only_backups=True)
+    assert not any(one.snapshots for one in backups.branches)
+    (newest,) = list_newest(load_history(str(cluster.pk)))
+    assert newest.source.key == snapshot.key  # a recovery must not ignore it
     assert not list(newer_data_warnings(snapshot))
     actions.pin_snapshot(ACTOR, snapshot.pk, pinned=True)
     assert list(pending_uploads(place)) == [snapshot]
     restore = actions.restore_in_place(ACTOR, snapshot.pk, confirm="a")
     assert finish(restore).state == "succeeded"
+
+
+def test_a_change_cancels_the_snapshot_of_an_analysis(cluster):
+    taking = request_analysis(ACTOR, "a", snapshot="new").operation
+
+    actions.take_snapshot(ACTOR, "a")
+
+    assert cluster.operations.get(pk=taking).state == "cancelled"
 
 
 # Roles

@@ -3,7 +3,7 @@
 import pytest
 import requests
 
-from clusters.core.external.v2_keys import V2Usage
+from clusters.core.etcd.v2_keys import V2Usage
 from clusters.engine import wiring
 from clusters.engine.external.survey import survey_cluster
 from clusters.etcd.external.v2_keys import read_v2_usage

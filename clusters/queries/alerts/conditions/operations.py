@@ -14,6 +14,7 @@ from clusters.models.compiled import compiled_once
 from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
+    FOR_ANALYSIS,
     READ_ONLY_KINDS,
     OperationKind,
     OperationState,
@@ -116,7 +117,7 @@ def _report_active(context: Context, operation: Operation) -> None:
 @compiled_once
 def _open_failures(since: datetime) -> QuerySet[Operation]:
     """Return the failures that were not dismissed, retried or superseded."""
-    later = Operation.objects.filter(
+    later = Operation.objects.exclude(FOR_ANALYSIS).filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )
     retried = later.filter(kind=OuterRef("kind")).exclude(state__in=ACTIVE_STATES)

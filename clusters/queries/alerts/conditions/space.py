@@ -11,7 +11,7 @@ from django.db.models import Min
 
 from clusters.core.alerts.conditions import Absence, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.analysis.advice import suggest_analysis
+from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.forecast import MIN_SAMPLES, PERIODS, forecast_growth
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.space import DAY, Sample, SpaceUsage
