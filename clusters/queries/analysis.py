@@ -13,8 +13,9 @@ from clusters.core.analysis.results import AnalysisResult, Finding, Gap
 from clusters.core.errors import NotFoundError
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import Text, say
-from clusters.models import Analysis, Cluster
+from clusters.models import Analysis, Cluster, Operation
 from clusters.models.analysis import LATEST, NEW, AnalysisState
+from clusters.models.operation import READ_ONLY_KINDS
 from clusters.queries.texts import translate
 
 FINDING_LIFETIME = timedelta(minutes=10)
@@ -119,6 +120,18 @@ def _to_json(value: Any, name: str = "") -> Any:
     return datetime.fromtimestamp(value, UTC) if name in _UNIX_TIMES else value
 
 
+def _is_outdated() -> Exists:
+    """Select analyses after which the cluster was changed, as by one of their cures."""
+    later = Operation.objects.filter(
+        cluster=OuterRef("cluster"), finished_at__gt=OuterRef("updated_at")
+    )
+    return Exists(later.exclude(kind__in=READ_ONLY_KINDS))
+
+
+def is_outdated(analysis_id: uuid.UUID) -> bool:
+    return Analysis.objects.filter(_is_outdated(), pk=analysis_id).exists()
+
+
 def recent_findings(
     cluster_ids: Collection[uuid.UUID],
 ) -> dict[uuid.UUID, RecentFinding]:
@@ -127,6 +140,7 @@ def recent_findings(
     A finished analysis takes precedence over a running one, which lacks the history.
     """
     rows = Analysis.objects.filter(
+        ~_is_outdated(),
         cluster__in=cluster_ids,
         cluster__serves="",
         snapshot__in=(NEW, LATEST),

@@ -26,6 +26,7 @@ from clusters.core.analysis.results import (
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.text import say
 from clusters.models import Analysis, Cluster, Operation, Restriction
+from clusters.queries.analysis import recent_findings
 from clusters.web.keyspace import listings
 from tests import builders
 
@@ -107,6 +108,22 @@ def rows(root, section):
 
 def primary(root):
     return [each.text for each in root.id("analysis").all(cls="primary")]
+
+
+def test_a_change_of_the_cluster_outdates_the_analysis(visitor, cluster):
+    store()
+    assert recent_findings([cluster.pk])
+
+    Operation.objects.create(
+        cluster=cluster,
+        cluster_name="demo",
+        kind="configure",
+        state="succeeded",
+        finished_at=timezone.now() + timedelta(seconds=1),
+    )
+
+    assert "has been changed since" in visitor.get(SPACE).root.id("finding").text
+    assert not recent_findings([cluster.pk])
 
 
 def test_a_visit_starts_nothing_and_the_button_takes_a_snapshot(visitor):

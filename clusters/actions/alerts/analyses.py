@@ -9,7 +9,13 @@ from django.db.models import F, Max
 from clusters.actions.analysis import AUTOMATIC_INTERVAL, request_automatic_analysis
 from clusters.core.alerts.conditions import AlertKey, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName
-from clusters.core.analysis.finding import CAUSE_UNKNOWN, NOTHING_STANDS_OUT
+from clusters.core.analysis.finding import (
+    CAUSE_UNKNOWN,
+    MANY_WATCHERS,
+    NOTHING_STANDS_OUT,
+    SLOW_WATCHERS,
+)
+from clusters.core.analysis.results import Finding
 from clusters.core.checkup.results import format_bytes
 from clusters.core.text import say
 from clusters.models import Alert, Analysis, Cluster
@@ -48,7 +54,7 @@ def add_finding(
                 size=format_bytes(found.compactable_bytes),
             )
             alert.cause = join_sentences(condition.cause, old).as_json()
-        if found.finding.code != CAUSE_UNKNOWN:
+        if _explains(found.finding, condition.rule):
             alert.finding = say(
                 "Analysis of {name} at {time}: {finding}",
                 name=name,
@@ -57,6 +63,13 @@ def add_finding(
             ).as_json()
             if found.finding.code != NOTHING_STANDS_OUT:
                 return  # of several clusters on a slow disk, one with a cause
+
+
+def _explains(finding: Finding, rule: RuleName) -> bool:
+    """Watchers explain no shortage of space, and their own alert has their number."""
+    if rule == RuleName.MANY_WATCHERS or finding.code == CAUSE_UNKNOWN:
+        return False
+    return bool(finding.cause) or finding.code not in {MANY_WATCHERS, SLOW_WATCHERS}
 
 
 def request_analyses(context: Context, alerts: Mapping[AlertKey, Alert]) -> None:

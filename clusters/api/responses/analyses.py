@@ -62,7 +62,7 @@ class CureSettingAnswer(Answer):
 class CureAnswer(Answer):
     """One step. `command` is empty unless the panel can do it."""
 
-    kind = described(f"{', '.join(results.CureKind)}.")
+    kind = described(f"One of: {', '.join(results.CureKind)}.")
     message = CharField()
     settings = CureSettingAnswer(many=True)
 
@@ -72,7 +72,7 @@ class AnalysisFindingAnswer(Answer):
     """The main cause, and the steps that cure it, in order."""
 
     message = CharField()
-    cause = CharField(help_text="The message without its forecast; or empty.")
+    cause = CharField(help_text="Only what takes space, without a forecast; or empty.")
     cures = CureAnswer(many=True)
 
 

@@ -39,6 +39,7 @@ FREQUENT_WRITES, NEW_KEYS = "frequent_writes", "new_keys"
 MANY_LEASES, CAUSE_UNKNOWN = "many_leases", "cause_unknown"
 MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
 NOTHING_STANDS_OUT = "nothing_stands_out"
+_FROM_WRITES = (FREQUENT_WRITES, NEW_KEYS)
 _SAME_CAUSE = {(FREQUENT_WRITES, OLD_REVISIONS), (NEW_KEYS, CURRENT_KEYS)}
 
 _IMMINENT = 6 * HOUR
@@ -66,7 +67,8 @@ def find_cause(
 ) -> AnalysisResult:
     """Set the finding and the forecast. Viewers see both, so slow requests are unused.
 
-    A database that is nearly full or soon full leads, then watchers, then leases.
+    A database that is nearly full or soon full leads, then leases, then what it holds.
+    Watchers are added to the last two, and precede writes that fill nothing soon.
     """
     load = get_load(result, spec)
     seconds = load.seconds_until_full
@@ -74,8 +76,10 @@ def find_cause(
     cause, leases = _find_space_cause(result, load), _find_leases(result, load)
     if leases and (not is_urgent or _is_leased(cause, leases)):
         cause = leases
-    finding = None if is_urgent else _find_watchers(result, load)
-    if cause and not finding:
+    finding = watchers = _find_watchers(result, load)
+    if cause and watchers and not is_urgent and cause.code in _FROM_WRITES:
+        finding = replace(watchers, cause=cause.message)
+    elif cause:
         advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
         finding = Finding(
             code=cause.code,
@@ -84,11 +88,17 @@ def find_cause(
             prefix=cause.row.prefix,
             cures=tuple(_get_cures(cause, advisor)),
         )
+        if watchers and not is_urgent:
+            message = join(finding.message, watchers.message)
+            cures = (*finding.cures, *watchers.cures)
+            finding = replace(finding, message=message, cures=cures)
+    # More than is in use shows that a compaction has followed the snapshot.
+    is_known = load.has_snapshot and load.old_bytes <= (load.in_use or math.inf)
     return replace(
         result,
         finding=finding or _calm(result, load),
         seconds_until_full=seconds,
-        compactable_bytes=result.compactable_bytes if load.has_snapshot else None,
+        compactable_bytes=result.compactable_bytes if is_known else None,
     )
 
 

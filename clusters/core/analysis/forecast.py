@@ -24,7 +24,7 @@ _PAGE, _PAGE_FILL, _REVISION_OVERHEAD = 4096, 0.9, 56
 _MIN_NEW_SHARE = 0.1
 # A snapshot describes a database that differs by at most this share plus these bytes.
 _MAX_DRIFT, _MAX_DRIFT_BYTES = 0.25, 256 * 1024
-_SAME_RUN_SECONDS = 10
+_SAME_RUN_SECONDS = 30
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -137,8 +137,8 @@ class Cure:
 class Finding:
     """The main cause, and the steps that cure it, in order.
 
-    `prefix` is the one that the message names, if any. If the message may end with a
-    forecast, which is soon outdated, `cause` is its beginning.
+    `prefix` is the one that the message names, if any. `cause` says only what takes
+    space, without the watchers and the forecast, which is soon outdated.
     """
 
     code: str

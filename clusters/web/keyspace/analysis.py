@@ -17,9 +17,9 @@ from django.views.decorators.http import require_POST
 from clusters import queries
 from clusters.actions.analysis import read_analysis, request_analysis
 from clusters.core.analysis.finding import CAUSE_UNKNOWN
-from clusters.core.analysis.results import Cure
+from clusters.core.analysis.results import AnalysisResult, Cure
 from clusters.core.errors import NotFoundError
-from clusters.queries.analysis import FINDING_LIFETIME, AnalysisView
+from clusters.queries.analysis import FINDING_LIFETIME, AnalysisView, is_outdated
 from clusters.web.responses import get_actor, handle_panel_errors
 
 Context = dict[str, Any]
@@ -30,8 +30,8 @@ _STAGES = {
     "snapshot": gettext_lazy("Waiting for the snapshot"),
     "reading": gettext_lazy("Reading the snapshot"),
 }
-# After this, the banner's forecast is closer to the truth than the finding's.
-_FORECAST_LIFETIME = timedelta(seconds=20)
+# A forecast of less than an hour is soon outdated, and Overview has a live one.
+_FORECAST_LIFETIME, _NEAR_SECONDS = timedelta(seconds=20), 3600
 # The section that shows the gaps of each part. Any other gap goes with the finding.
 _SECTIONS = {
     **{part: part for part in ("history", "growth", "writes", "slow_requests")},
@@ -95,21 +95,29 @@ def _find(request: HttpRequest, name: str) -> AnalysisView | None:
 
 def _build_report(view: AnalysisView) -> Context:
     report, finding = view.as_json(), view.result.finding
-    gaps: dict[str, list[Context]] = {}
+    sections = ("finding", *_SECTIONS.values())
+    gaps: dict[str, list[Context]] = {section: [] for section in sections}
     for gap in report["gaps"]:
-        gaps.setdefault(_SECTIONS.get(gap["part"], "finding"), []).append(gap)
+        gaps[_SECTIONS.get(gap["part"], "finding")].append(gap)
     for number, cure in enumerate(finding.cures if finding else ()):
         report["finding"]["cures"][number] |= _link_form(view.cluster, cure)
     age = timezone.now() - view.updated_at
-    if finding and finding.cause and age > _FORECAST_LIFETIME:
+    has_changed = is_outdated(view.id)
+    is_past = has_changed or age > _FORECAST_LIFETIME
+    if finding and finding.cause and is_past and _has_near_forecast(view.result):
         report["finding"]["message"] = report["finding"]["cause"]
-    is_stale = age > FINDING_LIFETIME
     return report | {
         "gaps": gaps,
         "is_over": view.is_over,
-        "is_stale": is_stale,
+        "has_changed": has_changed,
+        "is_stale": has_changed or age > FINDING_LIFETIME,
         "is_conclusive": bool(finding and finding.code != CAUSE_UNKNOWN),
     }
+
+
+def _has_near_forecast(result: AnalysisResult) -> bool:
+    seconds = result.seconds_until_full
+    return seconds is not None and seconds < _NEAR_SECONDS
 
 
 def _link_form(name: str, cure: Cure) -> Context:

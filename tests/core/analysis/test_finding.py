@@ -174,6 +174,11 @@ CASES = {
         ("many_watchers", "", "client"),
         "The cluster has 500 watchers.",
     ),
+    "watchers beside old revisions": (
+        result(stored(old=900 * MB), watchers=500),
+        ("old_revisions", HOT, "free_space compaction client"),
+        "old revisions of /app/state. The cluster has 500 watchers.",
+    ),
     "slow watchers": (
         result(SMALL, watchers=20, slow_watchers=12),
         ("slow_watchers", "", "client"),

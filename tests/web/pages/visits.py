@@ -3,6 +3,7 @@
 Each visit gets a browser that is logged in as an admin, and its changes are undone.
 """
 
+from dataclasses import replace
 from http import HTTPStatus
 from unittest.mock import patch
 
@@ -14,8 +15,12 @@ from django.utils import timezone
 
 from clusters.actions.takeover import mark_restored
 from clusters.connection_limit import NoFreeConnectionError
+from clusters.core.analysis.finding import find_cause
+from clusters.core.analysis.results import Gap
 from clusters.core.errors import LimitError
+from clusters.core.keyspace.wire import to_wire
 from clusters.core.oidc import OidcSettings
+from clusters.core.text import say
 from clusters.models import Cluster, Host, Installation, Member, Outage
 from clusters.queries.exports import FORMATS
 from clusters.web.clusters.tabs import TABS
@@ -27,6 +32,7 @@ from tests.web.pages.rows.clusters import NO_ENGINE, TRY_AGAIN
 from tests.web.pages.rows.operations import LOG_LINE
 from tests.web.pages.rows.panel import PASSWORD
 from tests.web.pages.worker import DELETED_KEY, KEY
+from tests.web.test_analysis_page import RESULT
 
 SHOP = "/clusters/shop-eu/"
 INVALID = HTTPStatus.UNPROCESSABLE_ENTITY
@@ -155,6 +161,17 @@ def imported_and_connected_clusters(browser, _values):
     browser.post("/connect-cluster/", asked | {"name": "A B"}, status=INVALID)
     command = "etcdctl --endpoints=10.0.7.1:2379 --cacert=/etc/ca.crt member list"
     browser.post("/connect-cluster/", {"command": command})
+
+
+@visit
+def analyses(browser, _values):
+    cluster = Cluster.objects.get(name="shop-eu")
+    size = {"size": 1000, "in_use": 850, "quota": 1000}
+    gap = Gap(part="writes", code="no_space", message=say("The database is full."))
+    result = replace(RESULT, gaps=(gap,), **size)
+    found = find_cause(result, cluster.to_spec(), may_maintain=True)
+    cluster.analyses.create(state="succeeded", progress=1, result=to_wire(found))
+    get_all(browser, f"{SHOP}keys/space/", "", "?prefix=/app/")
 
 
 @visit
