@@ -39,6 +39,7 @@ from clusters.models.analysis import (
     readable_snapshots,
 )
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
+from clusters.models.panel_state import require_active_panel
 from clusters.queries import cluster_rows
 from clusters.queries.analysis import AnalysisView, analysis_view
 from clusters.queries.lookup import ids_with_prefix
@@ -69,6 +70,7 @@ def request_analysis(
     if snapshot.lower() == NEW:
         authorize(actor, AccessLevel.CHANGE, cluster=name)
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
+    require_active_panel()
     wanted = Analysis(
         cluster=cluster,
         requested_by=actor.name,

@@ -124,6 +124,7 @@ def store_objects(user):
         "silence_id": str(store_silence().pk),
         "operation_id": log.id,
         "rollout_id": str(Rollout.objects.create(kind=Rollout.APPLY).pk),
+        "analysis_id": str(Cluster.objects.get().analyses.create().pk),
         "check_id": str(check.pk),
         "token_id": str(token.pk),
         "snapshot_id": str(snapshot.pk),

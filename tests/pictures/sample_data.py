@@ -68,8 +68,8 @@ def fill() -> None:
         )
         _add_history(cluster)
         _observe(cluster, sample)
+        _add_metrics(cluster)
     _add_change_log(cluster)
-    _add_metrics(cluster)
 
 
 def refresh() -> None:

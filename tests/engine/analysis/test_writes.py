@@ -10,6 +10,7 @@ import pytest
 from clusters.backups.change_log import CHANGES, Activity, ChangeLogFolder, pack_records
 from clusters.core.backups.change_log import GapReason, Segment, name_log
 from clusters.core.external.settings import ConnectionSettings
+from clusters.core.keyspace.wire import to_wire
 from clusters.engine.analysis import writes
 from clusters.engine.analysis.writes import measure_writes
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
@@ -178,7 +179,16 @@ def test_a_full_cluster_gives_its_last_recorded_writes(prod, member, tmp_path):
     (row,), (gap,) = found.writes, found.gaps
     assert (row.prefix, row.writes_per_second) == ("/hot", pytest.approx(2, abs=0.06))
     assert found.write_period.ended_at == log.end - 300
-    assert ("last writes" in str(gap.message), member.watched) == (True, [])
+    assert ("measured before" in str(gap.message), member.watched) == (True, [])
+
+
+def test_a_full_cluster_keeps_the_writes_of_an_earlier_analysis(prod):
+    earlier = measure_writes(prod)
+    prod.analyses.create(state="succeeded", result=to_wire(earlier))
+    Observation.keep("read_only", {"notes": [{"code": "no_space"}]}, cluster=prod)
+    found = measure_writes(prod)
+    assert found.writes == earlier.writes != ()
+    assert found.write_period == earlier.write_period
 
 
 @pytest.mark.parametrize(("max_bytes", "count"), [(10_000, 3), (150, 2)])
