@@ -49,6 +49,11 @@ class SnapshotFile:
     scope: SnapshotScope
 
 
+def scan_command(files: Sequence[SnapshotFile]) -> list[str]:
+    arguments = (json.dumps(to_wire(file)) for file in files)
+    return [sys.executable, "-P", "-m", __name__, *arguments]
+
+
 def main() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the worker
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)

@@ -2,20 +2,18 @@
 
 import json
 import subprocess
-import sys
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from clusters.backups import history_child
 from clusters.backups.bbolt import DamagedDatabaseError
-from clusters.backups.history_child import SnapshotFile
+from clusters.backups.history_child import SnapshotFile, scan_command
 from clusters.backups.snapshot_keys import translate_read_errors
 from clusters.core.analysis.results import AnalysisResult, Gap, SnapshotScope
 from clusters.core.backups.key_comparison import SNAPSHOT_DOWNLOADING
 from clusters.core.errors import BackendError, PanelError
-from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import say
 from clusters.engine.backups.background_process import child_environment
 from clusters.engine.backups.key_comparison import find_snapshot_file
@@ -49,11 +47,6 @@ def read_history(
     if isinstance(result, PanelError):
         raise result
     return result
-
-
-def scan_command(files: Sequence[SnapshotFile]) -> list[str]:
-    arguments = (json.dumps(to_wire(file)) for file in files)
-    return [sys.executable, "-P", "-m", history_child.__name__, *arguments]
 
 
 def _read(

@@ -14,9 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from clusters.backups.history_child import SnapshotFile
+from clusters.backups.history_child import SnapshotFile, scan_command
 from clusters.core.analysis.results import SnapshotScope
-from clusters.engine.analysis.history import scan_command
 from clusters.engine.backups.background_process import child_environment
 from tests import dependencies
 from tests.bench.outcome import Outcome, of_ratios
