@@ -30,7 +30,7 @@ EXCEPTIONS = {
     "user_commands.py": {"Actor"},  # for Django's commands, which stay local
     "parser.py": {"sys.stdout"},  # argparse's way to name the stream
     "remote/channel.py": {"threading"},
-    "commands/reconcile.py": {"os", "signal", "threading"},  # only local
+    "commands/reconcile.py": {"signal", "threading"},  # only local
     # These read the panel's own files, at paths that no argument chooses.
     "files.py": {"open", "stat"},
     "commands/save_snapshot.py": {"open"},

@@ -1,5 +1,6 @@
 """Run the panel's background work once, in the calling process."""
 
+import os
 from collections.abc import Callable
 
 
@@ -14,3 +15,8 @@ def reconcile_once(
     from clusters import tasks  # lazy: web processes need no engine
 
     return tasks.reconcile(is_asked_to_end, background_copies=background_copies)
+
+
+def has_worker_exited(worker_pid: int | None) -> bool:
+    """Return whether the worker that started this process as its fallback is gone."""
+    return worker_pid not in {None, os.getppid()}

@@ -1,6 +1,5 @@
 """Run pending operations without a broker or worker."""
 
-import os
 import signal
 import threading
 from argparse import SUPPRESS, Namespace
@@ -12,6 +11,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.actions.operations.reconcile import has_worker_exited
 from clusters.core.jobs import JOBS
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -36,7 +36,7 @@ class Command(PanelCommand):
         stop = threading.Event()
 
         def should_stop() -> bool:
-            return stop.is_set() or args.parent not in {None, os.getppid()}
+            return stop.is_set() or has_worker_exited(args.parent)
 
         if not args.forever:
             self._once(args, should_stop, quiet=False)
