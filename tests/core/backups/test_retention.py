@@ -129,13 +129,13 @@ def test_unscheduled_snapshots_do_not_evict_a_small_cluster(reason):
 
 
 @pytest.mark.parametrize(
-    "reason",  # those of analyses expire by `select_temporary`
-    sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED, SnapshotReason.ANALYSIS}),
+    "reason", sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED})
 )
 def test_other_snapshots_stay_seven_days_or_until_deleted(reason):
     taken = history("a", 1, 3, reason=reason)
     assert dropped(taken, NOTHING, now=NOW + 7 * DAY) == ()
-    is_permanent = reason in {"manual", "before_delete", "point_in_time"}
+    # The last two have their own expiry time, which `select_temporary` applies.
+    is_permanent = reason in {"manual", "before_delete", "point_in_time", "analysis"}
     assert len(dropped(taken, NOTHING, now=NOW + 9 * DAY)) == (0 if is_permanent else 2)
 
 
