@@ -186,7 +186,7 @@ def _conclude(
 
 
 def _is_still_frozen(last: _Evaluation, due: DueCluster, etcd: Connection) -> bool:
-    """Confirm that every member is frozen, at a tenth of the CPU time of probes."""
+    """Confirm that every member is frozen, without the cost of new channels."""
     if due.cluster is not last.result.cluster or any(
         member.code != FROZEN for member in last.result.members
     ):
