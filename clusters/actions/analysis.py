@@ -165,11 +165,7 @@ def _join(wanted: Analysis) -> Analysis | None:
     if running is None or _covers(running, wanted):
         return running
     raise ConflictError(
-        say(
-            "{who} is analyzing {name} with other options.",
-            who=running.requested_by,
-            name=wanted.cluster.name,
-        ),
+        say("{name} is being analyzed with other options.", name=wanted.cluster.name),
         code="analysis_running",
         advice=say("Wait for that analysis to finish."),
         extra={"analysis": str(running.pk)},
@@ -205,7 +201,4 @@ def _start_snapshot(actor: Actor, row: Analysis) -> None:
     try:
         row.operation = take_analysis_snapshot(actor, row.cluster.name)
     except ConflictError as error:
-        gap = Gap(
-            part="history", code=error.code, message=error.text, advice=error.advice
-        )
-        row.refusal = to_wire(gap)
+        row.refusal = to_wire(Gap.of("history", error))

@@ -25,21 +25,22 @@ def analysis_lines(result: AnalysisResult) -> Iterator[str]:
     counts = {
         _("Watchers: %d"): result.watchers,
         _("Slow watchers: %d"): result.slow_watchers,
+        _("Watch streams: %d"): result.watch_streams,
         _("Leases: %d"): result.leases,
     }
     if known := [label % n for label, n in counts.items() if n is not None]:
         yield from ("", *known)
     if result.gaps:
         yield from ("", _("Not covered:"))
-    for gap in result.gaps:
-        yield f"  {translate(gap.message)} {translate(gap.advice)}".rstrip()
+    gaps = (f"  {translate(g.message)} {translate(g.advice)}" for g in result.gaps)
+    yield from dict.fromkeys(map(str.rstrip, gaps))  # parts can fail for one reason
 
 
 def _tables(result: AnalysisResult) -> Iterator[str]:
     yield from _table(
         _("Space in the snapshot %s:") % _describe(result.snapshot),
         (_("SIZE"), _("CURRENT"), _("OLD"), _("KEYS")),
-        result.history,
+        [row for row in result.history if row.bytes],
         lambda r: (*map(_size, (r.bytes, r.current_bytes, r.old_bytes)), r.keys),
     )
     yield from _table(

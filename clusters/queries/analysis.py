@@ -9,10 +9,11 @@ from typing import Any
 from django.db.models import Exists, OuterRef, QuerySet
 from django.db.models.functions import Now
 
+from clusters.core.analysis.finding import CAUSE_UNKNOWN
 from clusters.core.analysis.results import AnalysisResult, Finding, Gap
 from clusters.core.errors import NotFoundError
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import Analysis, Cluster, Operation
 from clusters.models.analysis import LATEST, NEW, AnalysisState
 from clusters.models.operation import READ_ONLY_KINDS
@@ -71,6 +72,13 @@ class RecentFinding:
     at: datetime
     finding: Finding
     compactable_bytes: int | None
+
+    @property
+    def space_cause(self) -> Text:
+        """Return what takes space, if that is known and the analysis has a cure."""
+        finding = self.finding
+        is_known = finding.cures and finding.code != CAUSE_UNKNOWN
+        return finding.cause if is_known else NOTHING
 
 
 def analysis_view(

@@ -75,7 +75,7 @@ RESULT = AnalysisResult(
         ),
         HistoryRow(kind=RowKind.FREE_PAGES, bytes=150),
     ),
-    compared_with=replace(SNAPSHOT, taken_at=0),
+    compared_with=replace(SNAPSHOT, taken_at=0, size=500),
     growth=(GrowthRow(**KEY, bytes=300, current_bytes=-20, keys=0),),
     write_period=WriteScope(source="sample", ended_at=120, seconds=5),
     writes=(WriteRow(**KEY, writes_per_second=50, bytes_per_second=500),),
@@ -188,12 +188,15 @@ def test_each_section_has_its_rows_and_says_what_it_covers(visitor):
     ]
     bar = root.id("analysis-history").all("svg", cls="space-bar")[0]
     assert [each["width"] for each in bar.all("rect")] == ["100%", "80%", "10%"]
-    assert rows(root, "growth") == ["/app/state +300 bytes -20 bytes 0"]
+    assert rows(root, "growth") == [
+        "/app/state +300 bytes -20 bytes 0",
+        "Size of the file +500 bytes",
+    ]
     assert rows(root, "writes") == ["/app/state 50 500 bytes 0 0"]
     assert rows(root, "slow") == ["/app/state 127.0.0.9 3 Put 1.50 s"]
     figures = [each.text for each in root.id("analysis-clients").all("dd")]
     assert figures == ["1,500", "0", "\N{EN DASH}", "\N{EN DASH}"]
-    assert root.id("analysis-history").one("time").text == "1970-01-01 00:01 UTC"
+    assert root.id("analysis-history").one("time").text == "1970-01-01 00:01:00 UTC"
     assert "Sample of 5 s" in root.id("analysis-writes").text
     ids = [each["id"] for each in root.walk() if each.has("id")]
     assert len(ids) == len(set(ids))

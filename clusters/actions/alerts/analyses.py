@@ -17,7 +17,7 @@ from clusters.core.analysis.finding import (
 )
 from clusters.core.analysis.results import Finding
 from clusters.core.checkup.results import format_bytes
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import Alert, Analysis, Cluster
 from clusters.queries.alerts.conditions.context import Context
 from clusters.queries.analysis import RecentFinding, recent_findings
@@ -54,6 +54,8 @@ def add_finding(
                 size=format_bytes(found.compactable_bytes),
             )
             alert.cause = join_sentences(condition.cause, old).as_json()
+        if found.space_cause and condition.rule in _SPACE_RULES:
+            alert.next_step = _refer_to_cures(condition, name).as_json()
         if _explains(found.finding, condition.rule):
             alert.finding = say(
                 "Analysis of {name} at {time}: {finding}",
@@ -63,6 +65,16 @@ def add_finding(
             ).as_json()
             if found.finding.code != NOTHING_STANDS_OUT:
                 return  # of several clusters on a slow disk, one with a cause
+
+
+def _refer_to_cures(condition: Condition, name: str) -> Text:
+    """Keep the advice that ends an outage; compacting once prevents none."""
+    cures = say(
+        "For a lasting cure, follow the steps under Keys → Space, or run: {command}.",
+        command=f"etcdpanel analyze-cluster {name}",
+    )
+    is_outage = condition.rule == RuleName.WRITES_REFUSED
+    return join_sentences(condition.next_step, cures) if is_outage else cures
 
 
 def _explains(finding: Finding, rule: RuleName) -> bool:

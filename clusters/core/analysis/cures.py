@@ -168,7 +168,12 @@ class Advisor:
 
     def _maintain(self, text: Text, action: str) -> Cure:
         if not (self.spec.is_managed or self.may_maintain):
-            how = say("Use etcdctl, or allow maintenance to do it from the panel.")
+            how = say(
+                "Use etcdctl, or let the panel do it: etcdpanel allow-maintenance "
+                "{name}, then etcdpanel {command} {name}.",
+                name=self.spec.name,
+                command=action,
+            )
             return Cure(kind=CureKind.FREE_SPACE, message=join(text, how))
         command = shlex.join(["etcdpanel", action, self.spec.name, "--wait"])
         return Cure(kind=CureKind.FREE_SPACE, message=text, command=command)

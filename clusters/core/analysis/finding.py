@@ -49,6 +49,11 @@ _MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 24 * HOUR
 _KUBERNETES_FACTOR = 10
 # With this share of new keys in the writes, compaction alone is no lasting cure.
 _MIN_LASTING_SHARE = 0.05
+_MIN_LEASED_SHARE = 0.1
+_REVOKE_LEASES = say(
+    "The client that grants the leases must revoke them or use a short TTL. Revoking "
+    "a lease deletes its keys."
+)
 _NO_ROW = HistoryRow(kind=RowKind.OTHER_KEYS, bytes=0)
 
 
@@ -81,13 +86,7 @@ def find_cause(
         finding = replace(watchers, cause=cause.message)
     elif cause:
         advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
-        finding = Finding(
-            code=cause.code,
-            message=join(cause.message, _describe_outlook(load, spec)),
-            cause=cause.message,
-            prefix=cause.row.prefix,
-            cures=tuple(_get_cures(cause, advisor)),
-        )
+        finding = _conclude(result, cause, leases, advisor)
         if watchers and not is_urgent:
             message = join(finding.message, watchers.message)
             cures = (*finding.cures, *watchers.cures)
@@ -99,6 +98,25 @@ def find_cause(
         finding=finding or _calm(result, load),
         seconds_until_full=seconds,
         compactable_bytes=result.compactable_bytes if is_known else None,
+    )
+
+
+def _conclude(
+    result: AnalysisResult, cause: _Cause, leases: _Cause | None, advisor: Advisor
+) -> Finding:
+    """Add leases that hold a notable share, since no other cure removes their keys."""
+    load, text, cures = advisor.load, cause.message, [*_get_cures(cause, advisor)]
+    if leases and leases is not cause and leases.bytes > _MIN_LEASED_SHARE * load.size:
+        text = join(text, leases.message)
+        cures.append(Cure(kind=CureKind.CLIENT, message=_REVOKE_LEASES))
+    if result.size is None and result.write_period is None:
+        text = say("No member answered. In the last snapshot: {cause}", cause=text)
+    return Finding(
+        code=cause.code,
+        message=join(text, _describe_outlook(load, advisor.spec)),
+        cause=text,
+        prefix=cause.row.prefix,
+        cures=tuple(cures),
     )
 
 
@@ -232,7 +250,8 @@ def _find_leases(result: AnalysisResult, load: Load) -> _Cause | None:
         return _Cause(MANY_LEASES, text)
     keys = count_keys(top.leased_keys)
     held = say("Leases hold {keys} in {subject}.", keys=keys, subject=name_row(top))
-    return _Cause(MANY_LEASES, join(text, held), top)
+    leased_bytes = top.current_bytes * top.leased_keys / max(top.keys, 1)
+    return _Cause(MANY_LEASES, join(text, held), top, leased_bytes)
 
 
 def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
@@ -320,10 +339,7 @@ def _get_cures(cause: _Cause, advisor: Advisor) -> Iterator[Cure]:
 
 def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
     if cause.code == MANY_LEASES:
-        yield say(
-            "The client that grants the leases must revoke them or use a short TTL. "
-            "Revoking a lease deletes its keys."
-        )
+        yield _REVOKE_LEASES
         return
     if cause.code in {OLD_REVISIONS, FREQUENT_WRITES} and load.is_kubernetes:
         yield say(

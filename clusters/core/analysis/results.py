@@ -5,7 +5,9 @@ The rows of a list never overlap: each leaves out the keys of longer prefixes in
 
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Self
 
+from clusters.core.errors import PanelError
 from clusters.core.text import NOTHING, Text
 
 
@@ -104,6 +106,10 @@ class Gap:
     code: str
     message: Text
     advice: Text = NOTHING
+
+    @classmethod
+    def of(cls, part: str, error: PanelError) -> Self:
+        return cls(part=part, code=error.code, message=error.text, advice=error.advice)
 
 
 class CureKind(StrEnum):

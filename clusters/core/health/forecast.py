@@ -4,13 +4,14 @@ The latest steady trend counts: that of the health checks, which shows a sudden 
 else one of the size history, which reaches further ahead.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.space import Sample, seconds_until_full
 from clusters.core.health.trend import growth_rate, read_trend
-from clusters.core.text import Text, say_count
+from clusters.core.text import NOTHING, Text, say, say_count
 
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 # The periods to extrapolate, in seconds. Each reaches ten times as far ahead.
@@ -27,9 +28,11 @@ class Forecast(NamedTuple):
     is_sudden: bool = False
 
     def describe(self) -> Text:
+        if self.seconds < _MINUTE:
+            return say("Full in less than a minute at this pace.")
         if self.seconds < _HOUR:
             return say_count(
-                max(round(self.seconds / _MINUTE), 1),
+                round(self.seconds / _MINUTE),
                 "Full in about {count} minute at this pace.",
                 "Full in about {count} minutes at this pace.",
             )
@@ -44,6 +47,15 @@ class Forecast(NamedTuple):
             "Full in about {count} day at this pace.",
             "Full in about {count} days at this pace.",
         )
+
+    def caveat(self, options: Mapping[str, object]) -> Text:
+        """Return a doubt if auto-compaction runs first; sizes cannot show its effect.
+
+        After a long rise, it has already failed to stop the growth.
+        """
+        if self.is_sudden and kept_seconds(options, 0) < self.seconds:
+            return say("Auto-compaction may stop the growth before that.")
+        return NOTHING
 
 
 def forecast_sudden_rise(facts: ClusterHealthFacts) -> Forecast | None:

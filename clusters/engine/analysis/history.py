@@ -38,11 +38,8 @@ def read_history(
         on_progress(done)
 
     result = _read([snapshot, baseline] if baseline else [snapshot], report)
-    if baseline and isinstance(error := result, PanelError):
-        gap = Gap(
-            part="growth", code=error.code, message=error.text, advice=error.advice
-        )
-        alone = _read([snapshot], report)
+    if baseline and isinstance(result, PanelError):
+        gap, alone = Gap.of("growth", result), _read([snapshot], report)
         result = alone if isinstance(alone, PanelError) else replace(alone, gaps=(gap,))
     if isinstance(result, PanelError):
         raise result

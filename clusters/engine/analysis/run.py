@@ -167,7 +167,7 @@ def _attempt(
     except (_LeaseLostError, OperationalError, InterfaceError):
         raise
     except PanelError as error:
-        gap = Gap(part=part, code=error.code, message=error.text, advice=error.advice)
+        gap = Gap.of(part, error)
     except Exception:
         log.exception("The part %s of an analysis failed; the others continue.", part)
         message = say("This part failed with an internal error; see the panel's log.")

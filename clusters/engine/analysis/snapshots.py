@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from clusters.core.analysis.results import Gap
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import Analysis, Operation, Snapshot
 from clusters.models.analysis import (
     LATEST,
@@ -57,7 +57,9 @@ def choose(
     if failure:
         gaps.append(replace(failure, message=_explain(failure.message, snapshot)))
     if snapshot is None:
-        return None, None, (*gaps, _NO_SNAPSHOT)
+        # The failure has its own advice, and taking another would not help.
+        missing = replace(_NO_SNAPSHOT, advice=NOTHING) if failure else _NO_SNAPSHOT
+        return None, None, (*gaps, missing)
     baseline = _find_baseline(row, snapshot) if row.compare_with else None
     if row.compare_with and baseline is None:
         gaps.append(_NO_BASELINE)

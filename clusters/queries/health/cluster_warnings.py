@@ -12,6 +12,7 @@ from datetime import timedelta
 from django.db.models import Max, Q, QuerySet, Subquery
 from django.utils import timezone
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.forecast import forecast_sudden_rise
@@ -139,7 +140,8 @@ def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
     label = say("filling fast")
     for cluster in (one for one in clusters if vars(one).get("is_fresh")):
         if found := forecast_sudden_rise(cluster.observation.cluster_facts):
-            what = say("The database is growing fast. {when}", when=found.describe())
+            when = join_sentences(found.describe(), found.caveat(cluster.options))
+            what = say("The database is growing fast. {when}", when=when)
             do = suggest_analysis(cluster.name)
             yield cluster, _warning("filling_fast", label, what, do)
 

@@ -45,8 +45,9 @@ def cluster_load(name: str) -> ClusterLoad:
     cluster, now = find_cluster(name), timezone.now()
     scrape = recent_metrics([cluster.pk]).get(cluster.pk)
     members, problems = (scrape.members, scrape.problems) if scrape else ({}, {})
+    answering = [one for name, one in members.items() if name not in problems]
     latest = {
-        series: cluster_value(series, (getattr(m, field) for m in members.values()))
+        series: cluster_value(series, (getattr(m, field) for m in answering))
         for series, field in _LATEST.items()
     }
     # As in the cluster list. Health checks have it sooner, and without /metrics.

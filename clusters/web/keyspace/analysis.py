@@ -106,6 +106,8 @@ def _build_report(view: AnalysisView) -> Context:
     is_past = has_changed or age > _FORECAST_LIFETIME
     if finding and finding.cause and is_past and _has_near_forecast(view.result):
         report["finding"]["message"] = report["finding"]["cause"]
+    if (before := view.result.compared_with) and (after := view.result.snapshot):
+        report["file_growth"] = after.size - before.size
     return report | {
         "gaps": gaps,
         "is_over": view.is_over,

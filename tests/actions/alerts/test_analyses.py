@@ -9,7 +9,7 @@ from clusters.actions.alerts.analyses import MAX_AT_ONCE
 from clusters.actions.notifications import attempts
 from clusters.actions.notifications.channels import ChannelRequest
 from clusters.actions.notifications.outbox import enqueue_notifications
-from clusters.core.analysis.results import AnalysisResult, Finding
+from clusters.core.analysis.results import AnalysisResult, Cure, CureKind, Finding
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.text import Text, say
@@ -131,3 +131,18 @@ def test_a_channel_gets_key_names_only_while_it_is_allowed(url):
     body = attempts.begin_attempt(channel.pk).outgoing.body
     assert "members of shop are down" in body
     assert "/app/state" not in body
+
+
+def explained(cluster):
+    cause = say("It is one key.")
+    cure = Cure(kind=CureKind.CLIENT, message=say("Write less."))
+    finding = Finding(code="current_keys", message=cause, cause=cause, cures=(cure,))
+    result = to_wire(AnalysisResult(finding=finding))
+    cluster.analyses.create(state="succeeded", progress=1, result=result)
+
+
+def test_a_known_cause_replaces_the_advice_to_compact(alerts):
+    explained(nearly_full())
+    alerts.lasting(60)
+    assert shown().next_step.endswith("or run: etcdpanel analyze-cluster a.")
+    assert "ompact" not in shown().next_step

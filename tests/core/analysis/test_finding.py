@@ -337,3 +337,18 @@ def test_any_result_gets_a_finding_that_can_be_stored(rows, size, quota, leases,
     assert all(str(cure.message) for cure in found.finding.cures)
     assert found.seconds_until_full is None or found.seconds_until_full >= 0
     assert from_wire(AnalysisResult, to_wire(found)) == found
+
+
+def test_leases_are_named_beside_a_larger_cause_in_a_full_cluster():
+    leased = stored("/locks/", current=30 * MB, keys=2000, leased_keys=2000)
+    given = result(stored(old=155 * MB), leased, quota=190 * MB, leases=2000, ttl=YEAR)
+    finding = analyze(given).finding
+    assert finding.code == "old_revisions"
+    assert "Leases hold 2,000 keys in /locks/." in str(finding.cause)
+    assert "revoke" in str(finding.cures[-1].message)
+
+
+def test_a_cluster_that_does_not_answer_is_described_by_its_snapshot():
+    given = replace(result(MILLION), size=None, in_use=None, write_period=None)
+    message = str(analyze(given).finding.message)
+    assert message.startswith("No member answered. In the last snapshot: 97 %")

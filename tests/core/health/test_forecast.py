@@ -70,7 +70,19 @@ def test_frequent_checks_keep_few_points(writes, most):
 
 @pytest.mark.parametrize(
     ("seconds", "text"),
-    [(0, "1 minute"), (130, "2 minutes"), (3600, "1 hour"), (200_000, "2 days")],
+    [(60, "1 minute"), (130, "2 minutes"), (3600, "1 hour"), (200_000, "2 days")],
 )
 def test_the_time_left_has_a_fitting_unit(seconds, text):
     assert str(Forecast(0, seconds).describe()) == f"Full in about {text} at this pace."
+
+
+def test_the_last_minute_is_not_rounded_up():
+    assert str(Forecast(0, 0).describe()) == "Full in less than a minute at this pace."
+
+
+@pytest.mark.parametrize(
+    ("retention", "doubts"), [("1m", True), ("1h", False), (0, False)]
+)
+def test_a_sudden_rise_names_an_auto_compaction_that_comes_first(retention, doubts):
+    options = {"auto_compaction_retention": retention}
+    assert bool(Forecast(0, 600, is_sudden=True).caveat(options)) == doubts

@@ -108,7 +108,9 @@ def _report_growth(context: Context, usage: Mapping[Cluster, SpaceUsage]) -> Non
             minutes=max(round(found.seconds / 60), 1),
         )
         texts = (
-            join_sentences(_describe_usage(space), outlook),
+            join_sentences(
+                _describe_usage(space), outlook, found.caveat(cluster.options)
+            ),
             join_sentences(suggest_analysis(cluster.name), _QUOTA_ADVICE),
         )
         condition = cluster_condition(
