@@ -68,7 +68,7 @@ def add_finding(
 
 
 def _refer_to_cures(condition: Condition, name: str) -> Text:
-    """Keep the advice that ends an outage; compacting once prevents none."""
+    """Replace the advice to compact once, unless writes are refused."""
     cures = say(
         "For a lasting cure, follow the steps under Keys → Space, or run: {command}.",
         command=f"etcdpanel analyze-cluster {name}",

@@ -4,9 +4,10 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.forecast import Load
 from clusters.core.analysis.results import Cure, CureKind, Row, Setting
-from clusters.core.analysis.wording import describe_duration, join, name_row
+from clusters.core.analysis.wording import describe_duration, name_row
 from clusters.core.checkup.results import format_bytes
 from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.etcd.options import GIB, OPTIONS
@@ -55,8 +56,8 @@ class Advisor:
             )
             yield Cure(kind=CureKind.CLIENT, message=text)
             changes = {}
-        # The panel refuses options whose quota is below the size. A larger quota also
-        # clears the alarm, and the old one might be full again before it applies.
+        # The panel refuses options whose quota is below the size. A larger quota comes
+        # first, since the old one might be full again before it applies.
         if QUOTA in changes:
             yield self._describe_changes(changes, rate)
         if load.is_nearly_full or _RETENTION in changes:
@@ -76,10 +77,10 @@ class Advisor:
         if quota <= load.quota or is_full(load.size, quota):
             return
         effect = say("That only helps until it is full too.")
-        if load.lasting_rate:
+        if load.new_key_rate:
             gained = describe_duration((quota - load.quota) / load.rate)
             effect = say("At this rate, that only buys {duration}.", duration=gained)
-        text = join(_raise_quota(quota), effect)
+        text = join_sentences(_raise_quota(quota), effect)
         yield self._set_options(CureKind.QUOTA, text, {QUOTA: str(quota)})
 
     def free_space(self) -> Cure:
@@ -104,7 +105,7 @@ class Advisor:
         writes = sum(row.writes_per_second for row in load.writes)
         size = load.rate / writes if writes else load.old_bytes / max(revisions, 1)
         assumed = min(_ASSUMED_WRITES * size, _MAX_ASSUMED_RATE)
-        return max(load.rate, assumed, load.old_bytes / load.kept)
+        return max(load.rate, assumed, load.old_bytes / load.history_seconds)
 
     def _quotas(self) -> list[int]:
         """Return the present quota and the larger ones; an unknown one stays."""
@@ -127,7 +128,7 @@ class Advisor:
         choices += [(quotas[-1], each, 1) for each in last]
         for quota, retention, share in choices:
             changes = _periodic(retention) if retention else {}
-            kept = kept_seconds(changes, 0) if retention else load.kept
+            kept = kept_seconds(changes, 0) if retention else load.history_seconds
             if _MARGIN * max(rate, 1) * kept + current <= share * quota:
                 return changes | ({QUOTA: str(quota)} if quota > quotas[0] else {})
         return None
@@ -150,7 +151,7 @@ class Advisor:
             )
             parts.append(text)
         kind = CureKind.COMPACTION if retention else CureKind.QUOTA
-        return self._set_options(kind, join(*parts), changes)
+        return self._set_options(kind, join_sentences(*parts), changes)
 
     def _set_options(self, kind: CureKind, text: Text, changes: dict[str, str]) -> Cure:
         spec = self.spec
@@ -158,23 +159,27 @@ class Advisor:
         if not spec.is_managed:
             flags = " ".join(f"{OPTIONS[s.name].flag}={s.value}" for s in settings)
             how = say("Restart the members one at a time with {flags}.", flags=flags)
-            return Cure(kind=kind, message=join(text, how), settings=settings)
+            if QUOTA in changes and self.load.seconds_until_full == 0:
+                how = join_sentences(how, say("Then run etcdctl alarm disarm."))
+            return Cure(kind=kind, message=join_sentences(text, how), settings=settings)
         words = [f"{each.name}={each.value}" for each in settings]
         if quorum(len(spec.voters)) == len(spec.voters):
             words += ["--accept", BREAKS_QUORUM, "--confirm", spec.name]
-            text = join(text, say("The cluster stops serving while a member restarts."))
+            text = join_sentences(
+                text, say("The cluster stops serving while a member restarts.")
+            )
         command = shlex.join(["etcdpanel", "set-options", spec.name, *words, "--wait"])
         return Cure(kind=kind, message=text, settings=settings, command=command)
 
     def _maintain(self, text: Text, action: str) -> Cure:
         if not (self.spec.is_managed or self.may_maintain):
             how = say(
-                "Use etcdctl, or let the panel do it: etcdpanel allow-maintenance "
-                "{name}, then etcdpanel {command} {name}.",
+                "Use etcdctl, or run etcdpanel allow-maintenance {name}, then "
+                "etcdpanel {command} {name}.",
                 name=self.spec.name,
                 command=action,
             )
-            return Cure(kind=CureKind.FREE_SPACE, message=join(text, how))
+            return Cure(kind=CureKind.FREE_SPACE, message=join_sentences(text, how))
         command = shlex.join(["etcdpanel", action, self.spec.name, "--wait"])
         return Cure(kind=CureKind.FREE_SPACE, message=text, command=command)
 

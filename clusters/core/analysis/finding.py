@@ -5,12 +5,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.cures import Advisor
 from clusters.core.analysis.forecast import (
     HOUR,
     Load,
     get_load,
-    lasting_rate,
+    new_key_rate,
     stored_rate,
 )
 from clusters.core.analysis.results import (
@@ -26,7 +27,6 @@ from clusters.core.analysis.wording import (
     count_keys,
     describe_duration,
     format_rate,
-    join,
     name_row,
 )
 from clusters.core.checkup.results import format_bytes
@@ -48,7 +48,7 @@ _MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 24 * HOUR
 # Each kube-apiserver watches every resource, and grants leases for events.
 _KUBERNETES_FACTOR = 10
 # With this share of new keys in the writes, compaction alone is no lasting cure.
-_MIN_LASTING_SHARE = 0.05
+_MIN_NEW_KEY_SHARE = 0.05
 _MIN_LEASED_SHARE = 0.1
 _REVOKE_LEASES = say(
     "The client that grants the leases must revoke them or use a short TTL. Revoking "
@@ -72,8 +72,8 @@ def find_cause(
 ) -> AnalysisResult:
     """Set the finding and the forecast. Viewers see both, so slow requests are unused.
 
-    A database that is nearly full or soon full leads, then leases, then what it holds.
-    Watchers are added to the last two, and precede writes that fill nothing soon.
+    The priority is: a shortage of space, leases, stored data, watchers, and harmless
+    writes. Watchers are also added to a finding about leases or stored data.
     """
     load = get_load(result, spec)
     seconds = load.seconds_until_full
@@ -88,7 +88,7 @@ def find_cause(
         advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
         finding = _conclude(result, cause, leases, advisor)
         if watchers and not is_urgent:
-            message = join(finding.message, watchers.message)
+            message = join_sentences(finding.message, watchers.message)
             cures = (*finding.cures, *watchers.cures)
             finding = replace(finding, message=message, cures=cures)
     # More than is in use shows that a compaction has followed the snapshot.
@@ -107,13 +107,13 @@ def _conclude(
     """Add leases that hold a notable share, since no other cure removes their keys."""
     load, text, cures = advisor.load, cause.message, [*_get_cures(cause, advisor)]
     if leases and leases is not cause and leases.bytes > _MIN_LEASED_SHARE * load.size:
-        text = join(text, leases.message)
+        text = join_sentences(text, leases.message)
         cures.append(Cure(kind=CureKind.CLIENT, message=_REVOKE_LEASES))
     if result.size is None and result.write_period is None:
         text = say("No member answered. In the last snapshot: {cause}", cause=text)
     return Finding(
         code=cause.code,
-        message=join(text, _describe_outlook(load, advisor.spec)),
+        message=join_sentences(text, _describe_outlook(load, advisor.spec)),
         cause=text,
         prefix=cause.row.prefix,
         cures=tuple(cures),
@@ -209,7 +209,7 @@ def _find_written(load: Load) -> _Cause | None:
     if (row := max(rows, key=stored_rate, default=None)) is None:
         return None
     hourly = round(stored_rate(row) * HOUR)
-    if 2 * lasting_rate(row) > stored_rate(row):
+    if 2 * new_key_rate(row) > stored_rate(row):
         text = say(
             "{subject} gains {rate} keys a second, which adds {size} an hour.",
             subject=name_row(row),
@@ -251,7 +251,7 @@ def _find_leases(result: AnalysisResult, load: Load) -> _Cause | None:
     keys = count_keys(top.leased_keys)
     held = say("Leases hold {keys} in {subject}.", keys=keys, subject=name_row(top))
     leased_bytes = top.current_bytes * top.leased_keys / max(top.keys, 1)
-    return _Cause(MANY_LEASES, join(text, held), top, leased_bytes)
+    return _Cause(MANY_LEASES, join_sentences(text, held), top, leased_bytes)
 
 
 def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
@@ -273,9 +273,11 @@ def _find_watchers(result: AnalysisResult, load: Load) -> Finding | None:
         )
         code = MANY_WATCHERS
     if slow >= _MANY_SLOW_WATCHERS:
-        text = join(text, say("{count} watchers are behind.", count=f"{slow:,}"))
+        text = join_sentences(
+            text, say("{count} watchers are behind.", count=f"{slow:,}")
+        )
         faster = say("Slow clients must read their events faster, or watch fewer keys.")
-        advice = join(advice, faster)
+        advice = join_sentences(advice, faster)
     cure = Cure(kind=CureKind.CLIENT, message=advice)
     return Finding(code=code, message=text, cures=(cure,)) if text else None
 
@@ -310,11 +312,11 @@ def _describe_outlook(load: Load, spec: ClusterSpec) -> Text:
         share = f"{100 * load.size // load.quota} %"
         return say("The database is at {share} of its quota.", share=share)
     if seconds is None:
-        is_bounded = load.rate and load.quota and load.kept < math.inf
+        is_bounded = load.rate and load.quota and load.history_seconds < math.inf
         bounded = say("Compaction should keep the database below its quota.")
-        return bounded if is_bounded and not load.lasting_rate else NOTHING
+        return bounded if is_bounded and not load.new_key_rate else NOTHING
     left = describe_duration(seconds)
-    if spec.is_managed or load.is_kubernetes or 2 * load.lasting_rate > load.rate:
+    if spec.is_managed or load.is_kubernetes or 2 * load.new_key_rate > load.rate:
         return say("The database is full in {duration}.", duration=left)
     # The panel does not know the flags of an external cluster.
     return say("Without compaction, the database is full in {duration}.", duration=left)
@@ -325,9 +327,9 @@ def _get_cures(cause: _Cause, advisor: Advisor) -> Iterator[Cure]:
     load, seconds = advisor.load, advisor.load.seconds_until_full
     is_short = load.is_nearly_full or seconds is not None
     if cause.code in {OLD_REVISIONS, FREQUENT_WRITES}:
-        if is_short or load.kept == math.inf:
+        if is_short or load.history_seconds == math.inf:
             yield from advisor.limit_history(cause.row)
-    elif seconds and 2 * load.lasting_rate < load.rate:
+    elif seconds and 2 * load.new_key_rate < load.rate:
         yield from advisor.limit_history(max(load.writes, key=stored_rate))
     elif cause.code == FREE_PAGES:
         yield advisor.defragment()
@@ -349,8 +351,8 @@ def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
             subject=name_row(cause.row),
         )
     row = cause.row if cause.code in {CURRENT_KEYS, NEW_KEYS} else None
-    if load.seconds_until_full and load.lasting_rate > _MIN_LASTING_SHARE * load.rate:
-        row = row or max(load.writes, key=lasting_rate)
+    if load.seconds_until_full and load.new_key_rate > _MIN_NEW_KEY_SHARE * load.rate:
+        row = row or max(load.writes, key=new_key_rate)
     if row:
         yield say(
             "No compaction setting removes current keys. The client that writes "

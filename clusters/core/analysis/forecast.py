@@ -20,6 +20,7 @@ _KUBERNETES_RESOURCES = (
 )
 # bbolt's page, the part of it that etcd fills, and what it stores with each revision.
 _PAGE, _PAGE_FILL, _REVISION_OVERHEAD = 4096, 0.9, 56
+_COMMIT_SECONDS = 0.1
 # Fewer new keys than this share of the writes are the noise of a short sample.
 _MIN_NEW_SHARE = 0.1
 # A snapshot describes a database that differs by at most this share plus these bytes.
@@ -31,8 +32,8 @@ _SAME_RUN_SECONDS = 30
 class Load:
     """The database and its writes, in bytes and seconds; an unknown size is 0.
 
-    A stale snapshot counts as none. `history` has only rows of keys. `kept` is the age
-    of the oldest revision just before a compaction; without one, it is infinite.
+    A stale snapshot counts as none. `history` has only rows of keys. `history_seconds`
+    is the age of the oldest revision just before a compaction, or else infinite.
     """
 
     size: int
@@ -41,7 +42,7 @@ class Load:
     has_snapshot: bool
     history: tuple[HistoryRow, ...]
     writes: tuple[WriteRow, ...]
-    kept: float
+    history_seconds: float
     is_kubernetes: bool
 
     @property
@@ -49,8 +50,8 @@ class Load:
         return sum(map(stored_rate, self.writes))
 
     @property
-    def lasting_rate(self) -> float:
-        return sum(map(lasting_rate, self.writes))
+    def new_key_rate(self) -> float:
+        return sum(map(new_key_rate, self.writes))
 
     @property
     def old_bytes(self) -> int:
@@ -58,12 +59,10 @@ class Load:
 
     @property
     def current_bytes(self) -> int | None:
-        """Return at most what remains after a compaction, if a snapshot shows it."""
+        """Return an upper bound of the size after a compaction, given a snapshot."""
         if not self.history:
             return None
-        stored = sum(
-            r.current_bytes + r.keys * _REVISION_OVERHEAD for r in self.history
-        )
+        stored = sum(row.current_bytes for row in self.history)
         return min(2 * stored, max(self.in_use - self.old_bytes, stored))
 
     @property
@@ -81,14 +80,14 @@ class Load:
             return None
         seconds = (self.quota - self.in_use) / self.rate  # free pages are reused first
         if (room := self.quota - self._peak()) > 0:
-            lasting = self.lasting_rate
+            lasting = self.new_key_rate
             seconds = max(seconds, room / lasting if lasting else math.inf)
         return seconds if seconds <= _HORIZON else None
 
     def _peak(self) -> float:
         """Return the size in use just before a compaction, without future new keys."""
-        old = (self.rate - self.lasting_rate) * min(self.kept, _HORIZON)
-        if self.kept == math.inf:
+        old = (self.rate - self.new_key_rate) * min(self.history_seconds, _HORIZON)
+        if self.history_seconds == math.inf:
             return self.in_use + old
         current = self.current_bytes
         return max(old, self.in_use) if current is None else current + old
@@ -109,7 +108,7 @@ def get_load(result: AnalysisResult, spec: ClusterSpec) -> Load:
         has_snapshot=has_snapshot,
         history=rows if has_snapshot else (),
         writes=writes,
-        kept=min(kept, _KUBERNETES_KEEPS) if is_kubernetes else kept,
+        history_seconds=min(kept, _KUBERNETES_KEEPS) if is_kubernetes else kept,
         is_kubernetes=is_kubernetes,
     )
 
@@ -117,14 +116,16 @@ def get_load(result: AnalysisResult, spec: ClusterSpec) -> Load:
 def stored_rate(row: WriteRow) -> float:
     """Return the bytes of pages that the writes take each second.
 
-    A leaf of bbolt has at least two entries, and takes whole pages.
+    A leaf of bbolt has at least two entries, and takes whole pages. A split moves at
+    least three to the next leaf, so commits with few writes leave pages emptier.
     """
     entry = row.bytes_per_second / row.writes_per_second + _REVISION_OVERHEAD
-    entries = max(2, _PAGE * _PAGE_FILL // entry)
+    at_split = _PAGE // entry + math.ceil(row.writes_per_second * _COMMIT_SECONDS)
+    entries = max(2, min(_PAGE * _PAGE_FILL // entry, at_split - 3))
     return row.writes_per_second / entries * math.ceil(entries * entry / _PAGE) * _PAGE
 
 
-def lasting_rate(row: WriteRow) -> float:
+def new_key_rate(row: WriteRow) -> float:
     """Return the part of `stored_rate` that is new keys, which no compaction drops."""
     gained = row.new_keys_per_second - row.deletes_per_second
     if row.kind == RowKind.KEY or gained < _MIN_NEW_SHARE * row.writes_per_second:

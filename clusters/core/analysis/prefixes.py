@@ -19,7 +19,7 @@ from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
 
 MAX_ROWS = 20
 MIN_SHARE = 0.01
-# A row has only the first quarter of a longer key.
+# A longer key is shown by the first quarter of this length.
 MAX_KEY_BYTES = 1024
 _MAX_PREFIX_BYTES = 200
 _SLASH = re.compile(rb"/")

@@ -1,17 +1,10 @@
 """The names, numbers and durations in the messages of a finding."""
 
-from functools import reduce
-
 from clusters.core.analysis.results import Row
 from clusters.core.text import Text, say, say_count
 
 _MAX_PREFIX_LENGTH = 120
 _MINUTE, _HOUR, _DAY = 60, 3600, 86_400
-
-
-def join(*sentences: Text) -> Text:
-    given = filter(None, sentences)
-    return reduce(lambda a, b: say("{first} {second}", first=a, second=b), given)
 
 
 def name_row(row: Row) -> Text | str:

@@ -49,11 +49,12 @@ class Forecast(NamedTuple):
         )
 
     def caveat(self, options: Mapping[str, object]) -> Text:
-        """Return a doubt if auto-compaction runs first; sizes cannot show its effect.
+        """Warn that periodic auto-compaction may end a sudden rise.
 
         After a long rise, it has already failed to stop the growth.
         """
-        if self.is_sudden and kept_seconds(options, 0) < self.seconds:
+        is_periodic = options.get("auto_compaction_mode") != "revision"
+        if self.is_sudden and is_periodic and kept_seconds(options, 0) < self.seconds:
             return say("Auto-compaction may stop the growth before that.")
         return NOTHING
 

@@ -120,7 +120,7 @@ def _find_current_range(cluster: Cluster) -> Range | None:
 
 
 def _find_last_put(cluster: Cluster, span: Range) -> float:
-    """Return a time just after it. Deletes continue, as when leases expire."""
+    """Return a time just after the last put; expiring leases still delete keys."""
     rows = ChangeSegment.usable(str(cluster.pk)).filter(until__gte=span.since)
     for activity in rows.order_by("-until").values_list("activity", flat=True):
         if starts := [start for start, puts, _ in activity or () if puts]:

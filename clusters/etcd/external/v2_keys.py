@@ -36,7 +36,7 @@ def read_v2_usage(
     """Ask the members that answered the survey; None if they cannot tell."""
     versions = (Version.parse(report.version) for report in survey.reports.values())
     if any(version and version >= NO_V2_STORE for version in versions):
-        return V2Usage()  # such a member does not start if the cluster has v2 keys
+        return V2Usage()  # such a member serves no v2 clients
     answered = survey.reports.keys() - {PROXY_ID}
     urls = {member.endpoint for member in survey.members if member.id in answered}
 
