@@ -22,6 +22,12 @@ def analysis_lines(result: AnalysisResult) -> Iterator[str]:
             yield f"  {number}. {translate(cure.message)}"
             yield from [f"     {cure.command}"] if cure.command else ()
     yield from _tables(result)
+    if (period := result.write_period) and (period.prefix or not result.writes):
+        yield ""
+        if period.prefix:
+            yield _("Only the writes under %s were measured.") % period.prefix
+        if not result.writes:
+            yield _("Nothing was written in this period.")
     counts = {
         _("Watchers: %d"): result.watchers,
         _("Slow watchers: %d"): result.slow_watchers,

@@ -29,6 +29,8 @@ _LAST_RESORTS = ("30s", "10s")
 _MARGIN = 1.5
 # Assumed for a full cluster: this many writes a second, with at most this many bytes.
 _ASSUMED_WRITES, _MAX_ASSUMED_RATE = 100, 4 * 1024**2
+# The database may have filled during the last sample, which then missed writes.
+_MAX_UNDERCOUNT = 4
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -44,7 +46,8 @@ class Advisor:
         load, rate = self.load, self._rate_to_fit()
         # Without a snapshot, everything in use may be current keys.
         current = load.current_bytes
-        plans = (self._fit(rate, n) for n in (current or load.in_use, current or 0))
+        bounds = (load.in_use, 0) if current is None else (current,)
+        plans = (self._fit(rate, n) for n in bounds)
         changes = next((plan for plan in plans if plan is not None), None)
         if changes is None:
             text = say(
@@ -69,6 +72,8 @@ class Advisor:
         """Yield what makes room for current keys: less history, and a larger quota."""
         load = self.load
         rest = load.size - (load.current_bytes or 0)
+        if load.current_bytes is None and load.new_key_rate > NEARLY_FULL * load.rate:
+            rest = load.size - load.in_use  # these writes leave no old revisions
         if load.is_nearly_full and rest > (1 - NEARLY_FULL) * load.size:
             yield self.free_space()
         if not load.quota:
@@ -105,6 +110,8 @@ class Advisor:
         writes = sum(row.writes_per_second for row in load.writes)
         size = load.rate / writes if writes else load.old_bytes / max(revisions, 1)
         assumed = min(_ASSUMED_WRITES * size, _MAX_ASSUMED_RATE)
+        if writes and load.is_kubernetes:  # its 10 minutes of history bound the rate
+            assumed = min(assumed, _MAX_UNDERCOUNT * load.rate)
         return max(load.rate, assumed, load.old_bytes / load.history_seconds)
 
     def _quotas(self) -> list[int]:

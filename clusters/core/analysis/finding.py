@@ -14,6 +14,7 @@ from clusters.core.analysis.forecast import (
     new_key_rate,
     stored_rate,
 )
+from clusters.core.analysis.prefixes import with_folders
 from clusters.core.analysis.results import (
     AnalysisResult,
     Cure,
@@ -50,9 +51,17 @@ _KUBERNETES_FACTOR = 10
 # With this share of new keys in the writes, compaction alone is no lasting cure.
 _MIN_NEW_KEY_SHARE = 0.05
 _MIN_LEASED_SHARE = 0.1
-_REVOKE_LEASES = say(
-    "The client that grants the leases must revoke them or use a short TTL. Revoking "
-    "a lease deletes its keys."
+# Rare writes are named too if they add this share of the quota in an hour.
+_LARGE_HOURLY_SHARE = 0.25
+_AFTER_DELETES = say(
+    "Deleting takes space too: do it in batches, and compact and defragment after each."
+)
+_REVOKE_LEASES = join_sentences(
+    say(
+        "The client that grants the leases must revoke them or use a short TTL. "
+        "Revoking a lease deletes its keys."
+    ),
+    _AFTER_DELETES,
 )
 _NO_ROW = HistoryRow(kind=RowKind.OTHER_KEYS, bytes=0)
 
@@ -73,7 +82,7 @@ def find_cause(
     """Set the finding and the forecast. Viewers see both, so slow requests are unused.
 
     The priority is: a shortage of space, leases, stored data, watchers, and harmless
-    writes. Watchers are also added to a finding about leases or stored data.
+    writes. Watchers are also added to any finding that precedes them.
     """
     load = get_load(result, spec)
     seconds = load.seconds_until_full
@@ -87,7 +96,7 @@ def find_cause(
     elif cause:
         advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
         finding = _conclude(result, cause, leases, advisor)
-        if watchers and not is_urgent:
+        if watchers:
             message = join_sentences(finding.message, watchers.message)
             cures = (*finding.cures, *watchers.cures)
             finding = replace(finding, message=message, cures=cures)
@@ -104,9 +113,11 @@ def find_cause(
 def _conclude(
     result: AnalysisResult, cause: _Cause, leases: _Cause | None, advisor: Advisor
 ) -> Finding:
-    """Add leases that hold a notable share, since no other cure removes their keys."""
+    """Add leases that may hold a notable share: no other cure removes their keys."""
     load, text, cures = advisor.load, cause.message, [*_get_cures(cause, advisor)]
-    if leases and leases is not cause and leases.bytes > _MIN_LEASED_SHARE * load.size:
+    may_be_leased = cause.code == NEW_KEYS and not load.has_snapshot
+    least = -1 if may_be_leased else _MIN_LEASED_SHARE * load.size
+    if leases and leases is not cause and leases.bytes > least:
         text = join_sentences(text, leases.message)
         cures.append(Cure(kind=CureKind.CLIENT, message=_REVOKE_LEASES))
     if result.size is None and result.write_period is None:
@@ -162,7 +173,7 @@ def _select(load: Load, column: str) -> tuple[HistoryRow, Text | str, list[Histo
     These are all rows, unless the top one has most of the column.
     """
     get = attrgetter(column)
-    top = max(load.history, key=get)
+    top = max(with_folders(load.history, get), key=get)
     if not top.prefix or 2 * get(top) >= sum(map(get, load.history)):
         return top, name_row(top), [top]
     return top, say("{subject} and others", subject=name_row(top)), [*load.history]
@@ -203,10 +214,22 @@ def _describe_current(load: Load, size: int) -> _Cause:
 
 
 def _find_written(load: Load) -> _Cause | None:
-    """Return the largest writer; if the database does not fill, only a frequent one."""
-    least = 0 if load.seconds_until_full else _MANY_WRITES
-    rows = (row for row in load.writes if row.writes_per_second >= least)
-    if (row := max(rows, key=stored_rate, default=None)) is None:
+    """Return the largest writer; if the database does not fill, only a notable one.
+
+    If it fills despite compaction, that is the writer of the most new keys.
+    """
+    is_filling = load.seconds_until_full is not None
+    only_new = is_filling and load.is_history_bounded and load.new_key_rate
+    weigh = new_key_rate if only_new else stored_rate
+    large = _LARGE_HOURLY_SHARE * (load.quota or math.inf) / HOUR
+    rows = (
+        row
+        for row in with_folders(load.writes, weigh)
+        if is_filling
+        or row.writes_per_second >= _MANY_WRITES
+        or stored_rate(row) >= large
+    )
+    if (row := max(rows, key=weigh, default=None)) is None:
         return None
     hourly = round(stored_rate(row) * HOUR)
     if 2 * new_key_rate(row) > stored_rate(row):
@@ -352,10 +375,11 @@ def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
         )
     row = cause.row if cause.code in {CURRENT_KEYS, NEW_KEYS} else None
     if load.seconds_until_full and load.new_key_rate > _MIN_NEW_KEY_SHARE * load.rate:
-        row = row or max(load.writes, key=new_key_rate)
+        row = row or max(with_folders(load.writes, new_key_rate), key=new_key_rate)
     if row:
-        yield say(
+        text = say(
             "No compaction setting removes current keys. The client that writes "
             "{subject} must delete those that it no longer needs, or store less.",
             subject=name_row(row),
         )
+        yield join_sentences(text, _AFTER_DELETES)

@@ -25,6 +25,7 @@ _COMMIT_SECONDS = 0.1
 _MIN_NEW_SHARE = 0.1
 # A snapshot describes a database that differs by at most this share plus these bytes.
 _MAX_DRIFT, _MAX_DRIFT_BYTES = 0.25, 256 * 1024
+_FEW_KEYS = 100
 _SAME_RUN_SECONDS = 30
 
 
@@ -64,6 +65,12 @@ class Load:
             return None
         stored = sum(row.current_bytes for row in self.history)
         return min(2 * stored, max(self.in_use - self.old_bytes, stored))
+
+    @property
+    def is_history_bounded(self) -> bool:
+        """Return whether compaction keeps the old revisions below the quota."""
+        old = (self.rate - self.new_key_rate) * min(self.history_seconds, _HORIZON)
+        return self.history_seconds < math.inf and old < (self.quota or math.inf)
 
     @property
     def is_nearly_full(self) -> bool:
@@ -147,6 +154,9 @@ def _is_stale(result: AnalysisResult, rate: float) -> bool:
     has_room = not (result.quota and is_full(result.size, result.quota))
     if is_same_run and has_room and (result.in_use or 0) >= snapshot.size - free:
         return False  # a small database outgrows even a new snapshot
+    keys = sum(row.keys for row in result.history)
+    if result.keys is not None and keys - result.keys > _MAX_DRIFT * keys + _FEW_KEYS:
+        return True  # deleting keys does not shrink the file
     drift = max(
         abs(result.size - snapshot.size),
         abs(result.in_use - snapshot.size + free) if result.in_use else 0,

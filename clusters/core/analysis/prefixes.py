@@ -8,14 +8,15 @@ import re
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import asdict, replace
 from itertools import accumulate, takewhile
 from operator import itemgetter
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from clusters.core.analysis.kubernetes import name_resource
 from clusters.core.analysis.results import Row, RowKind
 from clusters.core.backups.kubernetes_keys import KUBERNETES_PREFIXES
-from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
+from clusters.core.keyspace.encoding import NUL, key_from_text, key_to_text, prefix_end
 
 MAX_ROWS = 20
 MIN_SHARE = 0.01
@@ -34,6 +35,7 @@ _NEARLY_ALL = 0.9
 _MIN_SHARE_OF_ONE_BYTE = 0.25
 
 Sums = tuple[int, ...]
+RowT = TypeVar("RowT", bound=Row)
 
 
 class Group(NamedTuple):
@@ -71,6 +73,29 @@ def rank_prefixes(
     """
     groups = find_groups({key: columns[0] for key, columns in weights.items()})
     return rank_groups(groups, weights, limit)
+
+
+def with_folders(rows: Sequence[RowT], weigh: Callable[[RowT], float]) -> list[RowT]:
+    """Add a row for each folder in which no row has half of the weight."""
+    folders: dict[str, list[RowT]] = defaultdict(list)
+    for row in rows:
+        if folder := row.prefix.rstrip("/").rpartition("/")[0]:
+            folders[f"{folder}/"].append(row)
+    return [
+        *rows,
+        *(
+            _sum_rows(folder, parts)
+            for folder, parts in folders.items()
+            if 2 * max(map(weigh, parts)) < sum(map(weigh, parts))
+        ),
+    ]
+
+
+def _sum_rows(folder: str, rows: Sequence[RowT]) -> RowT:
+    name = asdict(Group(key_from_text(folder)).as_row())
+    columns = asdict(rows[0]).keys() - name.keys()
+    sums = {column: sum(getattr(row, column) for row in rows) for column in columns}
+    return replace(rows[0], **name, **sums)
 
 
 def find_groups(weights: Mapping[bytes, int]) -> list[Group]:

@@ -177,6 +177,7 @@ class AnalysisResult:
     watchers: int | None = None
     slow_watchers: int | None = None
     watch_streams: int | None = None
+    keys: int | None = None
     leases: int | None = None
     slow_requests: tuple[SlowRequestRow, ...] = ()
     gaps: tuple[Gap, ...] = ()

@@ -18,6 +18,8 @@ _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 PERIODS = (20 * _MINUTE, _HOUR, 4 * _HOUR, 12 * _HOUR, _DAY)
 MIN_SAMPLES = 3
 _MAX_SUDDEN_SECONDS = _HOUR
+# Growth that fills the database this soon shows from one health check to the next.
+_VISIBLE_SECONDS = 15 * _MINUTE
 
 
 class Forecast(NamedTuple):
@@ -85,6 +87,12 @@ def forecast_growth(
         recent = [sample for sample in day if sample.at >= now - period]
         seconds = seconds_until_full(recent, space["quota"], MIN_SAMPLES)
         if seconds is not None:
-            return Forecast(day[-1].at, seconds)
+            has_stopped = seconds < _VISIBLE_SECONDS and _is_flat(facts)
+            return None if has_stopped else Forecast(day[-1].at, seconds)
     seconds = seconds_until_full(month, space["quota"])
     return None if seconds is None else Forecast(day[-1].at, seconds)
+
+
+def _is_flat(facts: ClusterHealthFacts) -> bool:
+    trend = read_trend(facts)
+    return len(trend) > 1 and trend[0].size == trend[-1].size

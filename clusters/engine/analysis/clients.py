@@ -15,6 +15,7 @@ from clusters.core.keyspace.leases import leases_denied_error
 from clusters.core.metrics.parsing import Reading, parse_page
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
+from clusters.core.metrics.series import Series
 from clusters.core.metrics.tracking import MemberState
 from clusters.core.text import Text, quote, say
 from clusters.engine.analysis.calls import call_all, to_gap
@@ -34,12 +35,12 @@ _GAUGE = re.compile(
     r"(-?\d{1,15}(?:\.\d{1,17})?(?:e\+\d\d)?)(?=\s)"
 )
 
-# By member, the values of _GAUGES or why it has none
+# By member, the values of _GAUGES and its keys if known, or why it has none
 _Counts = dict[str, list[int] | ScrapeProblem]
 
 
 def count_clients(cluster: Cluster) -> AnalysisResult:
-    """Return `watchers`, `slow_watchers`, `watch_streams` and `leases`.
+    """Return `watchers`, `slow_watchers`, `watch_streams`, `keys` and `leases`.
 
     Do not call it during `measure_writes`, whose watch it would count.
     """
@@ -63,9 +64,14 @@ def _count_watchers(cluster: Cluster) -> AnalysisResult:
     gaps = tuple(_find_gaps(counts))
     if not (found := [one for one in counts.values() if isinstance(one, list)]):
         return AnalysisResult(gaps=gaps)
-    watchers, slow, streams = map(sum, zip(*found, strict=True))
+    watchers, slow, streams = (sum(one[n] for one in found) for n in range(3))
+    keys = max((n for one in found for n in one[3:]), default=None)
     return AnalysisResult(
-        watchers=watchers, slow_watchers=slow, watch_streams=streams, gaps=gaps
+        watchers=watchers,
+        slow_watchers=slow,
+        watch_streams=streams,
+        keys=keys,
+        gaps=gaps,
     )
 
 
@@ -93,6 +99,8 @@ def _scrape(due: DueScrape) -> _Counts:
         if reading is None or len(values) < len(_GAUGES):
             return None
         by_id[reading.member_id] = [max(int(float(values[g])), 0) for g in _GAUGES]
+        if (keys := reading.gauges.get(Series.KEYS)) is not None:
+            by_id[reading.member_id].append(int(keys))
         return reading
 
     states = {target.name: MemberState() for target in due.targets}

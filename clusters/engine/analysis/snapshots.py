@@ -35,6 +35,12 @@ _NO_BASELINE = Gap(
     message=say("What grew is unknown: no other snapshot is stored to compare with."),
     advice=say("Compare again after the next snapshot."),
 )
+_NEWER_BASELINE = Gap(
+    part="growth",
+    code="newer_baseline",
+    message=say("The snapshot to compare with is newer, so the signs are reversed."),
+    advice=say("Swap the two snapshots."),
+)
 _UNFINISHED = Gap(
     part="history",
     code="snapshot_unfinished",
@@ -63,6 +69,8 @@ def choose(
     baseline = _find_baseline(row, snapshot) if row.compare_with else None
     if row.compare_with and baseline is None:
         gaps.append(_NO_BASELINE)
+    if baseline and baseline.taken_at > snapshot.taken_at:
+        gaps.append(_NEWER_BASELINE)
     return snapshot, baseline, tuple(gaps)
 
 

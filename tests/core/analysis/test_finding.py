@@ -72,8 +72,8 @@ CASES = {
     ),
     "hot key before a watcher leak": (
         result(*HOT_KEY, watchers=5000, leases=5000),
-        ("old_revisions", HOT, "free_space compaction"),
-        "The database is full in 33 minutes.",
+        ("old_revisions", HOT, "free_space compaction client"),
+        "The database is full in 33 minutes. The cluster has 5,000 watchers.",
     ),
     "hot key that no setting fits": (
         result(written(rate=500, size=MB), size=100 * MB),
@@ -197,6 +197,23 @@ CASES = {
         result(written(CHURN, 200, **CONFIGMAPS), size=9 * MB),
         ("frequent_writes", CHURN, "quota client"),
         "The database is full in 9 minutes.",
+    ),
+    "rare, large writes in Kubernetes": (
+        result(written(CHURN, 3, 50_000, **CONFIGMAPS), size=30 * MB, quota=128 * MB),
+        ("frequent_writes", CHURN, "client"),
+        "is written 3.0 times a second",
+    ),
+    "equal folders": (
+        result(*(stored(f"/img/{n}/", current=50 * MB, keys=50) for n in range(6))),
+        ("current_keys", "/img/", "client"),
+        "97 % of the database is 300 keys in /img/,",
+    ),
+    "new keys with leases, without a snapshot": (
+        result(
+            written("/locks/", 40, new=40), size=160 * MB, quota=190 * MB, leases=2000
+        ),
+        ("new_keys", "/locks/", "quota client client"),
+        "The cluster has 2,000 leases.",
     ),
     "calm": (
         result(stored("/a"), SMALL, written(rate=0.2, size=99), watchers=9, leases=3),
@@ -352,3 +369,15 @@ def test_a_cluster_that_does_not_answer_is_described_by_its_snapshot():
     given = replace(result(MILLION), size=None, in_use=None, write_period=None)
     message = str(analyze(given).finding.message)
     assert message.startswith("No member answered. In the last snapshot: 97 %")
+
+
+def test_new_keys_are_the_cause_once_compaction_bounds_a_hot_key():
+    events = (written(f"/events/{n}/", 2, new=2) for n in range(6))
+    given = result(written(), *events, size=MB)
+    finding = analyze(given, auto_compaction_retention="1m").finding
+    assert (finding.code, finding.prefix) == ("new_keys", "/events/")
+
+
+def test_a_snapshot_is_stale_once_its_keys_are_deleted():
+    assert analyze(result(MILLION, age=300, keys=900_000)).finding.prefix == "/jobs/"
+    assert analyze(result(MILLION, age=300, keys=0)).finding.code == "cause_unknown"

@@ -2,7 +2,12 @@
 
 import pytest
 
-from clusters.core.health.forecast import Forecast, forecast_sudden_rise
+from clusters.core.health.forecast import (
+    Forecast,
+    forecast_growth,
+    forecast_sudden_rise,
+)
+from clusters.core.health.space import Sample
 from clusters.core.health.trend import TrendPoint, extend_trend, write_rate
 from tests.size_trends import MB, checks
 
@@ -86,3 +91,11 @@ def test_the_last_minute_is_not_rounded_up():
 def test_a_sudden_rise_names_an_auto_compaction_that_comes_first(retention, doubts):
     options = {"auto_compaction_retention": retention}
     assert bool(Forecast(0, 600, is_sudden=True).caveat(options)) == doubts
+
+
+def test_a_near_forecast_from_the_history_ends_when_the_size_is_flat():
+    day = [Sample(300 * n, 100 * MB * n, 100 * MB * n) for n in (1, 2, 3)]
+    facts = {"space": {"size": 300 * MB, "quota": 400 * MB}}
+    assert forecast_growth(facts, 960, day).seconds == 300
+    flat = [(955, 300 * MB, 1), (960, 300 * MB, 2)]
+    assert forecast_growth(facts | {"trend": flat}, 960, day) is None

@@ -49,11 +49,14 @@ def find_space_shortages(context: Context) -> None:
     usage, curing = {}, find_space_cures(context)
     for cluster in context.clusters:
         scope, stored = str(cluster.pk), observed_facts(cluster).get("space")
+        is_serving = observed_facts(cluster).get("serving") != 0
         if cluster.name in curing or (
             is_out_of_space(cluster) and context.is_enabled(RuleName.WRITES_REFUSED)
         ):
             context.findings.mark(Absence.SUPPRESSED, scope, *_QUOTA_RULES)
-        elif not (stored and context.is_fresh(cluster.observation.seen_at)):
+        elif not (
+            stored and is_serving and context.is_fresh(cluster.observation.seen_at)
+        ):
             context.findings.mark(Absence.UNKNOWN, scope, *_QUOTA_RULES)
         elif stored["quota"]:
             usage[cluster] = SpaceUsage(**stored)
