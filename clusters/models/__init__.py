@@ -27,6 +27,7 @@ from clusters.models.maintenance import AutoDefragmentation, MaintenanceWindow
 from clusters.models.maintenance_change import MaintenanceChange
 from clusters.models.member_log import MemberLog
 from clusters.models.metrics import MetricChunk, MetricScrape
+from clusters.models.migration import ClusterMigration
 from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
@@ -63,6 +64,7 @@ __all__ = [
     "CheckupEvidence",
     "ClientCertificate",
     "Cluster",
+    "ClusterMigration",
     "Delivery",
     "DiscoveryToken",
     "DroppedAuthority",

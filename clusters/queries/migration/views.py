@@ -1,0 +1,85 @@
+"""A migration as pages, REST and commands show it."""
+
+import uuid
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.db.models import Q
+
+from clusters.core.errors import NotFoundError
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.keyspace.wire import from_wire
+from clusters.core.migration.results import LateWrite, Proof, Rehearsal, Stage
+from clusters.core.text import say
+from clusters.models import ClusterMigration
+from clusters.models.operation import OperationKind
+from clusters.queries.cluster_rows import find_cluster, observed_facts
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MigrationView:
+    """A migration. `operation` is its last rehearsal or cut-over.
+
+    `revision` is the source's at the cut-over. Going back to the source loses
+    `target_writes` revisions, as of the target's last health check. `late_writes` are
+    the source's that have not been copied; with `has_unlisted_writes`, there are more.
+    """
+
+    source: str
+    target: str
+    is_source_connected: bool
+    stage: Stage
+    operation: uuid.UUID | None
+    rehearsal: Rehearsal | None
+    proof: Proof | None
+    switched_at: datetime | None
+    revision: int | None
+    target_writes: int | None
+    late_writes: tuple[LateWrite, ...]
+    has_unlisted_writes: bool
+
+
+def find_migration(name: str) -> ClusterMigration | None:
+    """Return the migration whose source or target a cluster is."""
+    cluster = find_cluster(name)
+    rows = ClusterMigration.objects.select_related("source", "target", "operation")
+    return rows.filter(Q(source=cluster) | Q(target=cluster)).first()
+
+
+def get_migration(name: str) -> ClusterMigration:
+    if (row := find_migration(name)) is None:
+        text = say("{name} is part of no migration.", name=name)
+        raise NotFoundError(text, code="no_migration")
+    return row
+
+
+def migration_view(row: ClusterMigration) -> MigrationView:
+    latest = RevisionWatermark.from_facts(observed_facts(row.target)).revision
+    is_known = row.switched_at is not None and latest >= row.target_revision
+    return MigrationView(
+        source=row.source_name,
+        target=row.target.name,
+        is_source_connected=row.source is not None,
+        stage=_get_stage(row),
+        operation=row.operation_id,
+        rehearsal=from_wire(Rehearsal, row.rehearsal) if row.rehearsal else None,
+        proof=from_wire(Proof, row.proof) if row.proof else None,
+        switched_at=row.switched_at,
+        revision=row.source_revision if row.switched_at else None,
+        target_writes=latest - row.target_revision if is_known else None,
+        late_writes=tuple(
+            LateWrite(key=key, revision=one["revision"], is_delete=one["is_delete"])
+            for key, one in sorted(row.late_writes.items())
+            if not one.get("is_settled")
+        ),
+        has_unlisted_writes=row.has_unlisted_writes,
+    )
+
+
+def _get_stage(row: ClusterMigration) -> Stage:
+    if row.operation and not row.operation.is_over:
+        is_restore = row.operation.kind == OperationKind.RESTORE
+        return Stage.CUTTING_OVER if is_restore else Stage.REHEARSING
+    if row.switched_at:
+        return Stage.FINISHED if row.proof else Stage.SWITCHED
+    return Stage.REHEARSED if row.rehearsal else Stage.PREPARED
