@@ -1,6 +1,7 @@
 """Django's database settings from a URL, and the settings of PostgreSQL sessions."""
 
 import re
+import sqlite3
 from typing import Any
 
 import environ  # type: ignore[import-untyped]  # ships no types
@@ -8,6 +9,9 @@ from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 
 from etcdpanel import env
+
+# Django's minimum. The panel's own SQL needs nothing newer.
+MINIMUM_SQLITE = (3, 31)
 
 SESSION_SETTINGS = {
     # A worker frozen in a transaction would keep its row locks, so PostgreSQL ends its
@@ -30,6 +34,7 @@ CONNECTION_OPTIONS = {
 def from_url(url: str) -> dict[str, object]:
     config: dict[str, object] = environ.Env.db_url_config(url)
     if config["ENGINE"] == "django.db.backends.sqlite3":
+        _require_supported_sqlite()
         # With WAL, readers never wait for the writer. IMMEDIATE takes the write lock up
         # front instead of failing on a contended upgrade from a read lock.
         options = {
@@ -53,6 +58,18 @@ def from_url(url: str) -> dict[str, object]:
         "CONN_MAX_AGE": 0,
         "CONN_HEALTH_CHECKS": True,
     }
+
+
+def _require_supported_sqlite() -> None:
+    """Fail with the settings; Django would fail at its first query, without a fix."""
+    if sqlite3.sqlite_version_info < MINIMUM_SQLITE:
+        minimum = ".".join(map(str, MINIMUM_SQLITE))
+        env.raise_invalid(
+            f"The panel needs SQLite {minimum} or newer, but this Python has "
+            f"{sqlite3.sqlite_version}. Install the panel with uv's own Python "
+            "(uv tool install --force --managed-python SOURCE), or set "
+            "ETCDPANEL_DATABASE_URL to a PostgreSQL database."
+        )
 
 
 @receiver(connection_created)
