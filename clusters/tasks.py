@@ -19,6 +19,7 @@ from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
+from clusters.engine.migration.late_writes import record_late_writes
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
 from clusters.engine.read_requests import ReadRequestJob
@@ -159,6 +160,7 @@ def _maintain_snapshots() -> None:
 
 @shared_task
 def collect_checkup_evidence() -> None:
+    record_late_writes()
     collector.collect_due()
 
 
@@ -274,6 +276,7 @@ def reconcile(
     delivery.deliver_due()
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
     store_monitor.observe_stores()
+    record_late_writes()
     if background_copies:
         start_recorder(os.getpid())
         _read_requests.start_analyses()

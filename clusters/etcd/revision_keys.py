@@ -50,7 +50,8 @@ class RevisionKeys:
     """A session's keys at `revision`, or at the current one if that is 0.
 
     `key` is any key that the session may read. A `cluster_id` must be the cluster's.
-    Without `allows_leases`, every lease counts as expired.
+    Without `allows_leases`, every lease counts as expired. `written_revision` is that
+    of the last transaction.
     """
 
     def __init__(
@@ -58,6 +59,7 @@ class RevisionKeys:
     ) -> None:
         self._session = session
         self.allows_leases = True
+        self.written_revision = 0
         self.has_lease = lru_cache(_MAX_KNOWN_LEASES)(self._has_lease)
         self.revision = revision or session.revision
         self._pager = Pager(session, revision=self.revision)
@@ -106,6 +108,7 @@ class RevisionKeys:
             if is_too_large or "too many operations" in str(error):
                 return PutResult.TOO_LARGE
             raise
+        self.written_revision = response.header.revision
         return PutResult.WRITTEN if response.succeeded else PutResult.CONFLICT
 
     def _has_lease(self, lease: int) -> bool:

@@ -22,7 +22,7 @@ class Alert(models.Model):
     """One occurrence of a problem. `key` identifies its cause within the rule.
 
     `cluster_names` outlives `clusters`. `cause` and `next_step` are stored messages.
-    So is `finding`, from an analysis; it may name keys, which those two never do.
+    So is `finding`, as from an analysis; it may name keys, which those two never do.
     It `is_suppressed` while another alert or an operation accounts for the problem, and
     `is_recovering` while its condition does not hold but may return.
     """

@@ -176,6 +176,8 @@ class AlertChanges:
         alert.subject, alert.path = condition.subject[:_MAX_SUBJECT], condition.path
         alert.cause = condition.cause.as_json()
         alert.next_step = condition.next_step.as_json()
+        if condition.finding is not None:
+            alert.finding = condition.finding.as_json()
         if condition.needs_analysis:
             add_finding(alert, condition, self._analyses)
 

@@ -1,17 +1,104 @@
 """Copy the writes that a source has received since its cut-over."""
 
+from collections import Counter
+from collections.abc import Iterator
+
+from clusters.actions.audit.context import get_running_name
+from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.keyspace.client import request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.migration.results import LateCopy
+from clusters.core.errors import ConflictError
+from clusters.core.keyspace.parameters import check_number
+from clusters.core.keyspace.wire import KeyRequest
+from clusters.core.migration.late_writes import (
+    HandledWrite,
+    SourceCheck,
+    history_replaced_error,
+)
+from clusters.core.migration.results import CopiedKey, LateCopy
+from clusters.core.text import say
+from clusters.models import ClusterMigration, Operation
+from clusters.models.key_rules import require_keys_writable
+from clusters.models.late_writes import (
+    get_checked_revision,
+    load_writes,
+    settle_writes,
+    store_check,
+)
+from clusters.models.operation import OperationKind, OperationState
+from clusters.models.takeovers import require_not_taken_over
+from clusters.queries.migration.views import get_migration
 
 
 @action("migration.preview_copy", Policy.CHANGE_PANEL, cluster="name")
 def preview_late_copy(actor: Actor, name: str) -> LateCopy:
     """Return what copying would do. `name` is the source or the target."""
-    raise NotImplementedError
+    row = _check_source(name)
+    revision = get_checked_revision(row)
+    keys = tuple(_copy(row, KeyRequest.PREVIEW_COPY, revision))
+    return LateCopy(revision=revision, keys=keys)
 
 
 @action("migration.copy_writes", Policy.CHANGE_PANEL, cluster="name")
 def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     """Copy the writes up to the preview's `revision`, but to no key that changed."""
-    raise NotImplementedError
+    target = get_migration(name).target
+    require_not_taken_over(target.name)
+    require_keys_writable(target)
+    row = _check_source(name)
+    check_number(revision, "revision", low=1, high=get_checked_revision(row))
+    keys: list[CopiedKey] = []
+    try:
+        keys.extend(_copy(row, KeyRequest.COPY, revision))
+    finally:
+        if keys:  # etcd has applied these, even if the rest failed
+            entry = build_entry(
+                actor, get_running_name(), target=row.source_name, cluster=target
+            )
+            entry.new = {"revision": revision, **Counter(k.outcome.value for k in keys)}
+            save_if_possible(entry)
+    return LateCopy(revision=revision, keys=tuple(keys))
+
+
+def _check_source(name: str) -> ClusterMigration:
+    """Return the migration with the source's writes until now."""
+    row = get_migration(name)
+    if row.switched_at is None:
+        text = say("{name} has not been cut over yet.", name=row.source_name)
+        raise ConflictError(text, code="not_switched")
+    if row.source is None:
+        text = say("{name} has been disconnected.", name=row.source_name)
+        raise ConflictError(text, code="source_disconnected")
+    restores = Operation.objects.filter(
+        cluster=row.target, kind=OperationKind.RESTORE, state=OperationState.SUCCEEDED
+    ).exclude(pk=row.operation_id)
+    # A restore brings back older revisions of keys, which would count as unchanged.
+    if restores.filter(created_at__gt=row.switched_at).exists():
+        raise history_replaced_error(row.target.name)
+    after, known = get_checked_revision(row), tuple(row.late_writes)
+    check = request_once(
+        row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known
+    )
+    if check.revision < after:
+        raise history_replaced_error(row.source_name)
+    store_check(row, check)
+    return get_migration(name)
+
+
+def _copy(
+    row: ClusterMigration, kind: KeyRequest, revision: int
+) -> Iterator[CopiedKey]:
+    """Have a worker handle the open writes, in as many parts as it needs."""
+    stored = (write for _, write in sorted(load_writes(row).items()))
+    writes = tuple(w for w in stored if not w.is_settled and w.revision <= revision)
+    while writes:
+        part = request_once(
+            row.target, kind, tuple[HandledWrite, ...], writes=writes, revision=revision
+        )
+        yield from (
+            CopiedKey(key=h.write.key, outcome=h.outcome) for h in part if h.outcome
+        )
+        if kind.is_write:
+            settle_writes(row, (each.write for each in part if each.outcome))
+        writes = writes[len(part) :]

@@ -26,7 +26,8 @@ class Condition:
 
     `severity`, `hold_seconds` and `repeat_seconds` replace the rule's if set.
     `observed_at` identifies the health check that found the problem, if one did.
-    If it `needs_analysis`, the clusters' keys or clients may be the cause.
+    If it `needs_analysis`, the clusters' keys or clients may be the cause. Of its
+    texts, only a `finding` may name keys.
     """
 
     rule: RuleName
@@ -42,6 +43,7 @@ class Condition:
     repeat_seconds: int | None = None
     observed_at: float | None = None
     needs_analysis: bool = False
+    finding: Text | None = None
 
 
 class Absence(Enum):

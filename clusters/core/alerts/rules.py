@@ -18,6 +18,7 @@ class RuleName(StrEnum):
     WRITES_REFUSED = "writes_refused"
     DATA_AT_RISK = "data_at_risk"
     CLUSTER_UNREACHABLE = "cluster_unreachable"
+    SOURCE_WRITTEN = "source_written"
     MEMBER_DOWN = "member_down"
     HOST_DOWN = "host_down"
     NETWORK_PARTITION = "network_partition"
@@ -122,6 +123,7 @@ _DEFAULTS = (
     _critical(RuleName.WRITES_REFUSED, say("Writes refused"), 5),
     _critical(RuleName.DATA_AT_RISK, say("Data at risk"), 15),
     _critical(RuleName.CLUSTER_UNREACHABLE, say("Cluster unreachable"), 30),
+    _critical(RuleName.SOURCE_WRITTEN, say("Source written after cut-over"), 0),
     _warning(RuleName.MEMBER_DOWN, say("Member down"), _MINUTE),
     _warning(RuleName.HOST_DOWN, say("Host down"), _MINUTE),
     _warning(RuleName.NETWORK_PARTITION, say("Network partition"), _MINUTE),

@@ -30,6 +30,9 @@ class KeyRequest(StrEnum):
     SEARCH = "keys.search"
     EXPORT = "keys.export"
     WATCH = "keys.watch"
+    CHANGES = "keys.changes"
+    PREVIEW_COPY = "keys.preview_copy"
+    COPY = "keys.copy"
     PUT = "keys.put"
     DELETE = "keys.delete"
     DELETE_SELECTED = "keys.delete_selected"
@@ -37,7 +40,8 @@ class KeyRequest(StrEnum):
 
     @property
     def is_write(self) -> bool:
-        return self in {self.PUT, self.DELETE, self.DELETE_SELECTED, self.DELETE_PREFIX}
+        deletes = self.DELETE, self.DELETE_SELECTED, self.DELETE_PREFIX
+        return self in {self.PUT, self.COPY, *deletes}
 
 
 def to_wire(value: Any) -> Any:

@@ -70,6 +70,7 @@ def _lease_denials(kind: KeyRequest) -> Iterator[None]:
 def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> object:
     from clusters.etcd.keyspace import (
         export,
+        late_writes,
         leases,
         search,
         space,
@@ -90,6 +91,7 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.SEARCH: search.search_keys,
         KeyRequest.EXPORT: export.export_part,
         KeyRequest.WATCH: watch.watch_keys,
+        KeyRequest.CHANGES: late_writes.check_source,
         KeyRequest.PUT: writes.put_key,
         KeyRequest.DELETE: writes.delete_key,
         KeyRequest.DELETE_SELECTED: writes.delete_selected,

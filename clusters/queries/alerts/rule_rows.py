@@ -22,6 +22,9 @@ _CONDITIONS = {
     RuleName.CLUSTER_UNREACHABLE: gettext_noop(
         "No member answers, or no worker checks the cluster."
     ),
+    RuleName.SOURCE_WRITTEN: gettext_noop(
+        "A migration's source has writes that its target lacks."
+    ),
     RuleName.MEMBER_DOWN: gettext_noop("A member is not serving."),
     RuleName.HOST_DOWN: gettext_noop("A host with members cannot be used."),
     RuleName.NETWORK_PARTITION: gettext_noop("Some members cannot reach each other."),

@@ -129,6 +129,36 @@ def test_a_client_has_many_watchers(panel, on_call, name):
     assert "never cancels" in alert["next_step"]
 
 
+def test_a_source_is_written_after_its_cut_over(panel, on_call, name, tmp_path):
+    (member,) = create(panel, f"{name}-new")
+    script = f"""
+from django.utils import timezone
+from clusters.actions import Actor
+from clusters.actions.migration.late_writes import copy_late_writes
+from clusters.models import Cluster, ClusterMigration
+from clusters.models.operation import Via
+source, target = Cluster.objects.filter(name__startswith={name!r}).order_by("name")
+"""
+    switch = """
+ClusterMigration.objects.create(
+    source=source, source_name=source.name, target=target, switched_at=timezone.now(),
+    source_revision=1, target_revision=1, checked_revision=1,
+)"""
+    copy = "copy_late_writes(Actor(None, Via.PANEL), source.name, revision=2)"
+    with external(panel, name, tmp_path) as etcd:
+        panel.manage("shell", "-c", script + switch)
+        etcd.etcdctl("put", "/late/key", "value")
+        link = f"/clusters/{name}/migration/"
+        alert = on_call.await_firing("source_written", name, link)
+        assert "/late/key" in panel.get(f"/alerts/{alert['id']}/")["finding"]
+        panel.manage("shell", "-c", script + copy)
+        on_call.await_resolved(alert)
+    assert "/late/key" not in str(on_call.received())
+    read = etcdrpc.RangeRequest(key=b"/late/key")
+    found = call(Endpoint(member["endpoint"]), lambda e: e.kv.Range(read, **e.options))
+    assert [kv.value for kv in found.kvs] == [b"value"]
+
+
 def test_a_client_certificate_expires_soon(panel, on_call, name):
     create(panel, name, tls=True)
     issue(panel, name, "shop", days=10)

@@ -11,6 +11,7 @@ from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.text import say
 from clusters.queries.alerts.conditions import (
     certificates,
+    migrations,
     operations,
     outages,
     panel,
@@ -39,6 +40,7 @@ COSTLY_SOURCES = (
     Source(certificates.find_expiring_certificates, certificates.RULES),
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
+    Source(migrations.find_written_sources, migrations.RULES),
     Source(takeover.find_inactive_panel, takeover.RULES),
     Source(panel.find_panel_outages, panel.RULES),
 )

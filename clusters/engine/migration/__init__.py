@@ -1,0 +1,1 @@
+"""The move of an external cluster's data into a managed cluster."""

@@ -1,0 +1,92 @@
+"""Record the writes to migrated sources, and answer the live reads that copy them."""
+
+import logging
+import random
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from django.db.models import QuerySet
+
+from clusters.core.errors import NotFoundError, PanelError
+from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.core.migration.late_writes import RecordedWrite
+from clusters.core.text import say
+from clusters.engine import shutdown
+from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.keyspace.access import prepare_session
+from clusters.engine.keyspace.requests import refusals_as_conflicts
+from clusters.models import ClusterMigration
+from clusters.models.compiled import compiled_once
+from clusters.models.key_rules import require_keys_writable
+from clusters.models.late_writes import get_checked_revision, store_check
+
+log = logging.getLogger(__name__)
+
+# One run starts no check after this time, to free its worker process.
+RUN_SECONDS = 4.0
+
+
+def record_late_writes() -> None:
+    """Check the sources whose last health check saw a new revision."""
+    deadline = time.monotonic() + RUN_SECONDS
+    due = [pk for pk, checked, facts in _sources() if _is_ahead(facts, checked)]
+    random.shuffle(due)  # a source that hangs must not always come first
+    for pk in due:
+        if time.monotonic() > deadline or shutdown.is_stop_requested():
+            break
+        for row in ClusterMigration.objects.filter(pk=pk).select_related("source"):
+            with isolate_errors(row):
+                _check(row)
+
+
+@compiled_once
+def _sources() -> QuerySet[ClusterMigration, Any]:
+    rows = ClusterMigration.objects.filter(
+        switched_at__isnull=False, source__observation__isnull=False
+    )
+    return rows.values_list("pk", "checked_revision", "source__observation__facts")
+
+
+def _is_ahead(facts: Mapping[str, Any], checked_revision: int) -> bool:
+    return (facts.get("revision") or 0) > checked_revision
+
+
+def _check(row: ClusterMigration) -> None:
+    from clusters.etcd.keyspace.late_writes import check_source
+
+    if row.source is None:
+        return
+    revision = get_checked_revision(row)
+    try:
+        with prepare_session(row.source)(b"") as session:
+            check = check_source(session, revision, row.late_writes)
+    except PanelError as error:  # the health check reports it
+        log.debug("The writes to %s were not read: %s", row.source_name, error)
+        return
+    if check.revision >= revision:  # otherwise it was reset, which is reported too
+        store_check(row, check)
+
+
+def prepare_copy(params: Mapping[str, Any], *, is_preview: bool) -> Callable[[], Any]:
+    """Return the call that copies `writes` as of `revision` to the target `cluster`."""
+    rows = ClusterMigration.objects.select_related("source", "target")
+    row = rows.filter(target=params["cluster"]).first()
+    if row is None or row.source is None:
+        raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
+    if not is_preview:
+        require_keys_writable(row.target)
+    with refusals_as_conflicts():
+        to_source, to_target = prepare_session(row.source), prepare_session(row.target)
+    writes = from_wire(tuple[RecordedWrite, ...], params["writes"])
+
+    def call() -> Any:
+        from clusters.etcd.keyspace.late_writes import LateCopier, Side
+
+        with refusals_as_conflicts(), to_source(b"") as old, to_target(b"") as new:
+            source = Side(row.source_name, old, row.source_revision)
+            target = Side(row.target.name, new, row.target_revision)
+            copier = LateCopier(source, target, params["revision"])
+            return to_wire(copier.run(writes, is_preview=is_preview))
+
+    return call

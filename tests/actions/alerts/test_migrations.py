@@ -1,0 +1,122 @@
+"""Late writes are stored safely, and raise an alert until they are settled."""
+
+from dataclasses import replace
+
+import pytest
+
+from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
+from clusters.core.errors import ConflictError
+from clusters.core.migration.late_writes import RecordedWrite, SourceCheck
+from clusters.engine.migration import late_writes
+from clusters.models import Cluster, ClusterMigration, Operation
+from clusters.models.late_writes import load_writes, settle_writes, store_check
+from clusters.queries.alerts import listing
+from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
+from tests.stored_channels import PANEL
+
+pytestmark = [pytest.mark.django_db, pytest.mark.quick]
+FIRING, RESOLVED = ([(k, "source_written", "old")] for k in ("firing", "resolved"))
+WRITE = RecordedWrite(key="/app/{x}", revision=11, is_delete=False, existed=False)
+
+
+@pytest.fixture
+def alerts(monkeypatch):
+    return Evaluations(monkeypatch)
+
+
+@pytest.fixture
+def row():
+    return ClusterMigration.objects.create(
+        source=checked_cluster("old"),
+        source_name="old",
+        target=checked_cluster("new"),
+        switched_at=ago(minutes=5),
+        source_revision=10,
+        checked_revision=10,
+    )
+
+
+def store(row, write=WRITE, *, is_complete=True):
+    found = SourceCheck(
+        revision=write.revision, writes=(write,), is_complete=is_complete
+    )
+    store_check(row, found)
+
+
+def shown():
+    (alert,) = listing.alerts_by_urgency(listing.AlertFilter())
+    return alert
+
+
+def test_it_fires_at_once_and_names_keys_only_in_its_finding(alerts, row):
+    assert alerts.after() == []
+    store(row)
+    assert alerts.after() == FIRING
+    alert = shown()
+    assert (alert.severity, alert.path) == ("critical", "/clusters/old/migration/")
+    assert alert.finding == "Written keys: /app/{x}"
+    assert "/app" not in alert.cause + alert.next_step
+    settle_writes(row, [WRITE])
+    assert alerts.after() == RESOLVED
+
+
+@pytest.mark.parametrize("gone", [ClusterMigration, Cluster])
+def test_unlisted_writes_last_until_the_migration_or_source_is_gone(alerts, row, gone):
+    store(row, is_complete=False)
+    assert alerts.after() == FIRING
+    settle_writes(row, [WRITE])
+    assert alerts.after() == []
+    assert ("not listed" in shown().cause, shown().finding) == (True, "")
+    (row if gone is ClusterMigration else row.source).delete()
+    assert alerts.after() == RESOLVED
+
+
+def test_workers_with_outdated_rows_lose_nothing(row):
+    newer = replace(WRITE, revision=12, is_delete=True)
+    store(row, newer)
+    store(row, WRITE)
+    settle_writes(row, [replace(WRITE, existed=True, copied_revision=50)])
+    settle_writes(row, [WRITE])
+    stored = ClusterMigration.objects.get()
+    expected = replace(newer, existed=True, copied_revision=50)
+    assert (stored.checked_revision, load_writes(stored)) == (12, {WRITE.key: expected})
+
+
+def test_an_unchanged_source_is_not_contacted(
+    row, monkeypatch, django_assert_num_queries
+):
+    checked = []
+    monkeypatch.setattr(late_writes, "_check", checked.append)
+    check(row.source, revision=10)
+    with django_assert_num_queries(1):
+        late_writes.record_late_writes()
+    check(row.source, revision=11)
+    late_writes.record_late_writes()
+    assert checked == [row]
+
+
+@pytest.mark.parametrize(
+    ("change", "code"),
+    [
+        ({"switched_at": None}, "not_switched"),
+        ({"source": None}, "source_disconnected"),
+    ],
+)
+def test_there_is_nothing_to_copy_without_a_switched_source(row, change, code):
+    ClusterMigration.objects.update(**change)
+    with pytest.raises(ConflictError) as refused:
+        preview_late_copy(PANEL, "new")
+    assert refused.value.code == code
+
+
+@pytest.mark.parametrize(
+    ("state", "code"),
+    [("running", "operation_running"), ("succeeded", "history_replaced")],
+)
+def test_nothing_is_copied_during_or_after_a_restore_of_the_target(row, state, code):
+    Operation.objects.create(
+        cluster=row.target, cluster_name="new", kind="restore", state=state
+    )
+    with pytest.raises(ConflictError) as refused:
+        copy_late_writes(PANEL, "old", revision=10)
+    assert refused.value.code == code

@@ -1,0 +1,274 @@
+"""Record and copy the writes to a source after its cut-over, on two real etcds."""
+
+import subprocess
+
+import pytest
+from django.utils import timezone
+
+from clusters.actions.migration import late_writes as late_actions
+from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
+from clusters.core.errors import ConflictError, SpecError, Unavailable
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.wire import KeyRequest
+from clusters.engine.migration.late_writes import record_late_writes
+from clusters.etcd.compat import etcdrpc, open_client
+from clusters.etcd.keyspace import late_writes
+from clusters.models import AuditEntry, ClusterMigration, ExternalCluster, Observation
+from clusters.queries.migration.views import migration_view
+from tests import dependencies
+from tests.engine.conftest import ACTOR
+from tests.engine.external import key_restore
+from tests.engine.external.rows import store_external
+from tests.external_etcd import running_etcd
+from tests.member_logs import running_worker
+from tests.ports import free_port
+
+broker = key_restore.broker
+MOVED = ("same", "edited", "removed", "both", "deleted-there", "edited-there")
+LEASE = 7
+
+
+class Etcd:
+    """A running etcd that is stored as an external cluster."""
+
+    def __init__(self, name, running):
+        self.running = running
+        self.cluster = store_external(name, running.settings)
+        port = int(running.urls[0].rpartition(":")[2])
+        self.client = open_client("127.0.0.1", port, 60)
+
+    def write(self, values, lease=0):
+        """Put each key, or delete it for None."""
+        for name, value in values.items():
+            if value is None:
+                self.client.delete(name)
+            else:
+                put = etcdrpc.PutRequest(key=name.encode(), value=value, lease=lease)
+                self.client.kvstub.Put(put)
+
+    def read(self):
+        return self.client.kvstub.Range(
+            etcdrpc.RangeRequest(key=b"\0", range_end=b"\0")
+        )
+
+    @property
+    def revision(self):
+        return self.read().header.revision
+
+    @property
+    def values(self):
+        return {kv.key.decode(): kv.value for kv in self.read().kvs}
+
+    def compact(self):
+        self.client.compact(self.revision)
+
+    def observe(self):
+        Observation.keep("healthy", {"revision": self.revision}, cluster=self.cluster)
+
+
+@pytest.fixture
+def pair(transactional_db, broker, tmp_path):
+    """The source `old`, and the target `new` that was restored from its snapshot."""
+    with running_etcd(tmp_path / "old") as old:
+        source = Etcd("old", old)
+        source.write(dict.fromkeys(MOVED, b"0"))
+        source.client.lease(600, LEASE)
+        source.write({"leased": b"0"}, LEASE)
+        old.etcdctl("snapshot", "save", str(tmp_path / "db"))
+        peer, data = f"http://127.0.0.1:{free_port()}", f"--data-dir={tmp_path}/data"
+        command = [
+            *(dependencies.etcd_dir(old.line) / "etcdutl", "snapshot", "restore"),
+            *(tmp_path / "db", data, "--bump-revision=1000", "--mark-compacted"),
+            f"--initial-cluster=default={peer}",
+            f"--initial-advertise-peer-urls={peer}",
+        ]
+        subprocess.run(command, check=True, capture_output=True)
+        with running_etcd(tmp_path / "new", flags=[data]) as new:
+            target = Etcd("new", new)
+            ExternalCluster.objects.filter(pk=target.cluster.pk).update(
+                allows_key_writes=True
+            )
+            ClusterMigration.objects.create(
+                source=source.cluster,
+                source_name="old",
+                target=target.cluster,
+                switched_at=timezone.now(),
+                source_revision=source.revision,
+                checked_revision=source.revision,
+                target_revision=target.revision,
+            )
+            with running_worker(broker), source.client, target.client:
+                yield source, target
+
+
+def outcomes(result):
+    return {each.key: each.outcome for each in result.keys}
+
+
+def copy():
+    preview = preview_late_copy(ACTOR, "old")
+    report = copy_late_writes(ACTOR, "new", revision=preview.revision)
+    assert report == preview
+    return outcomes(report)
+
+
+def open_keys():
+    return [w.key for w in migration_view(ClusterMigration.objects.get()).late_writes]
+
+
+def test_copying_never_overwrites_a_key_that_changed_on_the_target(pair):
+    source, target = pair
+    written = ("edited", "both", "deleted-there", "new", "new-both", "brief", "raced")
+    source.write(dict.fromkeys(written, b"secret") | {"same": b"0"})
+    source.write({"removed": None, "edited-there": None, "again": b"1"})
+    target.write(dict.fromkeys(("both", "edited-there", "new-both", "brief"), b"own"))
+    target.write({"deleted-there": None, "brief": None})
+    before = target.revision
+    preview = preview_late_copy(ACTOR, "old")
+    skipped = ("both", "deleted-there", "edited-there", "new-both", "brief")
+    expected = {
+        **dict.fromkeys(("edited", "new", "raced", "again"), "put"),
+        "removed": "delete",
+        "same": "equal",
+        **dict.fromkeys(skipped, "changed_on_target"),
+    }
+    assert (outcomes(preview), target.revision) == (expected, before)
+
+    target.write({"raced": b"own"})
+    source.write({"again": b"2", "later": b"2"})
+    before = source.revision
+    report = copy_late_writes(ACTOR, "old", revision=preview.revision)
+    del expected["again"]
+    assert outcomes(report) == expected | {"raced": "changed_on_target"}
+    assert target.values == {
+        **dict.fromkeys(("both", "edited-there", "new-both", "raced"), b"own"),
+        "edited": b"secret",
+        "new": b"secret",
+        "same": b"0",
+        "leased": b"0",
+    }
+    assert (open_keys(), source.revision) == (["again", "later"], before)
+    entry = AuditEntry.objects.get(action="migration.copy_writes")
+    counts = {"put": 2, "delete": 1, "equal": 1, "changed_on_target": 6}
+    assert entry.new == {"revision": preview.revision, **counts}
+
+    # The panel's own copies are no changes, but later ones by the target's clients are.
+    target.write({"new": None})
+    target.compact()
+    source.write(dict.fromkeys(("edited", "removed", "new", "both"), b"3"))
+    assert copy() == {
+        **dict.fromkeys(("again", "later", "edited", "removed"), "put"),
+        **dict.fromkeys(("new", "both"), "changed_on_target"),
+    }
+    assert [target.values.get(k) for k in ("edited", "new", "both")] == [
+        *(b"3", None, b"own")
+    ]
+    assert (open_keys(), copy()) == ([], {})
+
+
+@pytest.mark.extended
+def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
+    source, target = pair
+    source.write({"edited": b"1", "removed": None, "new": b"1"})
+    swap = late_writes.LateCopier._swap
+
+    def write_first(copier, key, *arguments):
+        target.write({key.decode(): b"own"})
+        return swap(copier, key, *arguments)
+
+    monkeypatch.setattr(late_writes.LateCopier, "_swap", write_first)
+    report = outcomes(copy_late_writes(ACTOR, "old", revision=source.revision))
+    assert report == dict.fromkeys(("edited", "new", "removed"), "changed_on_target")
+    assert {target.values[key] for key in report} == {b"own"}
+
+
+@pytest.mark.extended
+def test_a_lease_is_kept_if_the_target_has_it(pair):
+    source, target = pair
+    source.client.lease(600, 8)
+    source.write({"leased": b"1"}, LEASE)
+    source.write({"other": b"1"}, 8)
+    assert copy() == {"leased": "put", "other": "lease_missing"}
+    assert [(kv.value, kv.lease) for kv in target.read().kvs if kv.lease] == [
+        (b"1", LEASE)
+    ]
+    source.client.revoke_lease(8)
+    assert copy() == {}
+    source.write({"leased": b"2"}, LEASE)
+    source.client.revoke_lease(LEASE)
+    assert copy() == {"leased": "lease_missing"}
+    assert target.values["leased"] == b"1"
+
+
+@pytest.mark.extended
+def test_a_key_deleted_on_the_target_stays_so_after_both_are_compacted(pair):
+    source, target = pair
+    source.write({"deleted-there": None})
+    source.write({"deleted-there": b"1", "edited": b"1"})
+    target.write({"deleted-there": None})
+    source.compact()
+    target.compact()
+    assert copy() == {"deleted-there": "changed_on_target", "edited": "put"}
+    assert ClusterMigration.objects.get().has_unlisted_writes
+
+
+@pytest.mark.extended
+def test_an_interrupted_copy_is_audited_and_continued(pair, monkeypatch):
+    source, target = pair
+    source.write(dict.fromkeys("abc", b"1"))
+    monkeypatch.setattr(late_writes, "PART_SECONDS", 0)
+    request, parts = late_actions.request_once, []
+
+    def lose_second_answer(cluster, kind, *arguments, **more):
+        answer = request(cluster, kind, *arguments, **more)
+        parts.append(kind)
+        if kind == KeyRequest.COPY and parts.count(kind) == 2:
+            raise errors.unconfirmed_error()
+        return answer
+
+    monkeypatch.setattr(late_actions, "request_once", lose_second_answer)
+    with pytest.raises(Unavailable):
+        copy_late_writes(ACTOR, "old", revision=source.revision)
+    assert AuditEntry.objects.filter(new__put=1).count() == 1
+    assert copy() == {"b": "equal", "c": "put"}
+    assert [kv.version for kv in target.read().kvs if len(kv.key) == 1] == [1, 1, 1]
+
+
+@pytest.mark.extended
+def test_the_job_lists_a_bounded_number_of_keys(pair, monkeypatch):
+    source, _ = pair
+    monkeypatch.setattr(late_writes, "MAX_LATE_WRITES", 2)
+    source.observe()
+    source.write({"a": b"1", "removed": None})
+    record_late_writes()
+    assert open_keys() == []  # no health check has seen them
+    source.observe()
+    record_late_writes()
+    assert open_keys() == ["a", "removed"]
+    assert not ClusterMigration.objects.get().has_unlisted_writes
+    source.write({"b": b"1", "a": None})
+    source.observe()
+    record_late_writes()
+    row = ClusterMigration.objects.get()
+    assert (open_keys(), row.has_unlisted_writes) == (["a", "removed"], True)
+    assert row.checked_revision == row.late_writes["a"]["revision"] == source.revision
+
+
+@pytest.mark.extended
+def test_a_reset_or_stopped_source_changes_nothing(pair):
+    source, target = pair
+    source.write({"a": b"1"})
+    with pytest.raises(SpecError):
+        copy_late_writes(ACTOR, "old", revision=source.revision + 1)
+    ClusterMigration.objects.update(checked_revision=500)
+    stored, before = list(ClusterMigration.objects.values()), target.revision
+    Observation.keep("healthy", {"revision": 501}, cluster=source.cluster)
+    record_late_writes()
+    with pytest.raises(ConflictError, match="old has been reset or restored"):
+        copy_late_writes(ACTOR, "old", revision=source.revision)
+    source.running.members[0].kill()
+    record_late_writes()
+    with pytest.raises(Unavailable):
+        preview_late_copy(ACTOR, "old")
+    assert list(ClusterMigration.objects.values()) == stored
+    assert target.revision == before
