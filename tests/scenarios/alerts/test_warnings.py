@@ -137,6 +137,7 @@ from clusters.actions import Actor
 from clusters.actions.migration.late_writes import copy_late_writes
 from clusters.models import Cluster, ClusterMigration
 from clusters.models.operation import Via
+actor = Actor(user=None, via=Via.COMMAND)
 source, target = Cluster.objects.filter(name__startswith={name!r}).order_by("name")
 """
     switch = """
@@ -144,7 +145,7 @@ ClusterMigration.objects.create(
     source=source, source_name=source.name, target=target, switched_at=timezone.now(),
     source_revision=1, target_revision=1, checked_revision=1,
 )"""
-    copy = "copy_late_writes(Actor(None, Via.PANEL), source.name, revision=2)"
+    copy = "copy_late_writes(actor, source.name, revision=2)"
     with external(panel, name, tmp_path) as etcd:
         panel.manage("shell", "-c", script + switch)
         etcd.etcdctl("put", "/late/key", "value")
