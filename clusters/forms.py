@@ -9,19 +9,23 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.etcd.option_input import option_value
+from clusters.core.etcd.flag_releases import format_value
+from clusters.core.etcd.option_input import option_name, option_value
 from clusters.core.etcd.option_values import Value
-from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.etcd.options import MAX_VALUE_LENGTH, OPTIONS, Option, OptionKind
 from clusters.core.keys import extract_certificates
 from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
-from clusters.core.text import Text
+from clusters.core.text import Text, say
 from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
 
 _SEPARATORS = re.compile(r"[\s,;]+")
 _RANGE = re.compile(r"(\d{1,5})-(\d{1,5})")
 _MAX_PORTS = 64
+# The names of the option fields, without a form's prefix.
+OTHER = "other"
+OPTION_FIELDS = (*OPTIONS, OTHER)
 # For the create forms only: REST and the command line keep etcd's defaults.
 PRESELECTED_OPTIONS = {
     "auto_compaction_mode": "periodic",
@@ -132,7 +136,8 @@ class OptionField(forms.CharField):
     """A free-text option, with or without a unit. The action validates it."""
 
     def __init__(self, option: Option) -> None:
-        super().__init__(max_length=80)
+        is_list = option.kind == OptionKind.CIPHER_SUITES
+        super().__init__(max_length=MAX_VALUE_LENGTH if is_list else 80)
         self.option = option
         if option.unit == "bytes":
             self.bounds = f"{format_size(option.low)} … {format_size(option.high)}"
@@ -142,6 +147,30 @@ class OptionField(forms.CharField):
 
     def clean(self, value: Any) -> Value:
         return option_value(self.option.name, super().clean(value))
+
+
+class OtherFlagsField(forms.CharField):
+    """Options without a field, as `name=value` lines; an empty value is None."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            label=_("Other flags"),
+            help_text=_("Flags of etcd --help, one per line: bcrypt-cost=12."),
+            max_length=4000,
+            required=False,
+            widget=forms.Textarea({"rows": 2, "spellcheck": "false"}),
+        )
+
+    def clean(self, value: Any) -> dict[str, Value | None]:
+        options: dict[str, Value | None] = {}
+        for line in filter(str.strip, super().clean(value).splitlines()):
+            key, equals, text = map(str.strip, line.partition("="))
+            if (name := option_name(key)) in options:
+                twice = say("{name} is given twice.", name=name[:60])
+                raise forms.ValidationError(translate(twice), "invalid")
+            text = text if equals else "true"
+            options[name] = option_value(name, text) if text else None
+        return options
 
 
 class DurationField(forms.IntegerField):
@@ -177,8 +206,6 @@ def option_field(option: Option) -> forms.Field:
 
 def _bare_field(option: Option) -> forms.Field:
     match option.kind:
-        case OptionKind.INTEGER | OptionKind.RETENTION:
-            return OptionField(option)
         case OptionKind.BOOLEAN:
             choices = [("", _("default")), ("true", _("yes")), ("false", _("no"))]
             return forms.TypedChoiceField(
@@ -187,11 +214,27 @@ def _bare_field(option: Option) -> forms.Field:
         case OptionKind.CHOICE:
             words = [(word, word) for word in option.choices]
             return forms.ChoiceField(choices=[("", _("default")), *words])
+    return OptionField(option)
 
 
 def option_fields(prefix: str = "options.") -> dict[str, forms.Field]:
     """Build a field for each option, named as in the actions' validation errors."""
-    return {f"{prefix}{name}": option_field(option) for name, option in OPTIONS.items()}
+    fields = {f"{prefix}{n}": option_field(option) for n, option in OPTIONS.items()}
+    return fields | {prefix + OTHER: OtherFlagsField()}
+
+
+def entered_options(cleaned: Mapping[str, Any], prefix: str) -> dict[str, Value]:
+    """Return the options that are filled in among the fields of `option_fields`."""
+    given: dict[str, Any] = {name: cleaned.get(prefix + name) for name in OPTIONS}
+    given |= cleaned.get(prefix + OTHER) or {}
+    return {name: value for name, value in given.items() if value not in {None, ""}}
+
+
+def option_texts(options: Mapping[str, object]) -> dict[str, str]:
+    """Return the values of the fields that show these options, by unprefixed name."""
+    texts = {name: format_value(value) for name, value in options.items()}
+    lines = [f"{name}={texts.pop(name)}" for name in options if name not in OPTIONS]
+    return texts | ({OTHER: "\n".join(lines)} if lines else {})
 
 
 _FIELDS: Mapping[FieldKind, type[forms.Field]] = {

@@ -13,7 +13,6 @@ from django.utils.translation import gettext_lazy as _
 from clusters import queries
 from clusters.admin.form_errors import ActionForm, add_action_errors
 from clusters.core.errors import ConflictError, SpecError
-from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.releases import MINOR_RELEASES, known_version
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
@@ -26,6 +25,7 @@ from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.forms import (
     PRESELECTED_OPTIONS,
     DurationField,
+    entered_options,
     option_fields,
     request_fields,
 )
@@ -153,7 +153,6 @@ class ClusterCreateForm(ActionForm):
 
     def cluster_request(self) -> ClusterRequest:
         cleaned = self.cleaned_data
-        given = {name: cleaned.get(f"{OPTION}{name}") for name in OPTIONS}
         discovery = {
             name: cleaned.get(f"{DISCOVERY}{name}") for name in DISCOVERY_FIELDS
         }
@@ -162,7 +161,7 @@ class ClusterCreateForm(ActionForm):
                 **with_field_defaults(CLUSTER_FIELDS, cleaned),
                 "accept": tuple(cleaned["accept"]),
             },
-            options={name: v for name, v in given.items() if v not in {None, ""}},
+            options=entered_options(cleaned, OPTION),
             discovery=DiscoveryRequest(
                 **with_field_defaults(DISCOVERY_FIELDS, discovery)
             ),

@@ -29,11 +29,11 @@ from clusters.admin.links import row_link
 from clusters.admin.readonly import StatusFilter, ValuesFilter, format_json
 from clusters.admin.redirects import action_links, cluster_page_action
 from clusters.core.errors import NotFoundError
-from clusters.core.etcd.options import OPTIONS
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.provisioning.fields import CA_FIELDS, DISCOVERY_FIELDS
 from clusters.core.text import say
+from clusters.forms import OPTION_FIELDS
 from clusters.models import Cluster, Operation
 
 _CREATE_FIELDSETS = (
@@ -74,7 +74,7 @@ _CREATE_FIELDSETS = (
         _("etcd options"),
         {
             "classes": ("collapse",),
-            "fields": tuple(f"{OPTION}{name}" for name in OPTIONS),
+            "fields": tuple(f"{OPTION}{name}" for name in OPTION_FIELDS),
         },
     ),
 )

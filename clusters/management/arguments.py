@@ -10,8 +10,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.flag_releases import FORMER_NAMES, as_flag
 from clusters.core.etcd.option_input import option_name, option_value
-from clusters.core.etcd.options import OPTIONS, OptionKind
+from clusters.core.etcd.options import ALL_OPTIONS, OptionKind
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
@@ -153,7 +154,8 @@ def rewrite_etcd_flags(argv: Sequence[str]) -> list[str]:
     Registering the flags with argparse would make abbreviations such as `--me`
     ambiguous.
     """
-    names = {option.flag: option for option in OPTIONS.values()}
+    names = {option.flag: option for option in ALL_OPTIONS.values()}
+    names |= {as_flag(old): ALL_OPTIONS[name] for name, old in FORMER_NAMES.items()}
     rest, result = list(argv), []
     while rest and rest[0] != "--":
         argument = rest.pop(0)

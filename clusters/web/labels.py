@@ -200,6 +200,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "members_skipped": _("some members are not defragmented"),
     "kubernetes_compacts": _("Kubernetes clients may have to list all objects again"),
     "size_even": _("the cluster has an even number of members"),
+    "other_flag": _("members run with flags whose effect the panel does not check"),
     "release_corrupting": _("this version can corrupt data"),
     "published_beyond_loopback": _("other machines can read and write every key"),
     "loopback_unreachable": _("I must forward the ports myself"),

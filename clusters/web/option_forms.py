@@ -8,11 +8,11 @@ from django import forms
 from clusters.core.errors import Problem
 from clusters.core.etcd.option_input import format_option, option_value
 from clusters.core.etcd.option_values import Value
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
 from clusters.core.hosts.container_settings import ContainerChanges
 from clusters.core.provisioning.fields import CONTAINER_FIELDS
 from clusters.core.reconfiguration.options import OptionChanges
-from clusters.forms import option_fields, request_fields
+from clusters.forms import OPTION_FIELDS, option_fields, option_texts, request_fields
 from clusters.queries.texts import translate
 
 PREFIX = "options."
@@ -39,6 +39,12 @@ class BaseOptionsForm(forms.Form):
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
             field.widget.attrs.setdefault("autocomplete", "off")
 
+    def field_of(self, problem: Problem) -> str:
+        """Return the name of the field that shows a problem, or "" if none does."""
+        if problem.field in self.fields:
+            return problem.field
+        return OTHER_FIELD if problem.field.startswith(PREFIX) else ""
+
     @property
     def common_options(self) -> list[forms.BoundField]:
         return [self[f"{PREFIX}{name}"] for name in COMMON_OPTIONS]
@@ -50,7 +56,7 @@ class BaseOptionsForm(forms.Form):
 
     @property
     def further_options(self) -> list[forms.BoundField]:
-        return [self[f"{PREFIX}{n}"] for n in OPTIONS if n not in COMMON_OPTIONS]
+        return [self[f"{PREFIX}{n}"] for n in OPTION_FIELDS if n not in COMMON_OPTIONS]
 
 
 class OptionsForm(BaseOptionsForm):
@@ -65,15 +71,13 @@ class OptionsForm(BaseOptionsForm):
         options: Mapping[str, Value],
         container: Mapping[str, Any],
     ) -> None:
-        self.is_asked = any(f"{PREFIX}{name}" in submitted for name in OPTIONS)
-        initial = {
-            f"{PREFIX}{name}": format_option(name, value)
-            for name, value in options.items()
-        }
+        self.is_asked = any(f"{PREFIX}{name}" in submitted for name in OPTION_FIELDS)
+        texts = option_texts({n: format_option(n, v) for n, v in options.items()})
+        initial = {f"{PREFIX}{name}": text for name, text in texts.items()}
         initial |= {
             name: format_field_value(value) for name, value in container.items()
         }
-        self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | initial
+        self.current = {f"{PREFIX}{name}": "" for name in OPTION_FIELDS} | initial
         super().__init__(
             _merge_edits(submitted, self.current) if self.is_asked else initial
         )
@@ -91,6 +95,8 @@ class OptionsForm(BaseOptionsForm):
         if not self.is_asked:
             return {}
         values = {name: self._read(name) for name in OPTIONS}
+        if OTHER_FIELD not in self.errors:
+            values |= dict.fromkeys(OTHER_OPTIONS) | self.cleaned_data[OTHER_FIELD]
         return {n: value for n, value in values.items() if value != self._now.get(n)}
 
     @property
@@ -115,8 +121,8 @@ class OptionsForm(BaseOptionsForm):
     def add_problems(self, problems: Iterable[Problem]) -> None:
         invalid = set(self.errors)
         for problem in problems:
-            if problem.field in self.fields and problem.field not in invalid:
-                self.add_error(problem.field, translate(problem.text))
+            if (field := self.field_of(problem)) and field not in invalid:
+                self.add_error(field, translate(problem.text))
 
     def _read(self, name: str) -> Value | None:
         text = str(self.data.get(f"{PREFIX}{name}", "")).strip()

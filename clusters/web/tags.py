@@ -1,7 +1,7 @@
 """Template tags and filters: icons, state badges, labels, ages and durations."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import Any
@@ -13,6 +13,7 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 from django.utils.translation import get_language, gettext
 
+from clusters.core.etcd.flag_releases import option_flags
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
 from clusters.core.operations.kinds import OPERATIONS
@@ -355,14 +356,9 @@ def has_newer(version: str) -> bool:
 
 
 @register.filter
-def flag(name: str) -> str:
-    """Format an option name as an etcd command-line flag."""
-    return "--" + name.replace("_", "-")
-
-
-@register.filter
-def as_flag(value: object) -> str:
-    return str(value).lower() if isinstance(value, bool) else str(value)
+def as_flags(options: Mapping[str, object], version: str) -> list[str]:
+    """Format options as the command-line flags of an etcd release."""
+    return option_flags(options, version)
 
 
 @register.filter

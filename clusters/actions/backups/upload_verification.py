@@ -15,6 +15,7 @@ from clusters.actions.submission import (
     start_operation,
 )
 from clusters.core.errors import NotFoundError
+from clusters.core.etcd.options import OTHER_FLAG
 from clusters.core.provisioning.builder import build_spec
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot
@@ -37,7 +38,8 @@ def verify_uploaded_snapshot(actor: Actor, row: Snapshot) -> Operation:
 
 
 def _start(actor: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation:
-    default = request_from_snapshot(row, row.cluster_name, (), ())
+    # A test restore does not run with the options.
+    default = request_from_snapshot(row, row.cluster_name, (), (OTHER_FLAG,))
     cluster_request = replace(default, tls=False)  # there is no cluster to have CAs
     spec = build_spec(cluster_request, host_candidates(), discovery_resources())
     return _start_with(actor, row, request, {"spec": spec.as_json()})

@@ -52,5 +52,4 @@ class ImportBody(StrictSerializer):
 
     def read(self) -> ImportView:
         given = dict(self.validated_data)
-        given.pop("accept")
         return read_import(given.pop("compose"), **given)

@@ -22,7 +22,9 @@ class ImportLineAnswer(Answer):
     place = described("Such as `etcd1, etcd2: ports`; otherwise empty.")
 
 
-@derived_from(ImportView, exclude=["request", "problems", "needed"])
+@derived_from(
+    ImportView, exclude=["request", "problems", "needed", "offers_other_flags"]
+)
 class ImportAnswer(Answer):
     """The result of reading a Compose file."""
 

@@ -7,7 +7,8 @@ from typing import Any, Self
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.images import image_version
-from clusters.core.etcd.options import OPTIONS, option_problems
+from clusters.core.etcd.options import ALL_OPTIONS, OPTIONS, option_problems
+from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.etcd.releases import Version, known_version
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.quantities import format_in_unit, get_unit_name
@@ -46,7 +47,9 @@ class RestoreSettings:
     def apply(self, request: ClusterRequest) -> ClusterRequest:
         """Apply the settings to a request; raise SpecError for an unknown option."""
         options = self.options
-        if unknown := {name: "" for name in options if name not in OPTIONS}:
+        # Whatever a manifest has can be removed. The create checks the rest.
+        known = {*ALL_OPTIONS, *REFUSED, *request.options}
+        if unknown := {name: "" for name in options if name not in known}:
             raise SpecError(tuple(option_problems(unknown, None)))
         version = self.version or request.version
         tls = (request.tls or self.new_cas) if self.tls is None else self.tls

@@ -34,7 +34,12 @@ from clusters.core.compose.metadata import (
 )
 from clusters.core.compose.networks import network_keys
 from clusters.core.compose.notes import FIELD, ImportNote, ImportNotes, quote_value
-from clusters.core.compose.options import check_settings, read_options, uses_tls
+from clusters.core.compose.options import (
+    check_settings,
+    read_options,
+    usable_options,
+    uses_tls,
+)
 from clusters.core.compose.peers import Peer
 from clusters.core.compose.services import (
     Service,
@@ -80,9 +85,10 @@ class ComposeImportResult:
     volumes: tuple[str, ...] = ()
     apps: tuple[ClientService, ...] = ()
     networks: tuple[str, ...] = ()
+    offers_other_flags: bool = False
 
 
-def read_compose(
+def read_compose(  # noqa: PLR0913 (the answers of a form)
     document: Mapping[str, object],
     *,
     name: str,
@@ -90,6 +96,7 @@ def read_compose(
     repository: str = "",
     capabilities: HostCapabilities = DOCKER_HOST,
     service: str = "",
+    keeps_other_flags: bool = False,
 ) -> ComposeImportResult:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
@@ -97,6 +104,7 @@ def read_compose(
     Of several clusters in the file, the one that `service` belongs to is read.
     """
     notes = ImportNotes(capabilities=capabilities)
+    notes.keeps_other_flags = keeps_other_flags
     bodies: Mapping[str, Mapping[str, object]] = resolve_services(document, notes)
     if service:
         bodies = _without_other_clusters(service, bodies, document, notes, repository)
@@ -245,10 +253,11 @@ class _Importer:
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
         bootstrap = read_bootstrap(members, others, release.version, self.notes)
+        usable = usable_options(members, release.version)
         for peer in members:
-            check_settings(peer.service, self.notes)
+            check_settings(peer.service, self.notes, usable)
             note_ignored_variables(peer.service, self.notes)
-        return self._build_request(members, release, bootstrap, bodies)
+        return self._build_request(members, release, bootstrap, bodies, usable)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
         """Return the voters, then the proxies, each in file order."""
@@ -273,6 +282,7 @@ class _Importer:
         release: Release,
         bootstrap: BootstrapSettings,
         bodies: Bodies,
+        usable: frozenset[str],
     ) -> ComposeImportResult:
         ports = read_ports(members, self.notes)
         proxies = [peer for peer in members if peer.is_proxy]
@@ -304,7 +314,7 @@ class _Importer:
             cpus=limits.cpus,
             labels=limits.labels,
             network=read_network(members, self.notes),
-            options=read_options(members, self.notes),
+            options=read_options(members, self.notes, usable),
             discovery=bootstrap.discovery,
             serves=metadata.serves if metadata and is_store else "",
             volume=metadata.volume if metadata and is_store else "",
@@ -343,6 +353,7 @@ def _build_result(
     return ComposeImportResult(
         request=None if notes.problems else request,
         understood=notes.understood,
+        offers_other_flags=notes.offers_other_flags,
         changed=notes.changed,
         not_understood=notes.not_understood,
         problems=notes.problems,

@@ -1,17 +1,32 @@
 """Import of etcd options from a Compose file, and notes on unsupported ones."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, urls_of
 from clusters.core.compose.services import Service
 from clusters.core.compose.variables import interpolate
-from clusters.core.etcd.option_values import parse_flag_value
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.flag_releases import read_setting
+from clusters.core.etcd.option_values import Value, parse_flag_value
+from clusters.core.etcd.options import (
+    ALL_OPTIONS,
+    OTHER_FLAG,
+    OTHER_OPTIONS,
+    Option,
+    conflict_problems,
+    option_error,
+)
+from clusters.core.etcd.releases import NEWEST, Version
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import say
 
 _DATA_DIR = "/var/lib/etcd"
+# An invalid value of these stops the import. Any other option is then ignored.
+_CHECKED = """
+    auto_compaction_mode auto_compaction_retention election_timeout heartbeat_interval
+    log_level max_learners max_request_bytes max_snapshots max_txn_ops max_wals metrics
+    pre_vote quota_backend_bytes snapshot_count
+"""
 
 # Settings that are handled elsewhere or do not affect the members.
 _HANDLED = frozenset(
@@ -64,17 +79,39 @@ _URLS = (
 )
 
 
+def usable_options(members: Sequence[Peer], release: str) -> frozenset[str]:
+    """Return the options that can be imported: those that fit the release and agree."""
+    version, checked = Version.parse(release) or NEWEST, _CHECKED.split()
+    found = [each for peer in reversed(members) for each in _options_of(peer.service)]
+    invalid = {o.name for o, value, _ in found if option_error(o.name, value, version)}
+    values = {o.name: value for o, value, _ in found if o.name not in invalid}
+    conflicts = {p.field.removeprefix("options.") for p in conflict_problems(values)}
+    return frozenset(checked) | (values.keys() - conflicts)
+
+
+def _options_of(service: Service) -> Iterator[tuple[Option, Value, str]]:
+    """Yield each option with its value, parsed and as written."""
+    for setting in service.settings.values.items():
+        for name, written in _read_setting(*setting).items():
+            if written and (option := ALL_OPTIONS.get(name)):
+                yield option, parse_flag_value(option, written), written
+
+
+def _read_setting(name: str, written: str) -> dict[str, str]:
+    # No release has this flag, so etcd only warns of the variable.
+    return {} if name == "experimental_max_learners" else read_setting(name, written)
+
+
 def read_options(
-    members: Sequence[Peer], notes: ImportNotes
+    members: Sequence[Peer], notes: ImportNotes, usable: Collection[str]
 ) -> dict[str, str | int | bool]:
-    """Return the supported options; the first member's value wins a conflict."""
+    """Return the options to import; the first member's value wins a conflict."""
     options: dict[str, str | int | bool] = {}
     for peer in members:
-        for name, written in peer.service.settings.values.items():
-            option = OPTIONS.get(name)
-            if option is None or not written:
+        for option, value, written in _options_of(peer.service):
+            name = option.name
+            if name not in usable or _lacks_acceptance(name, notes):
                 continue
-            value = parse_flag_value(option, written)
             if options.setdefault(name, value) != value:
                 text = say(
                     "{flag} is {value} here but {taken} in an earlier service. All "
@@ -92,7 +129,31 @@ def read_options(
     return options
 
 
-def check_settings(service: Service, notes: ImportNotes) -> None:
+def _lacks_acceptance(name: str, notes: ImportNotes) -> bool:
+    return name in OTHER_OPTIONS and not notes.keeps_other_flags
+
+
+def _note_option(
+    service: Service, name: str, notes: ImportNotes, usable: Collection[str]
+) -> None:
+    """Report a setting unless all that it sets is imported."""
+    key, names = _key(service, name), _read_setting(name, service.settings.get(name))
+    if not names or any(each not in usable for each in names):
+        notes.ignore(service.name, key)
+    for each in names:
+        if each in usable and _lacks_acceptance(each, notes):
+            notes.offers_other_flags = True
+            text = say(
+                "Ignored: {flag} is imported only if you accept {code}.",
+                flag=ALL_OPTIONS[each].flag,
+                code=OTHER_FLAG,
+            )
+            notes.warn(service.name, key, text)
+
+
+def check_settings(
+    service: Service, notes: ImportNotes, usable: Collection[str]
+) -> None:
     """Add a note or a problem for each setting that is not imported."""
     settings = service.settings
     _note_tls(service, notes)
@@ -116,8 +177,8 @@ def check_settings(service: Service, notes: ImportNotes) -> None:
         elif name == "enable_v2" and value not in _FALSE:
             text = say("Only discovery stores serve the v2 API.")
             notes.note_changed(service.name, key, text)
-        elif _is_unknown(name, value) and not _is_tls(name, value):
-            notes.ignore(service.name, key)
+        elif _is_unhandled(name, value) and not _is_tls(name, value):
+            _note_option(service, name, notes, usable)
     _check_data_dir_and_urls(service, notes)
 
 
@@ -149,9 +210,9 @@ def _joins_existing(state: str) -> bool:
     return state not in {"", "new"} and not interpolate(state).missing
 
 
-def _is_unknown(name: str, value: str) -> bool:
+def _is_unhandled(name: str, value: str) -> bool:
     is_switch_off = name.removeprefix("peer_") in _TLS_SWITCHES
-    return bool(value) and not (name in _HANDLED or name in OPTIONS or is_switch_off)
+    return bool(value) and not (name in _HANDLED or is_switch_off)
 
 
 def _key(service: Service, name: str) -> str:

@@ -4,29 +4,38 @@ What cannot be parsed is returned as text, for `options.option_problems` to repo
 Compose files are read more strictly, as etcd reads them (`option_values`).
 """
 
+import re
+
 from clusters.core import quantities
 from clusters.core.etcd.auto_compaction import retention_format_error
+from clusters.core.etcd.flag_releases import current_name
 from clusters.core.etcd.option_values import Value, parse_flag_value
-from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.etcd.options import (
+    ALL_OPTIONS,
+    DURATION,
+    OPTIONS,
+    Option,
+    OptionKind,
+)
+from clusters.core.etcd.other_flags import REFUSED
 
 _BOOLEANS = {
     **dict.fromkeys(("true", "yes", "on"), True),
     **dict.fromkeys(("false", "no", "off"), False),
 }
-_FORMER_NAMES = {"experimental_max_learners": "max_learners"}
+_TIME_UNITS = {"ms": quantities.MILLISECOND, "s": quantities.SECOND}
 
 
 def option_name(text: str) -> str:
     """Normalize `--max-wals`, `max-wals` or `ETCD_MAX_WALS` to `max_wals`."""
     name = quantities.normalize(text).lower().lstrip("-").replace("-", "_")
-    name = name.removeprefix("etcd_")
-    name = _FORMER_NAMES.get(name, name)
-    return name if name in OPTIONS else text
+    name = current_name(name.removeprefix("etcd_"))
+    return name if name in ALL_OPTIONS or name in REFUSED else text
 
 
 def option_value(name: str, value: Value) -> Value:
     """Convert input to etcd's form: `8GB` to bytes, `1d` to `24h`, `WARN` to `warn`."""
-    option = OPTIONS.get(name)
+    option = ALL_OPTIONS.get(name)
     if option is None or not isinstance(value, str):
         return value
     parsed = _parse(option, value.strip())
@@ -48,16 +57,20 @@ def _parse(option: Option, text: str) -> Value | None:
         case OptionKind.BOOLEAN:
             return _BOOLEANS.get(word)
         case OptionKind.CHOICE:
-            return word if word in option.choices else None
-        case OptionKind.RETENTION:
-            return _retention(text)
+            return next((c for c in option.choices if c.lower() == word), None)
         case OptionKind.INTEGER:
             return _integer(option, text)
+        case OptionKind.CIPHER_SUITES:
+            return ",".join(re.findall(r"[^\s,]+", text.upper())) or None
+    is_retention = option.kind == OptionKind.RETENTION
+    has_unit = option.kind == OptionKind.DURATION and text[-1:].isalpha()
+    is_converted = is_retention or (has_unit and not DURATION.fullmatch(text))
+    return _retention(text) if is_converted else None
 
 
 def _integer(option: Option, text: str) -> int | None:
-    if option.unit == "ms":
-        return quantities.parse_duration(text, quantities.MILLISECOND)
+    if option.unit in _TIME_UNITS:
+        return quantities.parse_duration(text, _TIME_UNITS[option.unit])
     if option.unit == "bytes" and text[-1:].isalpha():
         return quantities.parse_size(text) or None  # 0 would mean "default"
     return quantities.parse_integer(text)

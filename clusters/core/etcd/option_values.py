@@ -7,7 +7,7 @@ its flags and `ETCD_*` variables.
 import re
 from collections.abc import Mapping
 
-from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.etcd.options import MAX_VALUE_LENGTH, OPTIONS, Option, OptionKind
 
 Value = str | int | bool
 
@@ -30,6 +30,8 @@ def parse_flag_value(option: Option, written: str) -> Value:
         number = _parse_integer(written)
         if number is not None:
             return number
+    if option.kind in {OptionKind.CIPHER_SUITES, OptionKind.TEXT}:
+        return written[: MAX_VALUE_LENGTH + 1]  # what was too long stays invalid
     return written[:_MAX_TEXT_LENGTH]
 
 

@@ -1,23 +1,31 @@
 """The typed allowlist of etcd flags that users may set.
 
-Flags for identity, addresses, files and certificates are deliberately excluded. Source:
+`OPTIONS` have a field each, and `OTHER_OPTIONS` need an acceptance. Source:
 https://etcd.io/docs/v3.6/op-guide/configuration/.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.errors import Problem
+from clusters.core.etcd import other_flags
 from clusters.core.etcd.auto_compaction import (
     retention_format_error,
     retention_problems,
 )
+from clusters.core.etcd.cipher_suites import cipher_suites_error
+from clusters.core.etcd.flag_releases import as_flag, release_error
 from clusters.core.etcd.releases import Version
-from clusters.core.quantities import format_size
-from clusters.core.text import Text, say
+from clusters.core.quantities import MILLISECOND, format_size, parse_duration
+from clusters.core.text import NOTHING, Text, say
 
 GIB = 1024**3
+MAX_VALUE_LENGTH = 300
+# The code of the warning about `OTHER_OPTIONS`, and the field that they share in forms.
+OTHER_FLAG, OTHER_FIELD = "other_flag", "options.other"
+DURATION = re.compile(r"0|([0-9]{1,9}(\.[0-9]{1,9})?(ms|s|m|h)){1,4}")
 
 
 class OptionKind(StrEnum):
@@ -27,6 +35,9 @@ class OptionKind(StrEnum):
     BOOLEAN = "boolean"
     CHOICE = "choice"
     RETENTION = "retention"
+    DURATION = "duration"
+    CIPHER_SUITES = "cipher_suites"
+    TEXT = "text"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -34,25 +45,24 @@ class Option:
     """An etcd flag with its type, bounds and help text.
 
     The bounds are set by the panel, and `special_values` are numbers outside them that
-    have a meaning to etcd. With `zero_is_default`, 0 is the same as unset. `until` is
-    the first release without the flag.
+    have a meaning to etcd. With `zero_is_default`, 0 is the same as unset. `limits` are
+    those of a duration or a text, as in `other_flags`.
     """
 
     name: str
     kind: OptionKind
-    help: Text
+    help: Text = NOTHING
     unit: str = ""
     low: int = 0
     high: int = 0
     special_values: tuple[int, ...] = ()
     zero_is_default: bool = False
     choices: tuple[str, ...] = ()
-    since: Version | None = None
-    until: Version | None = None
+    limits: tuple[str, ...] = ()
 
     @property
     def flag(self) -> str:
-        return "--" + self.name.replace("_", "-")
+        return as_flag(self.name)
 
 
 _OPTIONS = (
@@ -129,7 +139,6 @@ _OPTIONS = (
         name="max_snapshots",
         kind=OptionKind.INTEGER,
         high=100,
-        until=Version(3, 8, 0),
         help=say("Number of raft snapshot files to keep (default 5; 0: all)."),
     ),
     Option(
@@ -163,11 +172,72 @@ _OPTIONS = (
         kind=OptionKind.INTEGER,
         low=1,
         high=7,
-        since=Version(3, 6, 0),
         help=say("Maximum number of learners at a time (default 1)."),
+    ),
+    Option(
+        name="cipher_suites",
+        kind=OptionKind.CIPHER_SUITES,
+        help=say("The cipher suites for TLS 1.2, separated by commas."),
+    ),
+    Option(
+        name="tls_min_version",
+        kind=OptionKind.CHOICE,
+        choices=("TLS1.2", "TLS1.3"),
+        help=say("Oldest TLS version that clients and peers may use (default 1.2)."),
+    ),
+    Option(
+        name="auth_token_ttl",
+        kind=OptionKind.INTEGER,
+        unit="s",
+        low=10,
+        high=604_800,
+        help=say("Time until an unused login token expires (default 300)."),
+    ),
+    Option(
+        name="watch_progress_notify_interval",
+        kind=OptionKind.DURATION,
+        limits=("100ms", "24h"),
+        help=say("Interval of progress notifications to idle watches (default 10m)."),
+    ),
+    Option(
+        name="initial_corrupt_check",
+        kind=OptionKind.BOOLEAN,
+        help=say("Compare a member's data with that of its peers before it serves."),
+    ),
+    Option(
+        name="corrupt_check_time",
+        kind=OptionKind.DURATION,
+        limits=("10s", "720h", "0s"),
+        help=say("Interval between comparisons of all members' data (default: never)."),
+    ),
+    Option(
+        name="compact_hash_check",
+        kind=OptionKind.BOOLEAN,
+        help=say("Compare the hashes that the members compute when they compact."),
+    ),
+)
+_OTHERS = (
+    *(Option(name=n, kind=OptionKind.BOOLEAN) for n in other_flags.SWITCHES.split()),
+    *(
+        Option(name=name, kind=OptionKind.INTEGER, low=low, high=high)
+        for name, (low, high) in other_flags.NUMBERS.items()
+    ),
+    *(
+        Option(name=name, kind=OptionKind.CHOICE, choices=choices)
+        for name, choices in other_flags.CHOICES.items()
+    ),
+    *(
+        Option(name=name, kind=OptionKind.DURATION, limits=limits)
+        for name, limits in other_flags.DURATIONS.items()
+    ),
+    *(
+        Option(name=name, kind=OptionKind.TEXT, limits=limits)
+        for name, limits in other_flags.TEXTS.items()
     ),
 )
 OPTIONS: dict[str, Option] = {option.name: option for option in _OPTIONS}
+OTHER_OPTIONS: dict[str, Option] = {option.name: option for option in _OTHERS}
+ALL_OPTIONS = OPTIONS | OTHER_OPTIONS
 
 _MAX_UNKNOWN = 20  # to report; each message lists all options
 _ELECTION_RATIO = 5
@@ -179,47 +249,64 @@ def option_problems(
     values: Mapping[str, object], version: Version | None
 ) -> Iterator[Problem]:
     """Validate options, reporting each problem at the field `options.<name>`."""
-    unreported = set([name for name in values if name not in OPTIONS][_MAX_UNKNOWN:])
+    unreported = set([n for n in values if n not in ALL_OPTIONS][_MAX_UNKNOWN:])
     for name, value in values.items():
-        if name in unreported:
-            continue
-        option = OPTIONS.get(name)
-        text = (
-            _unknown(name)
-            if option is None
-            else _version_error(version, option) or _value_error(option, value)
-        )
-        if text:
+        if name not in unreported and (text := option_error(name, value, version)):
             yield Problem(field=f"options.{name}", code="option_invalid", text=text)
     yield from _timing_problems(values)
     yield from retention_problems(values)
+    yield from conflict_problems(values)
 
 
-def _unknown(name: str) -> Text:
+def option_error(name: str, value: object, version: Version | None) -> Text | None:
+    """Return why a release cannot have this option with this value."""
+    option = ALL_OPTIONS.get(name)
+    if option is None:
+        return describe_unsupported(name)
+    if version and (missing := release_error(name, version)):
+        return missing
+    if option.kind == OptionKind.CIPHER_SUITES:
+        return cipher_suites_error(value, version)
+    text = _value_error(option, value)
+    if text and name in OTHER_OPTIONS:
+        return say("{place}: {reason}", place=option.flag, reason=text)
+    return text
+
+
+def conflict_problems(values: Mapping[str, object]) -> Iterator[Problem]:
+    """Yield the combinations of options with which etcd does not start."""
+    if "cipher_suites" in values and values.get("tls_min_version") == "TLS1.3":
+        text = say("etcd does not start with cipher suites and TLS1.3 as the minimum.")
+        yield Problem(field="options.cipher_suites", code="option_conflict", text=text)
+    if values.get("lease_checkpoint_persist") and not values.get("lease_checkpoint"):
+        text = say("lease_checkpoint_persist needs lease_checkpoint=true.")
+        field = "options.lease_checkpoint_persist"
+        yield Problem(field=field, code="option_conflict", text=text)
+
+
+def other_flag_warnings(
+    values: Mapping[str, object], before: Mapping[str, object]
+) -> Iterator[Problem]:
+    """Ask for the acceptance of the other flags that are new or have a new value."""
+    names = [n for n in values if n in OTHER_OPTIONS and values[n] != before.get(n)]
+    if names:
+        text = say(
+            "The panel checks the values of {flags}, but not their effect on the "
+            "cluster and its clients.",
+            flags=", ".join(map(as_flag, names)),
+        )
+        yield Problem(field=OTHER_FIELD, code=OTHER_FLAG, text=text, can_accept=True)
+
+
+def describe_unsupported(name: str) -> Text:
+    if reason := other_flags.REFUSED.get(name):
+        return say("{name} is not a supported option. {why}", name=name, why=reason)
     return say(
-        "{name} is not a supported option. Choose from: {names}.",
+        "{name} is not a supported option. Choose from: {names}, or another flag that "
+        "etcd --help lists.",
         name=str(name)[:40],
         names=", ".join(sorted(OPTIONS)),
     )
-
-
-def _version_error(version: Version | None, option: Option) -> Text | None:
-    """Return an error if the release does not have the flag."""
-    if version is None:
-        return None
-    if option.since and version < option.since:
-        return say(
-            "{flag} requires etcd {since} or newer.",
-            flag=option.flag,
-            since=str(option.since),
-        )
-    if option.until and version >= option.until:
-        return say(
-            "{flag} was removed in etcd {until}.",
-            flag=option.flag,
-            until=str(option.until),
-        )
-    return None
 
 
 def _value_error(option: Option, value: object) -> Text | None:
@@ -233,6 +320,28 @@ def _value_error(option: Option, value: object) -> Text | None:
             return None if good else _choice_error(option)
         case OptionKind.RETENTION:
             return retention_format_error(value)
+    return _text_error(option, value)
+
+
+def _text_error(option: Option, value: object) -> Text | None:
+    text = value if isinstance(value, str) and len(value) <= MAX_VALUE_LENGTH else ""
+    if option.kind == OptionKind.DURATION:
+        return _duration_error(option, text)
+    pattern, example = option.limits
+    is_valid = re.fullmatch(pattern, text)
+    return None if is_valid else say("Use a value such as {example}.", example=example)
+
+
+def _duration_error(option: Option, text: str) -> Text | None:
+    low, high, *off = (parse_duration(t, MILLISECOND) or 0 for t in option.limits)
+    length = parse_duration(text, MILLISECOND) if DURATION.fullmatch(text) else None
+    if length is not None and (low <= length <= high or length in off):
+        return None
+    return say(
+        "Use a duration from {low} to {high} (limits set by the panel).",
+        low=option.limits[0],
+        high=option.limits[1],
+    )
 
 
 def _choice_error(option: Option) -> Text:

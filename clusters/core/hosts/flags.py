@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from clusters.core.discovery_config import StoreProtocol
 from clusters.core.etcd.access import Endpoint
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.flag_releases import option_flags
 from clusters.core.etcd.releases import Version
 from clusters.core.spec import (
     ANY_ADDRESS,
@@ -116,15 +116,8 @@ def _store_flags(spec: ClusterSpec) -> tuple[str, ...]:
 
 
 def _option_flags(spec: ClusterSpec) -> tuple[str, ...]:
-    flags = [
-        f"{OPTIONS[name].flag}={_format_value(value)}"
-        for name, value in sorted(spec.options.items())
-    ]
+    flags = option_flags(spec.options, spec.version)
     version = Version.parse(spec.version)
     if version is not None and version < _ZAP_IS_DEFAULT:
         flags.append("--logger=zap")
     return tuple(flags)
-
-
-def _format_value(value: str | int | bool) -> str:  # noqa: FBT001 (the value of a flag)
-    return str(value).lower() if isinstance(value, bool) else str(value)

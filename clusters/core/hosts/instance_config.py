@@ -3,8 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from clusters.core.etcd.flag_releases import read_setting
 from clusters.core.etcd.option_values import parse_flag_value
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.tls_state import TlsMode
 
 
@@ -50,9 +51,11 @@ class InstanceConfig:
     @property
     def options(self) -> dict[str, str | int | bool]:
         """Return the etcd options among the flags."""
-        values = dict(flag.partition("=")[::2] for flag in self.flags)
+        values: dict[str, str] = {}
+        for flag, _, written in (flag.partition("=") for flag in self.flags):
+            values |= read_setting(flag.lstrip("-").replace("-", "_"), written)
         return {
-            name: parse_flag_value(option, values[option.flag])
-            for name, option in OPTIONS.items()
-            if option.flag in values
+            name: parse_flag_value(option, values[name])
+            for name, option in ALL_OPTIONS.items()
+            if name in values
         }

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from clusters.core.discovery.validation import discovery_problems
 from clusters.core.errors import Problem, field_problem
 from clusters.core.etcd.images import image_problems
-from clusters.core.etcd.options import option_problems
+from clusters.core.etcd.options import option_problems, other_flag_warnings
 from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, get_advisories
 from clusters.core.etcd.topology import MAX_SIZE, SIZES, failures_survived, quorum
 from clusters.core.hosts.container_settings import request_setting_problems
@@ -52,6 +52,7 @@ def request_problems(
     yield from _tls_problems(request)
     yield from request_setting_problems(request, candidates)
     yield from option_problems(request.options, Version.parse(request.version))
+    yield from other_flag_warnings(request.options, {})
 
 
 def unaccepted_problems(

@@ -8,6 +8,7 @@ from clusters.core.etcd.options import (
     DEFAULT_ELECTION,
     DEFAULT_HEARTBEAT,
     option_problems,
+    other_flag_warnings,
 )
 from clusters.core.etcd.releases import Version
 from clusters.core.health.space import DEFAULT_QUOTA
@@ -66,6 +67,7 @@ def option_change_problems(
         yield Problem(field="options", code="options_unchanged", text=text)
         return
     yield from option_problems(target, Version.parse(spec.version))
+    yield from other_flag_warnings(target, spec.options)
     yield from quota_problems(target, db_size)
 
 

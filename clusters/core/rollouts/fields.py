@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
@@ -56,7 +56,7 @@ def build_schema() -> dict[str, Any]:
     window |= {"start": _TEXT, "end": _TEXT, "time_zone": _TEXT}
     cluster = _describe(FIELDS) | {
         "discovery": _object(_describe(DISCOVERY_FIELDS)),
-        "options": _object(dict.fromkeys(OPTIONS, option)),
+        "options": _object(dict.fromkeys(ALL_OPTIONS, option)),
         "snapshots": _object(schedule | {"continuous": {"type": "boolean"}}),
         THRESHOLDS: _object({"percent": _TEXT, "min_size": _TEXT}),
         WINDOW: _object(window)

@@ -15,7 +15,8 @@ from typing import Any
 from clusters.core.compose.decoding import UNREADABLE, decode, normalize_text
 from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.etcd.option_input import option_name, option_value
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import ALL_OPTIONS, describe_unsupported
+from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS, FieldKind, RequestField
 from clusters.core.quantities import HOUR, SECOND, parse_duration, parse_integer
@@ -203,7 +204,9 @@ class _Reader:
         return name
 
     def _read_options(self, node: Any) -> dict[str, Any]:
-        readers = {name: _optional(partial(_option, name)) for name in OPTIONS}
+        readers = {name: _optional(partial(_option, name)) for name in ALL_OPTIONS}
+        given = _entries(node, option_name).keys() & REFUSED.keys()
+        readers |= {name: partial(_refuse_option, name) for name in given}
         return self._read_fields(readers, node, option_name)
 
     def _read_window(self, node: Any) -> dict[str, Any]:
@@ -348,6 +351,10 @@ def _flag(node: Any) -> bool:
 
 def _option(name: str, node: Any) -> Any:
     return option_value(name, _text(node, 300))
+
+
+def _refuse_option(name: str, node: Any) -> Any:
+    raise _FaultError(node, describe_unsupported(name), "unknown_field")
 
 
 def _list(read: _Read, node: Any, most: int = 50) -> list[Any]:

@@ -95,6 +95,7 @@ class Command(ProvisioningCommand):
             version=args.version,
             hosts=tuple(args.host),
             service=args.service,
+            accept=args.accept,
             discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",
         )
@@ -120,6 +121,7 @@ class Command(ProvisioningCommand):
             )
             understood = asdict(replace(view, request=request))
             del understood["problems"], understood["needed"]
+            del understood["offers_other_flags"]
             self.print_json({**understood, "plan": plan_json(preview)})
             return ExitCode.DONE
         return self.show_plan(args, preview)

@@ -16,6 +16,7 @@ from clusters.core.compose.tokens import (
     resolve_token,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.options import OTHER_FLAG
 from clusters.core.exports.client_networks import join_network_snippet
 from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.names import network_name
@@ -62,6 +63,7 @@ class ImportView:
     volumes: tuple[str, ...]
     joining: str
     needed: str = ""
+    offers_other_flags: bool = False
 
 
 def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it already)
@@ -73,12 +75,13 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     discovery: str = TokenChoice.KEEP,
     env_file: str = "",
     service: str = "",
+    accept: Sequence[str] = (),
     environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
     """Read a Compose file for these hosts; problems are returned in the view.
 
     `env_file` is the text of its `.env`. Only variables that etcd services use are
-    kept.
+    kept. Flags that need an acceptance are ignored unless `accept` has it.
     """
     environment = environment or load_environment()
     used: Mapping[str, str] = {}
@@ -96,6 +99,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             version=resolve_version(version, chosen),
             repository=repository,
             service=service,
+            keeps_other_flags=OTHER_FLAG in accept,
             capabilities=capabilities_of(chosen),
         )
     used_tokens = _used_tokens(reading)
@@ -117,6 +121,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
         volumes=reading.volumes,
         joining=_network_snippet(reading),
         needed=write_env_file(used),
+        offers_other_flags=reading.offers_other_flags,
     )
 
 

@@ -9,7 +9,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from clusters.core.etcd.option_input import format_option
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.members.fault_tolerance import FaultTolerance
 from clusters.core.provisioning.fields import CONTAINER_FIELDS
 from clusters.core.spec import ClusterSpec
@@ -36,7 +36,7 @@ def setting_changes(
         (_("Image"), spec.image, request.get("image_then") or spec.image),
     ]
     options = request.get("options_then", spec.options)
-    for name, option in OPTIONS.items():
+    for name, option in ALL_OPTIONS.items():
         rows.append((option.flag, _option(spec.options, name), _option(options, name)))
     for name, value in request.get("container_then", {}).items():
         label = translate(CONTAINER_FIELDS[name].label)
@@ -59,8 +59,8 @@ def plan_fingerprint(
 def _option(options: Mapping[str, Any], name: str) -> str:
     if name not in options:
         return ""
-    text = format_option(name, options[name])
-    return f"{text} ms" if OPTIONS[name].unit == "ms" else text
+    text, unit = format_option(name, options[name]), ALL_OPTIONS[name].unit
+    return f"{text} {unit}" if unit in {"ms", "s"} else text
 
 
 def _display(value: Any) -> str:

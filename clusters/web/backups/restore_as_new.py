@@ -9,13 +9,14 @@ from django.utils.translation import gettext as _
 from clusters import queries
 from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
 from clusters.core.errors import ConflictError, Problem, SpecError
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
+from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
-from clusters.forms import request_fields
+from clusters.forms import OPTION_FIELDS, option_texts, request_fields
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.backups.restore_tls import (
     PASSWORD_NEEDED,
@@ -55,6 +56,8 @@ class RestoreForm(BaseOptionsForm):
         options = {
             name: None if value == "" else value for name, value in submitted.items()
         }
+        if OTHER_FIELD in self.data:
+            options |= dict.fromkeys([*OTHER_OPTIONS, *REFUSED]) | values[OTHER_FIELD]
         tls = {
             # A checkbox that is not shown keeps the default.
             "tls": "tls" in self.data if "tls_shown" in self.data else None,
@@ -69,7 +72,8 @@ class RestoreForm(BaseOptionsForm):
 
 def handled_fields(request: HttpRequest) -> tuple[str, ...]:
     """Return the fields whose errors this form shows, if it was the one submitted."""
-    return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
+    names = (*OPTION_FIELDS, *OTHER_OPTIONS, *REFUSED)
+    return (*_FIELDS, *(PREFIX + n for n in names)) if _was_sent(request) else ()
 
 
 def read_form(request: HttpRequest) -> tuple[str, dict[str, Any]]:
@@ -96,7 +100,7 @@ def form_context(
         "name": _new_name(snapshot),
         "version": default.version,
         "size": default.size,
-        **{PREFIX + name: str(value).lower() for name, value in options.items()},
+        **{PREFIX + name: text for name, text in option_texts(options).items()},
     }
     context: dict[str, Any] = {
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
@@ -111,8 +115,8 @@ def form_context(
     form = RestoreForm(values | request.POST.dict())
     problems = error.problems if isinstance(error, SpecError) else ()
     for problem in problems:
-        if problem.field in form.fields:
-            form.add_error(problem.field, translate(problem.text))
+        if field := form.field_of(problem):
+            form.add_error(field, translate(problem.text))
     warnings |= {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
     return {**context, "form": form, "warnings": list(warnings.items())}

@@ -88,6 +88,7 @@ class ImportForm(forms.Form):
             discovery=cleaned["discovery"] or KEEP,
             env_file=self.data.get("env_file", ""),
             service=cleaned["service"],
+            accept=self.accepted,
             environment=environment,
         )
 

@@ -153,9 +153,7 @@ def _unattached_problems(
     if not options.is_asked:
         return ()
     options.add_problems(p for p in preview.problems if not p.can_accept)
-    return tuple(
-        p for p in preview.problems if p.can_accept or p.field not in options.fields
-    )
+    return tuple(p for p in preview.problems if p.can_accept or not options.field_of(p))
 
 
 def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:

@@ -1,14 +1,13 @@
 """Forms to create and delete a cluster."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any
 
 from django import forms
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import Problem
-from clusters.core.etcd.options import OPTIONS
 from clusters.core.provisioning.fields import (
     CA_FIELDS,
     CLUSTER_FIELDS,
@@ -16,7 +15,7 @@ from clusters.core.provisioning.fields import (
 )
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import LOOPBACK, BootstrapMode
-from clusters.forms import PRESELECTED_OPTIONS, request_fields
+from clusters.forms import PRESELECTED_OPTIONS, entered_options, request_fields
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
 from clusters.web.option_forms import BaseOptionsForm
@@ -72,13 +71,8 @@ class ClusterForm(BaseOptionsForm):
                 "version": cleaned["other_version"] or cleaned["version"],
             },
             discovery=discovery_request(values["bootstrap"], cleaned),
-            options=self._options(cleaned),
+            options=entered_options(cleaned, "options."),
         )
-
-    @staticmethod
-    def _options(cleaned: Mapping[str, Any]) -> dict[str, str | int | bool]:
-        given = ((name, cleaned[f"options.{name}"]) for name in OPTIONS)
-        return {name: value for name, value in given if value not in {None, ""}}
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Add each problem to its field, or else as a non-field error."""
@@ -92,7 +86,7 @@ class ClusterForm(BaseOptionsForm):
         """Return the name of the field that shows a problem, or "" if none does."""
         if problem.field == "version" and self.data.get("other_version"):
             return "other_version"
-        return problem.field if problem.field in self.fields else ""
+        return super().field_of(problem)
 
     @property
     def static_note_fields(self) -> list[forms.BoundField]:

@@ -16,6 +16,7 @@ from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.recommendations.action import ActionKind
 from clusters.core.request import ClusterRequest
+from clusters.forms import option_texts
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress, cluster_page, store_list
@@ -51,7 +52,7 @@ def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
             _set_value(data, name, _field_value(row.kind, value))
         elif value:
             data.setlist(name, list(value))
-    for option, value in request.options.items():
+    for option, value in option_texts(request.options).items():
         _set_value(data, f"options.{option}", value)
     for name, setting in request.as_json()["discovery"].items():
         _set_value(data, f"{PREFIX}{name}", _joined(setting))

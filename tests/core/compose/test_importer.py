@@ -200,13 +200,10 @@ def test_command_list_and_long_port_syntax_are_read():
         "pre_vote": True,
         "quota_backend_bytes": 8_589_934_592,
         "auto_compaction_retention": "1h",
+        "watch_progress_notify_interval": "5s",
     }
     assert format_lines(reading.not_understood) == [
         "s1: ulimits | Ignored: “ulimits” is not recognized.",
-        (
-            "s1: --experimental-watch-progress-notify-interval | Ignored: "
-            "“--experimental-watch-progress-notify-interval” is not recognized."
-        ),
     ]
 
 

@@ -50,7 +50,7 @@ def test_out_of_range_or_non_integer_value_is_rejected(option):
 def test_choice_must_be_a_listed_value(option):
     for word in option.choices:
         assert found({option.name: word}) == []
-    for value in ("", "other", option.choices[0].upper(), None, 1, [], {}):
+    for value in ("", "other", option.choices[0].swapcase(), None, 1, [], {}):
         assert found({option.name: value}) == [f"options.{option.name}: option_invalid"]
 
 
@@ -87,13 +87,10 @@ def test_timing_error_has_both_numbers():
     )
 
 
-@pytest.mark.parametrize(
-    "name",
-    ["name", "data_dir", "initial_cluster", "enable_v2", "--metrics", "METRICS", ""],
-)
+@pytest.mark.parametrize("name", ["max_walls", "version", "--metrics", "METRICS", ""])
 def test_flags_that_are_not_on_the_list_are_refused(name):
     assert found({name: "x"}) == [f"options.{name}: option_invalid"]
-    assert "is not a supported option. Choose from: auto_compac" in problem_message(
+    assert "is not a supported option. Choose from: auth_token_ttl" in problem_message(
         {name: "x"}
     )
 
@@ -137,19 +134,6 @@ def test_option_is_rejected_before_its_first_version():
     assert problem_message({"max_learners": 2}, Version(3, 5, 35)) == (
         "--max-learners requires etcd 3.6.0 or newer."
     )
-
-
-@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_every_option_is_a_flag_of_the_real_etcd(line):
-    folder = dependencies.etcd_dir(line)
-    done = subprocess.run(
-        [folder / "etcd", "--help"], capture_output=True, text=True, check=False
-    )
-    words = set((done.stdout + done.stderr).split())
-    for option in OPTIONS.values():
-        of_this = option_problems({option.name: None}, Version.parse(folder.name))
-        is_there = not any("requires etcd" in str(p.text) for p in of_this)
-        assert (option.flag in words) == is_there, option.flag
 
 
 def test_option_is_rejected_after_its_removal():

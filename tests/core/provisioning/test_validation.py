@@ -134,10 +134,8 @@ BAD = {
     "an option that is none": bad(
         {"options": {"data_dir": "/"}},
         "options.data_dir: option_invalid",
-        "data_dir is not a supported option. Choose from: auto_compaction_mode, "
-        "auto_compaction_retention, election_timeout, heartbeat_interval, log_level, "
-        "max_learners, max_request_bytes, max_snapshots, max_txn_ops, max_wals, "
-        "metrics, pre_vote, quota_backend_bytes, snapshot_count.",
+        "data_dir is not a supported option. It names or needs a file, and the panel "
+        "manages the members' files.",
     ),
     # Hosts
     "an unknown host": bad(

@@ -1,5 +1,7 @@
 """The version, size, ports and options of a cluster restored from a snapshot."""
 
+from functools import partial
+
 import pytest
 
 from clusters import actions
@@ -87,3 +89,16 @@ def test_a_snapshot_larger_than_the_quota_is_refused(taken):
     assert refused.value.code == "quota_below_data"
     assert str(32 * MIB) in str(refused.value.text)
     assert restore(taken, options={QUOTA: 32 * MIB}).cluster.options[QUOTA] == 32 * MIB
+
+
+def test_manifest_cannot_set_a_flag_that_is_refused_or_not_accepted(taken):
+    taken.manifest["create"]["options"] = {"unsafe_no_fsync": True, "cors": "*"}
+    taken.save()
+    start = partial(actions.restore_as_new, ACTOR, taken.pk, "b")
+    without = RestoreSettings(options={"unsafe_no_fsync": None})
+    with pytest.raises(SpecError, match="can lose data"):
+        start(accept=["other_flag"])
+    with pytest.raises(SpecError, match="--cors"):
+        start(settings=without)
+    started = start(accept=["other_flag"], settings=without)
+    assert started.cluster.options == {"cors": "*"}

@@ -115,3 +115,13 @@ def test_quota_is_checked_again_when_the_operation_starts(cluster, world, finish
     assert (done.state, done.code) == ("rejected", "quota_below_data")
     assert Operation.objects.filter(touched=True).count() == 1  # the create
     assert Cluster.objects.get().options == {}
+
+
+def test_other_flag_is_accepted_once_and_checked_before_a_downgrade(form, change):
+    form(version="3.7.4")
+    options = {"priority_request": True}
+    assert get_rejection_codes("configure", options=options) == ["other_flag"]
+    done = change("configure", options=options, accept=["other_flag"])
+    assert done.state == "succeeded"
+    assert change("configure", options=NEW_OPTIONS).state == "succeeded"
+    assert get_rejection_codes("downgrade", version="3.6.17") == ["option_invalid"]
