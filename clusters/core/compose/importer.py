@@ -253,7 +253,8 @@ class _Importer:
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
         bootstrap = read_bootstrap(members, others, release.version, self.notes)
-        usable = usable_options(members, release.version)
+        is_local = self.notes.capabilities.local
+        usable = usable_options(members, release.version, is_local=is_local)
         for peer in members:
             check_settings(peer.service, self.notes, usable)
             note_ignored_variables(peer.service, self.notes)

@@ -21,6 +21,7 @@ from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import say
 
 _DATA_DIR = "/var/lib/etcd"
+_OLDEST = Version(3, 4, 0)
 # An invalid value of these stops the import. Any other option is then ignored.
 _CHECKED = """
     auto_compaction_mode auto_compaction_retention election_timeout heartbeat_interval
@@ -79,14 +80,24 @@ _URLS = (
 )
 
 
-def usable_options(members: Sequence[Peer], release: str) -> frozenset[str]:
-    """Return the options that can be imported: those that fit the release and agree."""
-    version, checked = Version.parse(release) or NEWEST, _CHECKED.split()
+def usable_options(
+    members: Sequence[Peer], release: str, *, is_local: bool
+) -> frozenset[str]:
+    """Return the options that can be imported: those that fit the release and agree.
+
+    Without a release, local processes run whichever one is installed.
+    """
+    version = Version.parse(release)
+    versions = [version] if version else [NEWEST, *[_OLDEST] * is_local]
     found = [each for peer in reversed(members) for each in _options_of(peer.service)]
-    invalid = {o.name for o, value, _ in found if option_error(o.name, value, version)}
+    invalid = {
+        option.name
+        for option, value, _ in found
+        if any(option_error(option.name, value, each) for each in versions)
+    }
     values = {o.name: value for o, value, _ in found if o.name not in invalid}
     conflicts = {p.field.removeprefix("options.") for p in conflict_problems(values)}
-    return frozenset(checked) | (values.keys() - conflicts)
+    return frozenset(_CHECKED.split()) | (values.keys() - conflicts)
 
 
 def _options_of(service: Service) -> Iterator[tuple[Option, Value, str]]:

@@ -302,8 +302,7 @@ def describe_unsupported(name: str) -> Text:
     if reason := other_flags.REFUSED.get(name):
         return say("{name} is not a supported option. {why}", name=name, why=reason)
     return say(
-        "{name} is not a supported option. Choose from: {names}, or another flag that "
-        "etcd --help lists.",
+        "{name} is not a supported option. Choose from: {names}.",
         name=str(name)[:40],
         names=", ".join(sorted(OPTIONS)),
     )

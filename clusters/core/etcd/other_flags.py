@@ -38,11 +38,11 @@ DURATIONS = {
 }
 CHOICES = {"backend_bbolt_freelist_type": ("array", "map")}
 _HOST = r"[A-Za-z0-9][A-Za-z0-9.-]*"
-_ORIGIN = rf"https?://{_HOST}(:[0-9]{{1,5}})?"
+_ORIGIN = rf"https?://{_HOST}:[0-9]{{1,5}}"  # etcd requires the port
 _LEVEL = r"[a-z0-9/]+=(CRITICAL|ERROR|WARNING|NOTICE|INFO|DEBUG|TRACE)"
 # A pattern and an example.
 TEXTS = {
-    "cors": (rf"\*|{_ORIGIN}(,{_ORIGIN})*", "https://app.example.org"),
+    "cors": (rf"\*|{_ORIGIN}(,{_ORIGIN})*", "https://app.example.org:8443"),
     "distributed_tracing_address": (rf"{_HOST}:[0-9]{{1,5}}", "localhost:4317"),
     "distributed_tracing_service_name": (r"[A-Za-z0-9][A-Za-z0-9._-]*", "etcd"),
     "log_package_levels": (rf"{_LEVEL}(,{_LEVEL})*", "etcdserver=DEBUG"),

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.capabilities import DOCKER_HOST
 from clusters.core.compose.importer import read_compose
 from clusters.core.etcd.cipher_suites import REQUIRED
 from clusters.core.etcd.options import option_problems
@@ -76,3 +77,14 @@ def test_unusable_flag_is_reported_and_stops_no_import(version, command):
     assert ignored == [command[0].partition("=")[0]]
     assert len(request.options) == len(command) - 1
     assert not list(option_problems(request.options, Version.parse(version)))
+
+
+def test_processes_of_an_unknown_release_get_only_flags_that_all_releases_have():
+    command = ["--tls-min-version=TLS1.3", "--experimental-initial-corrupt-check"]
+    service = {"image": "quay.io/coreos/etcd:latest", "command": command}
+    for is_local in (True, False):
+        hosts = replace(DOCKER_HOST, local=is_local)
+        document = {"services": {"a": service}}
+        read = read_compose(document, name="b", version="", capabilities=hosts)
+        assert read.request.options["initial_corrupt_check"] is True
+        assert ("tls_min_version" in read.request.options) != is_local
