@@ -9,7 +9,10 @@ from clusters.core.etcd.v2_keys import V2Usage
 
 # Other flags are not stored, because they can hold passwords and tokens.
 STORED_FLAGS = (
+    "auto-compaction-mode",
     "auto-compaction-retention",
+    "election-timeout",
+    "heartbeat-interval",
     "listen-client-urls",
     "listen-peer-urls",
     "quota-backend-bytes",
