@@ -15,6 +15,11 @@ from clusters.actions.members.changes import (
     get_change_request,
     replace_member,
 )
+from clusters.actions.migration.requests import (
+    needs_proof,
+    retry_migration,
+    retry_proof,
+)
 from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_operation
 from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
@@ -67,6 +72,8 @@ def retry_operation(
     if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
         raise key_reused_error()  # it would return the old operation
     kind = OperationKind(old.kind)
+    if needs_proof(old):
+        return retry_proof(actor, old)
     if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
         return change_members(
@@ -131,6 +138,8 @@ def _resubmit(
 def _repeat(
     actor: Actor, kind: OperationKind, old: Operation, cluster: Cluster
 ) -> Operation:
+    if "migration" in old.request:
+        return retry_migration(actor, old, cluster)
     if kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         return retry_restore(actor, old, cluster)
     _require_unused_token(old, cluster)

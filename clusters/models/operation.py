@@ -79,6 +79,7 @@ class OperationKind(models.TextChoices):
     REWIND = "rewind", _("point-in-time snapshot")
     PROVE = "prove", _("verify a snapshot")
     RESTORE = "restore", _("restore")
+    REHEARSE = "rehearse", _("rehearse a migration")
     RECOVER = "recover", _("recover")
     RESTORE_KEYS = "restore_keys", _("restore keys")
     IMPORT_KEYS = "import_keys", _("import keys")

@@ -109,11 +109,12 @@ def get_skipped_removals() -> models.QuerySet[StepRecord]:
 
 
 def is_applied(operation: Operation) -> bool:
-    """Return whether all steps but the final write check have succeeded."""
+    """Return whether all steps but the final checks have succeeded."""
     unfinished = operation.steps.filter(rollback=False).exclude(
         state=StepState.SUCCEEDED
     )
-    return set(unfinished.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
+    kinds = set(unfinished.values_list("kind", flat=True))
+    return bool(kinds) and kinds <= {StepKind.VERIFY_WRITES, StepKind.PROVE_COPY}
 
 
 def get_rolling_progress(operation: Operation) -> RolloutProgress:

@@ -213,6 +213,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "member_not_lost": _("the member is replaced although its data may be intact"),
     "breaks_quorum": _("the cluster loses its quorum and refuses writes"),
     "can_return": _("members that still have their data cannot rejoin"),
+    "target_has_keys": _("the target's own keys are replaced"),
+    "leases_renewed": _("leases that clients still renew expire on the target"),
     "exceeds_quota": _("the restored cluster refuses writes"),
     "keys_of_other_cluster": _("the keys come from another cluster"),
     "shrinks": _("members are removed"),

@@ -186,7 +186,11 @@ def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
     rewinding = {StepKind.SAVE_HISTORY, StepKind.REWIND_SNAPSHOT}
     writing = {StepKind.RESTORE_KEYS, StepKind.IMPORT_KEYS}
-    if kind in {StepKind.EXAMINE_CLUSTER, *writing, *rewinding}:
+    migrating = {
+        *(StepKind.CHECK_SOURCE, StepKind.COPY_SOURCE, StepKind.HASH_SOURCE),
+        *(StepKind.RECHECK_SOURCE, StepKind.PROVE_COPY, StepKind.ESTIMATE_PAUSE),
+    }
+    if kind in {StepKind.EXAMINE_CLUSTER, *writing, *rewinding, *migrating}:
         return "it needs real etcd: a scenario or a sequence kills its worker"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"

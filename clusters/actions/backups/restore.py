@@ -238,6 +238,18 @@ def preview_listed_recovery(
 def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     """Repeat a restore, undo or recovery, checked against the cluster as it is now."""
     steps = old.steps.filter(started_at__isnull=False)
+    require_not_restored_since(old, cluster)
+    request = dict(old.request)
+    if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
+        problems = tuple(in_place_problems(cluster, row, request.get("version", "")))
+        require_accepted(actor, problems, request["accept"])
+    # Volumes that a member has run on are never overwritten.
+    has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
+    params = build_restore_params(cluster) if has_run else {}
+    return start_with_params(actor, OperationKind(old.kind), request, params)
+
+
+def require_not_restored_since(old: Operation, cluster: Cluster) -> None:
     later = StepRecord.objects.filter(
         operation__cluster=cluster,
         operation__created_at__gte=old.created_at,
@@ -253,14 +265,6 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
             ),
             code="superseded",
         )
-    request = dict(old.request)
-    if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
-        problems = tuple(in_place_problems(cluster, row, request.get("version", "")))
-        require_accepted(actor, problems, request["accept"])
-    # Volumes that a member has run on are never overwritten.
-    has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
-    params = build_restore_params(cluster) if has_run else {}
-    return start_with_params(actor, OperationKind(old.kind), request, params)
 
 
 def build_restore_params(cluster: Cluster) -> dict[str, Any]:

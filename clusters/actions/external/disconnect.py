@@ -1,6 +1,7 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
 from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.migration.requests import require_no_migration_running
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
@@ -12,7 +13,7 @@ from clusters.actions.submission import (
 from clusters.core.errors import Problem, SpecError
 from clusters.core.spec import SafetySnapshot
 from clusters.core.text import say
-from clusters.models import ExternalCluster, Operation
+from clusters.models import ClusterMigration, ExternalCluster, Operation
 from clusters.models.operation import OperationKind
 from clusters.models.takeovers import find_new_manager, require_not_taken_over
 
@@ -54,6 +55,8 @@ def disconnect_cluster(
             raise concurrent_change_error(name)
         if snapshot:
             require_not_taken_over(name)
+        for row in ClusterMigration.objects.filter(source=cluster):
+            require_no_migration_running(row)  # it needs the source's credentials
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

@@ -1,11 +1,38 @@
 """Rehearse, carry out, read and end a migration."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
 
+from django.db import IntegrityError, transaction
+
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.audit import record
+from clusters.actions.backups.restore import (
+    build_restore_params,
+    require_confirmation,
+    require_not_restored_since,
+    start_with_params,
+)
+from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
-from clusters.actions.submission import AccessLevel, Actor, authorize
-from clusters.models import Operation
+from clusters.actions.submission import (
+    AccessLevel,
+    Actor,
+    authorize,
+    concurrent_change_error,
+    get_active_operation,
+    limited_token_error,
+    require_idle,
+    run_idempotent,
+)
+from clusters.core.errors import SpecError
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.models import Cluster, ClusterMigration, Operation, PortLease
+from clusters.models.operation import OperationKind
+from clusters.queries.migration.validation import migration_problems, pairing_problems
 from clusters.queries.migration.views import (
     MigrationView,
     get_migration,
@@ -25,7 +52,9 @@ def read_migration(actor: Actor, name: str) -> MigrationView:
 @action("migration.rehearse", Policy.CHANGE_PANEL, cluster="name", target="target")
 def rehearse_migration(actor: Actor, name: str, target: str) -> Operation:
     """Copy and verify the serving source `name`. Neither cluster is changed."""
-    raise NotImplementedError
+    request = {"name": target, "migration": name, "accept": []}
+    submit = partial(_submit, actor, OperationKind.REHEARSE, request)
+    return run_idempotent(actor, OperationKind.REHEARSE, request, submit)
 
 
 @action("migration.cut_over", Policy.CHANGE_PANEL, cluster="name", target="target")
@@ -42,10 +71,102 @@ def migrate_cluster(
 
     `confirm` is the target's name. With `client_ports`, its members take these ports.
     """
-    raise NotImplementedError
+    require_confirmation(find_cluster(target).name, confirm)
+    request = {
+        "name": target,
+        "migration": name,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+        "client_ports": list(client_ports),
+    }
+    submit = partial(_submit, actor, OperationKind.RESTORE, request)
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
 @action("migration.end", Policy.CHANGE_PANEL, cluster="name")
 def end_migration(actor: Actor, name: str) -> None:
     """Forget the migration of a source or target. Neither cluster is changed."""
-    raise NotImplementedError
+    with transaction.atomic():
+        found = ClusterMigration.objects.filter(pk=get_migration(name).pk)
+        for row in found.select_for_update():
+            require_no_migration_running(row)
+            record(actor, cluster=row.target, target=row.source_name)
+            row.delete()
+
+
+def require_no_migration_running(row: ClusterMigration) -> None:
+    if row.operation and not row.operation.is_over:
+        require_idle(row.target.name)
+
+
+def needs_proof(old: Operation) -> bool:
+    """Return whether it is the last attempt at a migration that lacks its proof."""
+    rows = ClusterMigration.objects.filter(operation=old, proof__isnull=True)
+    return rows.exclude(switched_at=None).exists()
+
+
+def retry_proof(actor: Actor, old: Operation) -> Operation:
+    """Prove the copy of a cut-over that has switched. No data is replaced."""
+    request = {
+        "name": old.cluster_name,
+        "migration": old.request["migration"],
+        "proves": old.request.get("proves", str(old.pk)),
+        "snapshot": find_cluster(old.cluster_name).snapshot,  # so that it is retained
+    }
+
+    @transaction.atomic
+    def submit() -> Operation:
+        operation = start_with_params(actor, OperationKind.RESTORE, request, {})
+        if not ClusterMigration.objects.filter(operation=old).update(
+            operation=operation
+        ):
+            raise concurrent_change_error(old.cluster_name)
+        return operation
+
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
+
+
+def retry_migration(actor: Actor, old: Operation, target: Cluster) -> Operation:
+    """Repeat a rehearsal, or a cut-over that did not switch."""
+    if actor.is_cluster_limited:  # it reads the source too
+        raise limited_token_error()
+    require_not_restored_since(old, target)
+    return _submit(actor, OperationKind(old.kind), old.request)
+
+
+def _submit(actor: Actor, kind: OperationKind, request: Mapping[str, Any]) -> Operation:
+    refresh_observation(request["name"])
+    source, target = find_cluster(request["migration"]), find_cluster(request["name"])
+    is_cut_over, ports = kind == OperationKind.RESTORE, request.get("client_ports", ())
+    problems = migration_problems(source, target, ports)
+    relevant = (one for one in problems if is_cut_over or not one.can_accept)
+    require_accepted(actor, relevant, request["accept"])
+    running = get_active_operation(source.name)
+    if running is not None and not running.rules.is_read_only:
+        require_idle(source.name)
+    params = build_restore_params(target) if is_cut_over else {}
+    try:
+        with transaction.atomic():
+            operation = start_with_params(actor, kind, request, params)
+            _pair(source, target, operation)
+            _lease_ports(target, ports)
+    except IntegrityError as error:
+        raise concurrent_change_error(target.name) from error
+    return operation
+
+
+def _pair(source: Cluster, target: Cluster, operation: Operation) -> None:
+    """Check again, now that the operation excludes any other on the target."""
+    if problems := list(pairing_problems(source, target)):
+        raise SpecError(problems)
+    ClusterMigration.objects.filter(target=target, source=None).delete()
+    ClusterMigration.objects.update_or_create(
+        source=source,
+        target=target,
+        defaults={"source_name": source.name, "operation": operation},
+    )
+
+
+def _lease_ports(target: Cluster, ports: Sequence[int]) -> None:
+    """Members hold their old and new ports until the operation ends."""
+    for member, port in zip(target.members.all(), ports, strict=False):
+        PortLease.objects.get_or_create(host=member.host, port=port, member=member)

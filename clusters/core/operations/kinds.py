@@ -27,6 +27,12 @@ from clusters.core.plan.membership import (
     with_stopped,
     with_target_members,
 )
+from clusters.core.plan.migration import (
+    plan_any_restore,
+    plan_rehearsal,
+    with_any_restore,
+    with_source_snapshot,
+)
 from clusters.core.plan.move import (
     move_rollback_target,
     plan_move,
@@ -44,10 +50,8 @@ from clusters.core.plan.recreate import (
 )
 from clusters.core.plan.replace import plan_replace, with_replacement
 from clusters.core.plan.restore import (
-    plan_restore,
     plan_rewind,
     plan_verification,
-    with_restore,
     with_revision_choice,
     with_snapshot,
 )
@@ -588,8 +592,8 @@ OPERATIONS: dict[str, OperationRules] = {
         is_disruptive=False,
     ),
     "restore": OperationRules(
-        planner=plan_restore,
-        target=with_restore,
+        planner=plan_any_restore,
+        target=with_any_restore,
         deadline_minutes=120,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore {name}", name=name),
@@ -597,6 +601,20 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The cluster serves the restored data."),
         has_data=True,
         rollback=_RESTORE_ROLLBACK,
+    ),
+    "rehearse": OperationRules(
+        planner=plan_rehearsal,
+        target=with_source_snapshot,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Rehearse the migration to {name}", name=name),
+        watch_label=say("Watch the rehearsal"),
+        audit_action="migration.rehearse",
+        success=say("The source's data can be restored. Neither cluster was changed."),
+        has_data=True,
+        pauses_health_checks=False,
+        is_read_only=True,
+        is_disruptive=False,
     ),
     "restore_keys": OperationRules(
         planner=plan_key_restore,

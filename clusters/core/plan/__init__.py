@@ -82,6 +82,12 @@ class StepKind(StrEnum):
     RESTORE_KEYS = "restore_keys"
     IMPORT_KEYS = "import_keys"
     EXAMINE_CLUSTER = "examine_cluster"
+    CHECK_SOURCE = "check_source"
+    COPY_SOURCE = "copy_source"
+    HASH_SOURCE = "hash_source"
+    RECHECK_SOURCE = "recheck_source"
+    PROVE_COPY = "prove_copy"
+    ESTIMATE_PAUSE = "estimate_pause"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

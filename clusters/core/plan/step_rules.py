@@ -112,6 +112,15 @@ STEPS: dict[str, StepRules] = {
         is_preparation=True,
         needs_all_hosts=True,
     ),
+    StepKind.CHECK_SOURCE: StepRules(
+        say("Check the source of {name}"), _CHECKS, is_preparation=True
+    ),
+    StepKind.COPY_SOURCE: StepRules(
+        say("Take a snapshot of the source of {name}"), _CHECKS, is_preparation=True
+    ),
+    StepKind.HASH_SOURCE: StepRules(
+        say("Hash the keys of the source of {name}"), _CHECKS, is_preparation=True
+    ),
     StepKind.SAVE_PREVIOUS_DATA: StepRules(
         say("Save the data of {name} from before the previous restore"),
         _CHECKS,
@@ -199,6 +208,11 @@ STEPS: dict[str, StepRules] = {
         say("Take a snapshot of a running member of {name}"),
         _MEMBERS,
         timeout_seconds=_COPY,
+        is_preparation=True,
+    ),
+    StepKind.RECHECK_SOURCE: StepRules(
+        say("Check that the source of {name} is unchanged"),
+        _MEMBERS,
         is_preparation=True,
     ),
     StepKind.REMOVE_MEMBER: StepRules(
@@ -351,6 +365,10 @@ STEPS: dict[str, StepRules] = {
         ),
     ),
     StepKind.VERIFY_WRITES: StepRules(say("Check that {name} accepts writes"), FINAL),
+    StepKind.PROVE_COPY: StepRules(say("Compare {name} with its source"), FINAL),
+    StepKind.ESTIMATE_PAUSE: StepRules(
+        say("Predict the write pause for {name}"), FINAL
+    ),
     StepKind.FORGET_MEMBER: StepRules(
         say("Remove {name} from the configuration"),
         CONFIGURATION,

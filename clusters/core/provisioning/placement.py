@@ -26,7 +26,7 @@ from clusters.core.hosts.validation import (
     worker_problems,
 )
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
-from clusters.core.spec import ANY_ADDRESS, LOOPBACK
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec
 from clusters.core.text import Text, say
 
 _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
@@ -188,12 +188,7 @@ def _port_problems(
     ):
         count = request.size + request.extra_members
         if ports and len(ports) != count:
-            text = say(
-                "Ports: {count}, members: {size}. Enter one port per member.",
-                count=len(ports),
-                size=count,
-            )
-            yield field_problem(field, "ports_count", text)
+            yield _count_problem(field, len(ports), count)
         for index, port in enumerate(ports):
             host = hosts[index % len(hosts)]
             yield from _one_port_problems(field, port, candidates.get(host))
@@ -203,6 +198,33 @@ def _port_problems(
                 )
                 yield field_problem(field, "port_twice", text)
             first_named.setdefault((host, port), field)
+
+
+def new_client_port_problems(
+    spec: ClusterSpec, ports: Sequence[int], candidates: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    """Validate the client ports that the members of a cluster are to take."""
+    field, taken = "client_ports", set()
+    if len(ports) != len(spec.members):
+        yield _count_problem(field, len(ports), len(spec.members))
+        return
+    for member, port in zip(spec.members, ports, strict=True):
+        host = candidates[member.host]
+        if port != member.client_port:
+            yield from _one_port_problems(field, port, host)
+        if (host.machine, port) in taken:
+            text = _duplicate_port_message(port, same_list=True)
+            yield field_problem(field, "port_twice", text)
+        taken.add((host.machine, port))
+
+
+def _count_problem(field: str, count: int, size: int) -> Problem:
+    text = say(
+        "Ports: {count}, members: {size}. Enter one port per member.",
+        count=count,
+        size=size,
+    )
+    return field_problem(field, "ports_count", text)
 
 
 def _duplicate_port_message(port: int, *, same_list: bool) -> Text:

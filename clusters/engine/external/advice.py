@@ -3,7 +3,7 @@
 Its credentials belong to its connection, so `set-credentials` does not apply.
 """
 
-from clusters.core.errors import BackendError
+from clusters.core.errors import PanelError
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.text import Text, say
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
@@ -20,5 +20,5 @@ _BY_CODE = {
 }
 
 
-def external_advice(error: BackendError) -> Text:
+def external_advice(error: PanelError) -> Text:
     return _BY_CODE.get(error.code, error.advice)

@@ -14,6 +14,7 @@ from clusters.core.plan.definition import apply_step, with_member
 from clusters.core.plan.restore import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.hosts.left_behind import record_unreached
+from clusters.engine.migration.records import store_migration_result
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
@@ -88,6 +89,7 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         rows.update(pause_actor=operation.actor_name)
     elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
         _save_definition(operation, record, get_planned_spec(operation))
+    store_migration_result(operation, record)
 
 
 def discard_new_members(operation: Operation) -> None:

@@ -16,6 +16,7 @@ from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.liveness import LivenessLock
 from clusters.engine.lease.owner import current_owner, is_alive
 from clusters.engine.lease.takeover import release_if_abandoned
+from clusters.engine.migration.records import requeue_source_check
 from clusters.engine.operations import transitions
 from clusters.engine.operations.epoch_guard import require_current_epoch
 from clusters.engine.operations.journal import Journal
@@ -111,4 +112,6 @@ def _work(journal: Journal) -> None:
     elif journal.operation.plan_version != PLAN_VERSION:
         transitions.end_incompatible_plan(journal)
         return
+    elif "migration" in journal.operation.request and not journal.operation.ending:
+        journal.write([], lambda: requeue_source_check(journal.operation))
     StepRunner(journal, guard).work()

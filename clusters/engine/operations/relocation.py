@@ -34,7 +34,8 @@ def allocate_relocation_ports(
 
 def release_unused_ports(operation: Operation) -> None:
     """After an operation, release the ports that moved members do not use."""
-    if not operation.request.get("places"):
+    is_cut_over = "migration" in operation.request
+    if not (is_cut_over or operation.request.get("places")):
         return
     for row in Member.objects.filter(cluster__operations=operation):
         ports = row.client_port, row.peer_port

@@ -64,20 +64,7 @@ def check_ports(
     ]
     busy = find_busy_ports(spec, waiting, backends.drivers[host])
     for port, holder in sorted(busy.items()):
-        yield Finding(
-            code="port_in_use",
-            level=FindingLevel.BLOCK,
-            text=say(
-                "Port {port} on {host} is in use: {who}.",
-                port=port,
-                host=host,
-                who=holder or say("another program"),
-            ),
-            advice=say(
-                "Choose other ports in the advanced settings, or stop that program."
-            ),
-            host=host,
-        )
+        yield port_in_use_finding(host, port, holder)
     if waiting and not busy:
         ports = [port for m in waiting for port in (m.client_port, m.peer_port)]
         text = say(
@@ -88,6 +75,23 @@ def check_ports(
             host=host,
         )
         yield Finding(code="ports_free", level=FindingLevel.PASS, text=text, host=host)
+
+
+def port_in_use_finding(host: str, port: int, holder: str) -> Finding:
+    return Finding(
+        code="port_in_use",
+        level=FindingLevel.BLOCK,
+        text=say(
+            "Port {port} on {host} is in use: {who}.",
+            port=port,
+            host=host,
+            who=holder or say("another program"),
+        ),
+        advice=say(
+            "Choose other ports in the advanced settings, or stop that program."
+        ),
+        host=host,
+    )
 
 
 def check_member_addresses(

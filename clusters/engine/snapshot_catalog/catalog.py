@@ -21,7 +21,14 @@ from clusters.engine.snapshot_catalog.stale_schedules import (
     find_unlisted_copies,
     mark_stale_schedules,
 )
-from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
+from clusters.models import (
+    Cluster,
+    ClusterMigration,
+    Operation,
+    Place,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
@@ -67,7 +74,7 @@ class SnapshotCatalog:
     def find_by_operation(self, operation: str, cluster_name: str) -> Manifest | None:
         """Return the snapshot that an operation has finished, on any worker.
 
-        Nothing else writes snapshots of this cluster while the operation runs.
+        Only a migration can write other snapshots of this cluster meanwhile.
         """
         return self.find_by_writer(operation, self.cluster_uuid(cluster_name))
 
@@ -110,6 +117,7 @@ class SnapshotCatalog:
         prefix = manifest.key.rpartition("-r")[0] + "-r"
         rows = Snapshot.objects.filter(key__startswith=prefix)
         keys = self.folder.keys() | set(rows.values_list("key", flat=True))
+        keys |= self.folder.unfinished()  # a migration may be copying the same cluster
         suffixes = (
             key.removeprefix(prefix).partition("-")[2]
             for key in keys
@@ -279,6 +287,8 @@ class SnapshotCatalog:
         busy = {str(one).partition("/")[0] for pair in subjects for one in pair} - {
             idle
         }
+        migrations = ClusterMigration.objects.filter(operation__in=running)
+        busy |= set(map(str, migrations.values_list("source", flat=True)))
         downloading = Snapshot.objects.filter(wanted_here=True).values_list(
             "key", flat=True
         )

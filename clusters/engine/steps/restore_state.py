@@ -20,6 +20,7 @@ from clusters.core.errors import BackendError
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import MemberReport
 from clusters.core.plan import StepKind
+from clusters.core.plan.migration import SOURCE_SNAPSHOT, TESTED_SOURCE_SNAPSHOT
 from clusters.core.plan.restore import PRE_RESTORE_DATA
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
@@ -36,6 +37,8 @@ TAKEN_BY = {
     OWN_SNAPSHOT: StepKind.TAKE_OFFLINE_SNAPSHOT,
     RECORDED_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
     REWOUND_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
+    SOURCE_SNAPSHOT: StepKind.COPY_SOURCE,
+    TESTED_SOURCE_SNAPSHOT: StepKind.COPY_SOURCE,
     PRE_RESTORE_DATA: StepKind.SAVE_PREVIOUS_DATA,
 }
 
@@ -44,10 +47,10 @@ _BEFORE_A_BUMP = (SnapshotReason.BEFORE_RESTORE.value, SnapshotReason.RECOVERY.v
 
 def get_step_result(job: Job, kind: StepKind) -> Mapping[str, Any]:
     """Return the result of a finished step of this operation, or an empty dict."""
-    return _result(job.operation, kind)
+    return read_result(job.operation, kind)
 
 
-def _result(operation: str, kind: StepKind) -> Mapping[str, Any]:
+def read_result(operation: str, kind: StepKind) -> Mapping[str, Any]:
     done = StepRecord.objects.filter(
         operation__pk=operation, kind=kind, state=StepState.SUCCEEDED
     )
@@ -70,7 +73,7 @@ def _get_source_key(operation: str, spec: ClusterSpec) -> str:
     if (key := spec.snapshot) not in TAKEN_BY:
         return key
     kinds = [StepKind.REWIND_SNAPSHOT] if spec.compares_log else []
-    keys = (_result(operation, kind).get("key") for kind in (*kinds, TAKEN_BY[key]))
+    keys = (read_result(operation, kind).get("key") for kind in (*kinds, TAKEN_BY[key]))
     return next(filter(None, keys), key)
 
 
@@ -174,11 +177,15 @@ def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     """Build the result stored with the restored definition, from the database only."""
     key = _get_source_key(operation, planned)
     restored = Snapshot.objects.filter(key=key).first()
-    before = _result(operation, StepKind.PREPARE_RESTORE).get(HIGHEST_REVISION_KEY, 0)
+    before = read_result(operation, StepKind.PREPARE_RESTORE).get(
+        HIGHEST_REVISION_KEY, 0
+    )
     highest = max(before, restored.revision if restored else 0)
     return {
         "snapshot": key,
-        "replaced": _result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get("key", ""),
+        "replaced": read_result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get(
+            "key", ""
+        ),
         HIGHEST_REVISION_KEY: highest + MARGIN if planned.raises_revision else highest,
     }
 

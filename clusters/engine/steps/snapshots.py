@@ -140,6 +140,8 @@ class TakeSafetySnapshot(TakeSnapshot):
 def _reason(job: Job) -> SnapshotReason:
     if job.step.kind == StepKind.SAVE_HISTORY:
         return SnapshotReason.BEFORE_REWIND
+    if job.step.kind == StepKind.COPY_SOURCE:
+        return SnapshotReason.BEFORE_CHANGE
     rows = Operation.objects.values_list("kind", "via", "request")
     kind, via, request = rows.get(pk=job.operation)
     for reason in (SnapshotReason.AFTER_RESTORE, SnapshotReason.ANALYSIS):

@@ -74,20 +74,24 @@ def in_place_problems(
         is_enabled = may_have_authentication(cluster)
         yield from restored_user_warnings(cluster, row, is_enabled=is_enabled)
     elif may_have_authentication(cluster):
+        yield disabled_authentication_warning(spec)
+
+
+def disabled_authentication_warning(spec: ClusterSpec) -> Problem:
+    text = say(
+        "Authentication is off in this snapshot. After the restore, anyone who can "
+        "reach {name} can read and write every key.",
+        name=spec.name,
+    )
+    if spec.tls.mode == TlsMode.ON:
         text = say(
-            "Authentication is off in this snapshot. After the restore, anyone who can "
-            "reach {name} can read and write every key.",
+            "Authentication is off in this snapshot. After the restore, any client "
+            "certificate of {name} can read and write every key.",
             name=spec.name,
         )
-        if spec.tls.mode == TlsMode.ON:
-            text = say(
-                "Authentication is off in this snapshot. After the restore, any client "
-                "certificate of {name} can read and write every key.",
-                name=spec.name,
-            )
-        yield Problem(
-            field="accept", code="disables_authentication", text=text, can_accept=True
-        )
+    return Problem(
+        field="accept", code="disables_authentication", text=text, can_accept=True
+    )
 
 
 def past_in_place_problems(

@@ -2,9 +2,23 @@
 
 from collections.abc import Iterator, Sequence
 
+from django.db.models import Q
+
 from clusters.core.errors import Problem
+from clusters.core.external.refusals import NOT_MANAGED
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.migration import rules
+from clusters.core.provisioning.placement import new_client_port_problems
 from clusters.core.text import say
-from clusters.models import Cluster
+from clusters.models import CheckupEvidence, Cluster, ClusterMigration
+from clusters.queries.backups.restore_validation import (
+    disabled_authentication_warning,
+    may_have_authentication,
+    restore_problems,
+    unreachable_host_problems,
+)
+from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.hosts.candidates import host_candidates
 
 
 def source_problems(source: Cluster) -> Iterator[Problem]:
@@ -12,10 +26,60 @@ def source_problems(source: Cluster) -> Iterator[Problem]:
     if source.is_managed:
         text = say("The panel already manages {name}.", name=source.name)
         yield Problem(field="name", code="already_managed", text=text)
+    else:
+        yield from rules.application_problems(CheckupEvidence.read(source))
 
 
 def migration_problems(
     source: Cluster, target: Cluster, client_ports: Sequence[int] = ()
 ) -> Iterator[Problem]:
     """Yield the problems of a cut-over. A rehearsal has only its errors."""
-    yield from source_problems(source)
+    if errors := [*source_problems(source), *pairing_problems(source, target)]:
+        yield from errors
+        return
+    spec = target.to_spec()
+    yield from restore_problems(spec, spec.version)
+    yield from unreachable_host_problems(target)
+    yield from _data_problems(source, target)
+    if client_ports:
+        yield from new_client_port_problems(spec, client_ports, host_candidates())
+    if RevisionWatermark.from_facts(observed_facts(target)).revision > 1:
+        yield rules.own_keys_warning(target.name)
+
+
+def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
+    """Yield the reasons why the two cannot begin or continue a migration."""
+    if not target.is_managed or target.serves:
+        text = say("The target must be a managed cluster, and no discovery store.")
+        yield Problem(field="target", code=NOT_MANAGED, text=text)
+    for row in ClusterMigration.objects.filter(Q(source=source) | Q(target=target)):
+        if row.switched_at and row.target == target and row.source in {source, None}:
+            yield rules.finished_problem(target.name)
+        elif row.source and (row.source, row.target) != (source, target):
+            text = say(
+                "A migration from {source} to {target} exists. End it first.",
+                source=row.source_name,
+                target=row.target.name,
+            )
+            code = "target_taken" if row.target == target else "source_taken"
+            yield Problem(field="target", code=code, text=text)
+
+
+def _data_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
+    facts, spec = observed_facts(source), target.to_spec()
+    if (has_users := facts.get("authentication")) is None:
+        has_users = CheckupEvidence.read(source).has_authentication
+    lacks = bool(has_users) and not source.external.to_settings().user
+    size = facts.get("db_size") or 0
+    yield from rules.data_problems(spec, source.version, size, lacks_password=lacks)
+    if not may_have_authentication(target):
+        return
+    if not has_users:
+        yield disabled_authentication_warning(spec)
+    elif rules.needs_password(spec):
+        text = say(
+            "The panel keeps one password for {name}, so it would be locked out after "
+            "an undo. Turn its authentication off: it gets the source's users.",
+            name=target.name,
+        )
+        yield Problem(field="target", code=rules.LOCKED_OUT, text=text)

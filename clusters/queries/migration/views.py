@@ -6,6 +6,7 @@ from datetime import datetime
 
 from django.db.models import Q
 
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import NotFoundError
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
@@ -55,7 +56,8 @@ def get_migration(name: str) -> ClusterMigration:
 
 def migration_view(row: ClusterMigration) -> MigrationView:
     latest = RevisionWatermark.from_facts(observed_facts(row.target)).revision
-    is_known = row.switched_at is not None and latest >= row.target_revision
+    # A later restore of the target raises its revision by MARGIN.
+    is_known = row.switched_at and 0 <= latest - row.target_revision < MARGIN
     return MigrationView(
         source=row.source_name,
         target=row.target.name,

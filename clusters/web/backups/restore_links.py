@@ -8,8 +8,13 @@ from clusters.queries import OperationProgress
 
 
 def keep_revision_url(operation: OperationProgress) -> str:
-    """Return the confirmation page's URL, with "Raise the revision" cleared."""
+    """Return the confirmation page's URL, with "Raise the revision" cleared.
+
+    It is empty for a migration, which always raises the revision.
+    """
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
+    if "migration" in request:
+        return ""
     if operation.kind == OperationKind.RECOVER:
         page = reverse("cluster_recover", args=[operation.cluster])
     elif request.get("undo"):

@@ -101,7 +101,8 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
         return tuple(_space_links(operation.cluster))
     if operation.code == CANNOT_RAISE and operation.can_retry:
         label = _("Continue without raising the revision…")
-        return (Link(words=label, address=keep_revision_url(operation)),)
+        address = keep_revision_url(operation)
+        return (Link(words=label, address=address),) if address else ()
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
         return ()
     return (*_store_links(operation), _edit_link(operation))

@@ -39,7 +39,10 @@ FIRST_STAGES = {
 }
 WITH_TLS = {"rotate_ca", "finish_rotation", "undo_rotation", "replace_ca"}
 # The fake engine has no keys and no external clusters.
-NEED_REAL_ETCD = {"restore_keys", "import_keys", "rewind", "connect", "disconnect"}
+NEED_REAL_ETCD = {
+    *("restore_keys", "import_keys", "rewind"),
+    *("connect", "disconnect", "rehearse"),
+}
 CASES = [
     *(kind for kind in OperationKind.values if kind not in NEED_REAL_ETCD),
     *("restore_as_new", "undo"),

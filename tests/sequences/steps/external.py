@@ -1,4 +1,4 @@
-"""The step that uses the cluster as an external one, under a second name."""
+"""Steps that use the cluster as an external one, under a second name."""
 
 from typing import Any
 
@@ -28,6 +28,19 @@ def connect(world: World, _: str) -> None:
     risk = {"accept": ["unsafe_defragmentation"]}  # of older releases
     rest.run("POST", f"{path}defragment/", risk).require_success()
     rest.run("DELETE", f"{path}?confirm={name}").require_success()
+
+
+def rehearse(world: World, _: str) -> None:
+    """Rehearse a migration from the cluster's second name to the cluster itself."""
+    name, rest = next(world.names), world.rest
+    body = {"name": name, "accept": ["unencrypted_destination"], **_settings(world)}
+    rest.run("POST", "/external-clusters/", body).require_success()
+    path = f"/clusters/{name}/migration/"
+    world.expect(world.request("POST", f"{path}rehearsal/", {"to": world.name}))
+    if not rest.get(path)["rehearsal"]["keys"]:
+        raise GuaranteeError(5, "the rehearsal copied no keys")
+    rest.run("DELETE", path).require_success()
+    rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
 
 
 def _settings(world: World) -> dict[str, Any]:

@@ -1,0 +1,86 @@
+"""The rules of a migration that both a request and its operation apply."""
+
+from collections.abc import Iterator
+
+from clusters.core.backups.restore_settings import raised_quota
+from clusters.core.checkup.evidence import Evidence
+from clusters.core.errors import Problem
+from clusters.core.etcd.releases import is_newer_line
+from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+from clusters.core.tls_state import TlsMode
+
+TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
+FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
+
+
+def application_problems(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the reasons why the source's clients rule out a migration."""
+    if evidence.has_kubernetes or evidence.has_openshift:
+        text = say(
+            "Kubernetes stores its objects in this cluster. Its installer manages "
+            "etcd's members and certificates, so the cluster must stay with it."
+        )
+        yield Problem(field="name", code="kubernetes_cluster", text=text)
+    if evidence.v2 and evidence.v2.is_found:
+        text = say(
+            "{first} {then}", first=evidence.v2.describe(), then=MIGRATION_ADVICE
+        )
+        yield Problem(field="name", code="v2_clients", text=text)
+
+
+def data_problems(
+    target: ClusterSpec, version: str, size: int, *, lacks_password: bool
+) -> Iterator[Problem]:
+    """Yield the reasons why the target cannot take the source's data.
+
+    With `lacks_password`, the data has authentication on, and the panel no password.
+    """
+    if is_newer_line(version, target.version):
+        text = say(
+            "The source runs etcd {then}. {name} runs {now}, which cannot read its "
+            "data. Upgrade {name} first.",
+            then=version,
+            name=target.name,
+            now=target.version,
+        )
+        yield Problem(field="target", code="snapshot_newer", text=text)
+    if quota := raised_quota(target.options, size):
+        text = say(
+            "The source's database fills the quota of {name}: etcd would refuse all "
+            "writes. Set its option quota_backend_bytes, for example to {quota}.",
+            name=target.name,
+            quota=str(quota),
+        )
+        yield Problem(field="target", code="quota_below_data", text=text)
+    if lacks_password and needs_password(target):
+        text = say(
+            "The source has authentication on, and {name} has no TLS, so the panel "
+            "would be locked out. Enable TLS on {name}, or connect the source with the "
+            "password of a user with the root role.",
+            name=target.name,
+        )
+        yield Problem(field="target", code=LOCKED_OUT, text=text)
+
+
+def needs_password(target: ClusterSpec) -> bool:
+    """Return whether the panel has no certificate that logs in as root."""
+    return target.tls.mode != TlsMode.ON
+
+
+def own_keys_warning(name: str) -> Problem:
+    text = say(
+        "Clients have written to {name}. The cut-over replaces all of its keys.",
+        name=name,
+    )
+    return Problem(field="accept", code=TARGET_HAS_KEYS, text=text, can_accept=True)
+
+
+def finished_problem(name: str) -> Problem:
+    text = say(
+        "{name} already has the source's data. Another cut-over would replace what "
+        "was written since.",
+        name=name,
+    )
+    return Problem(field="target", code=FINISHED, text=text)

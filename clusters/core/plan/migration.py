@@ -1,0 +1,106 @@
+"""Plans for the rehearsal of a migration, and for its cut-over, which is a restore."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Plan, Step, StepKind
+from clusters.core.plan.order import in_phases
+from clusters.core.plan.restore import (
+    plan_restore,
+    plan_verification,
+    restore_phases,
+    with_restore,
+)
+from clusters.core.plan.writes import verify_writes
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import Text, say
+
+# Used instead of a key: the snapshot of the source that the same operation takes.
+SOURCE_SNAPSHOT = "source"
+# Likewise, but it must pass a test restore before any member serves it.
+TESTED_SOURCE_SNAPSHOT = "tested_source"
+# The members already serve the source's snapshot, and only the proof is missing.
+_SWITCHED = "switched"
+
+
+def with_source_snapshot(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
+    return replace(spec, snapshot=SOURCE_SNAPSHOT, raises_revision=True)
+
+
+def with_any_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+    """Return the definition after a restore or a cut-over."""
+    if "proves" in request:
+        return replace(spec, snapshot=_SWITCHED)
+    spec = with_restore(spec, request)
+    if "migration" not in request:
+        return spec
+    if not (ports := request.get("client_ports")):
+        return replace(spec, snapshot=SOURCE_SNAPSHOT)
+    pairs = zip(spec.members, ports, strict=True)
+    members = tuple(replace(member, client_port=port) for member, port in pairs)
+    return replace(spec, members=members, snapshot=TESTED_SOURCE_SNAPSHOT)
+
+
+def plan_rehearsal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    pulls, prepare, *_ = restore_phases(spec, observed)
+    cause = say("the copy and the test restore were timed")
+    estimate = _step(spec, StepKind.ESTIMATE_PAUSE, cause)
+    first = [*prepare, *_source_steps(spec)]
+    return in_phases((pulls, first, plan_verification(spec, observed), [estimate]))
+
+
+def plan_any_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan a restore or a cut-over."""
+    if spec.snapshot == _SWITCHED:
+        return (verify_writes(spec), _proof_step(spec))
+    if spec.snapshot not in {SOURCE_SNAPSHOT, TESTED_SOURCE_SNAPSHOT}:
+        return plan_restore(spec, observed)
+    plan = in_phases(_cut_over_phases(spec, observed))
+    return tuple(replace(step, needs=_find_needs(step, plan)) for step in plan)
+
+
+def _cut_over_phases(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[list[Step]]:
+    """Yield a restore's phases. Writers wait, so most new steps run beside others."""
+    is_tested = spec.snapshot == TESTED_SOURCE_SNAPSHOT
+    hashing = _step(spec, StepKind.HASH_SOURCE, say("the copy is compared with it"))
+    test = plan_verification(spec, observed) if is_tested else ()
+    beside = {
+        StepKind.PREPARE_RESTORE: _source_steps(spec),
+        StepKind.RESTORE_DATA: [hashing, *test],
+        StepKind.VERIFY_WRITES: [_proof_step(spec)],
+    }
+    for phase in filter(None, restore_phases(spec, observed)):
+        yield [*phase, *beside.get(phase[0].kind, ())]
+        if phase[0].kind == StepKind.SAVE_RUNNING_DATA:
+            cause = say("a write during the copy would be lost")
+            yield [_step(spec, StepKind.RECHECK_SOURCE, cause)]
+
+
+def _find_needs(step: Step, plan: Plan) -> tuple[str, ...]:
+    """Hash without waiting for the first check. A repeated check delays the start."""
+    keys = {other.kind: other.key for other in plan}
+    if step.kind == StepKind.HASH_SOURCE:
+        return (keys[StepKind.COPY_SOURCE],)
+    if step.kind == StepKind.START_MEMBER:
+        return (*step.needs, keys[StepKind.RECHECK_SOURCE])
+    return step.needs
+
+
+def _source_steps(spec: ClusterSpec) -> list[Step]:
+    cause = say("everything is checked before the first change")
+    return [
+        _step(spec, StepKind.CHECK_SOURCE, cause),
+        _step(spec, StepKind.COPY_SOURCE, say("the target gets the source's data")),
+    ]
+
+
+def _proof_step(spec: ClusterSpec) -> Step:
+    return _step(spec, StepKind.PROVE_COPY, say("both must have had the same data"))
+
+
+def _step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
+    return Step(kind=kind, target=spec.name, cause=cause)

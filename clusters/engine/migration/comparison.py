@@ -1,0 +1,86 @@
+"""Compare the users, leases and keys in a source's snapshot with a running cluster."""
+
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from clusters.backups.bbolt import map_file
+from clusters.backups.rewind import read_auth_revision, read_lease_ttls
+from clusters.backups.snapshot_keys import SnapshotKeys, translate_read_errors
+from clusters.backups.snapshot_users import read_auth_state
+from clusters.core.auth.state import ROOT, AuthState
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.keyspace.encoding import NUL
+from clusters.core.spec import ClusterSpec
+from clusters.engine.auth.members import connect_to_serving_member
+from clusters.etcd.keyspace.digest import KeyDigest
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+_CALL_SECONDS = 10.0
+
+
+class Unversioned(NamedTuple):
+    """What etcd keeps no history of. `leases` has the granted TTLs by ID."""
+
+    leases: dict[int, int]
+    auth: AuthState
+    auth_revision: int
+
+
+def read_unversioned(snapshot: Path) -> Unversioned:
+    with translate_read_errors(), snapshot.open("rb") as file, map_file(file) as data:
+        auth = read_auth_state(snapshot)
+        return Unversioned(read_lease_ttls(data), auth, read_auth_revision(data))
+
+
+def read_stored_pages(snapshot: Path, sha256: str) -> Iterator[Any]:
+    """Yield all keys of a snapshot, in lists."""
+    with closing(SnapshotKeys(snapshot, sha256, b"")) as keys:
+        for _step in keys.index():
+            pass
+        start = b""
+        while kvs := keys.read(start, None):
+            yield kvs
+            start = kvs[-1].key + NUL
+
+
+def has_same_users(spec: ClusterSpec, expected: AuthState) -> bool:
+    """Compare all but the permissions of the role root, to which etcd's API adds."""
+    connection, member = connect_to_serving_member(spec)
+    found, wanted = (
+        replace(one, roles={n: () if n == ROOT else p for n, p in one.roles.items()})
+        for one in (connection.auth_store(member).read(), expected)
+    )
+    return found == wanted
+
+
+def has_later_auth_revision(session: "KeySession", revision: int) -> bool:
+    """Detect any change, also of a password. etcd 3.4 refuses the call."""
+    from clusters.etcd.compat import etcdrpc
+
+    request = etcdrpc.AuthStatusRequest()
+    try:
+        status = session.call("Auth", "AuthStatus", request, _CALL_SECONDS)
+    except BackendError as error:
+        if isinstance(error, Unavailable):
+            raise
+        return False
+    return bool(status.authRevision > max(revision, 1))
+
+
+def has_same_leases(
+    session: "KeySession", expected: dict[int, int], keys: KeyDigest
+) -> bool:
+    """A lease may have expired or been revoked since, but then its keys are gone."""
+
+    def is_same(lease: int) -> bool:
+        if (ttl := session.lease(lease).grantedTTL) > 0:
+            return bool(ttl == expected[lease])
+        left = session.range(keys.leased[lease]).kvs if lease in keys.leased else ()
+        return all(kv.lease != lease for kv in left)
+
+    return all(map(is_same, expected))

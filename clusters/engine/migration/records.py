@@ -1,0 +1,72 @@
+"""Store what the steps of a migration have found, in their transaction."""
+
+from contextlib import suppress
+
+from django.utils import timezone
+
+from clusters.core.backups.revisions import revision_bump
+from clusters.core.migration.rules import needs_password
+from clusters.core.plan import StepKind
+from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
+from clusters.models import Cluster, ClusterMigration, Operation, StepRecord
+from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.step import StepState
+
+
+def store_migration_result(operation: Operation, record: StepRecord) -> None:
+    if record.kind == StepKind.ESTIMATE_PAUSE:
+        ClusterMigration.objects.filter(operation=operation).update(
+            rehearsal=record.result
+        )
+    elif record.kind == StepKind.PROVE_COPY:
+        ClusterMigration.objects.filter(operation=operation).update(proof=record.result)
+    elif record.kind == StepKind.COMMIT_DATA and "migration" in operation.request:
+        _store_switch(operation)
+    elif record.kind == StepKind.COMMIT_DATA and operation.request.get("undo"):
+        _store_undo(operation)
+
+
+def requeue_source_check(operation: Operation) -> None:
+    """Repeat the last check until a member has started: it may be hours old."""
+    done = operation.steps.filter(state=StepState.SUCCEEDED)
+    if not done.filter(kind=StepKind.START_MEMBER).exists():
+        done.filter(kind=StepKind.RECHECK_SOURCE).update(
+            state=StepState.QUEUED, started_at=None, finished_at=None
+        )
+
+
+def _store_switch(operation: Operation) -> None:
+    rows = ClusterMigration.objects.filter(operation=operation, switched_at=None)
+    if (row := rows.first()) is None:  # a rollback that keeps the data commits again
+        return
+    copy = read_result(str(operation.pk), StepKind.COPY_SOURCE)
+    prepared = read_result(str(operation.pk), StepKind.PREPARE_RESTORE)
+    bump = revision_bump(copy["reported"], prepared[HIGHEST_REVISION_KEY])
+    rows.update(
+        switched_at=timezone.now(),
+        source_revision=copy["revision"],
+        checked_revision=copy["revision"],
+        target_revision=copy["stored"] + bump,
+    )
+    if row.source and copy["authentication"] and needs_password(row.target.to_spec()):
+        with suppress(LoginLostError):  # the health check then asks for credentials
+            if login := row.source.external.to_settings().credentials.login:
+                targets = Cluster.objects.filter(pk=row.target_id)
+                targets.update(sealed_login=encrypt_login(login))
+
+
+def _store_undo(operation: Operation) -> None:
+    """After the undo of a cut-over, the source has the current data again."""
+    earlier = Operation.objects.filter(
+        cluster=operation.cluster_id,
+        steps__kind=StepKind.COMMIT_DATA,
+        steps__state=StepState.SUCCEEDED,
+    ).exclude(pk=operation.pk)
+    if (undone := earlier.first()) and "migration" in undone.request:
+        ClusterMigration.objects.filter(target=operation.cluster_id).update(
+            operation=None,
+            switched_at=None,
+            proof=None,
+            late_writes={},
+            has_unlisted_writes=False,
+        )

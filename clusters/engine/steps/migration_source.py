@@ -1,0 +1,220 @@
+"""Steps that check, copy and hash the source of a migration, without changing it."""
+
+import threading
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from clusters.backups.contents import read_last_revision
+from clusters.core.backups.manifest import Manifest
+from clusters.core.checkup.evidence import Evidence
+from clusters.core.errors import BackendError, PanelError, Problem, Unavailable
+from clusters.core.keyspace.encoding import NUL
+from clusters.core.keyspace.errors import REVISION_COMPACTED, no_quorum_error
+from clusters.core.migration import rules
+from clusters.core.outcome import Done, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.engine import wiring
+from clusters.engine.checkup.external import read_external_evidence
+from clusters.engine.external.advice import external_advice
+from clusters.engine.job import Job
+from clusters.engine.keyspace.access import prepare_session
+from clusters.engine.migration import comparison, source_checks
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.migration_target import (
+    WATCH_SECONDS,
+    check_target,
+    differs_error,
+)
+from clusters.engine.steps.restore_state import get_source_snapshot, get_step_result
+from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
+from clusters.etcd.keyspace.digest import digest_keys, read_pages
+from clusters.models import Cluster, Operation
+from clusters.models.operation import OperationKind
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+# It outlasts an election. Writers are stopped, so a longer wait helps nobody.
+PATIENCE_SECONDS = 10.0
+
+
+class CheckSource(StepHandler):
+    """Refuse unsuitable sources and, in a cut-over, one that changes while watched."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome:
+        rows = Operation.objects.filter(pk=job.operation, kind=OperationKind.REHEARSE)
+        if rows.exists():
+            with _reading_source(job) as source:
+                _check_applications(source)
+            return Done(message=say("nothing prevents it"))
+        check_target(job)
+        with _reading_source(job) as source:
+            with _open(source) as session:
+                revision, known = session.revision, set(session.lease_ids())
+                until = time.monotonic() + WATCH_SECONDS
+                deadlines = source_checks.read_deadlines(session, known)
+            _check_applications(source)
+            threading.Event().wait(until - time.monotonic())
+            with _open(source) as session:
+                source_checks.require_unchanged(session, revision)
+                if rules.LEASES_RENEWED not in job.accepted:
+                    source_checks.require_no_renewals(session, known, deadlines)
+        text = say("no writes since revision {revision}", revision=revision)
+        return Done(message=text, result={"deadlines": deadlines})
+
+
+class CopySource(TakeSnapshot):
+    """Take a snapshot of the source, which is stored as the source's."""
+
+    def observe(self, job: Job) -> SnapshotState:
+        with _reading_source(job) as source:
+            return super().observe(_as_source(job, source))
+
+    def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
+        with _reading_source(job) as source:
+            member = observed.source and observed.reports[observed.source.name]
+            if observed.taken is None and not (member and member.serves):
+                _open(source).close()  # it raises the reason, such as a wrong password
+                raise no_quorum_error()
+            outcome = super().evaluate(_as_source(job, source), observed)
+            if observed.taken is None or not isinstance(outcome, Done):
+                return outcome
+            return replace(outcome, result=_accept_copy(job, source, observed.taken))
+
+    def apply(self, job: Job, observed: SnapshotState) -> None:
+        with _reading_source(job) as source:
+            super().apply(_as_source(job, source), observed)
+
+
+class HashSource(StepHandler):
+    """Hash the source's keys now, since it may be gone by the time of the proof."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome:
+        revision = get_step_result(job, StepKind.COPY_SOURCE)["revision"]
+        with _reading_source(job) as source, _open(source) as session:
+            try:
+                digest = digest_keys(read_pages(session, revision))
+            except BackendError as error:
+                if error.code == REVISION_COMPACTED:
+                    source_checks.require_unchanged(session, revision)
+                raise
+        text = say("keys: {count}", count=digest.keys)
+        return Done(message=text, result={"sha256": digest.sha256})
+
+
+class RecheckSource(StepHandler):
+    """Check that the snapshot still has all that the source has."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome:
+        copy = get_step_result(job, StepKind.COPY_SOURCE)
+        _complete_test_restore(job)
+        check_target(job)
+        stored = comparison.read_unversioned(
+            job.backends.catalog.folder.data(copy["key"])
+        )
+        with _reading_source(job) as source:
+            with _open(source) as session:
+                if rules.LEASES_RENEWED not in job.accepted:
+                    deadlines = get_step_result(job, StepKind.CHECK_SOURCE)["deadlines"]
+                    source_checks.require_no_renewals(session, stored.leases, deadlines)
+                is_later = comparison.has_later_auth_revision(
+                    session, stored.auth_revision
+                )
+            if is_later or not comparison.has_same_users(source.to_spec(), stored.auth):
+                text = say("The source's users or roles changed during the copy.")
+                raise source_checks.changing_error(text)
+            with _open(source) as session:  # last, and at the latest revision
+                source_checks.require_unchanged(session, copy["revision"])
+        text = say("no writes since revision {revision}", revision=copy["revision"])
+        return Done(message=text)
+
+
+@contextmanager
+def _reading_source(job: Job) -> Iterator[Cluster]:
+    """Yield the source, and fail instead of waiting long for it."""
+    source = Cluster.objects.filter(migration_out__operation=job.operation).first()
+    if source is None:
+        text = say("The source was disconnected.")
+        advice = say("Connect it again, then request the migration again.")
+        raise BackendError(text, code="source_disconnected", advice=advice)
+    try:
+        yield source
+    except Unavailable as error:
+        if job.stop() or job.waited < PATIENCE_SECONDS:
+            raise
+        raise BackendError(
+            say(
+                "The source {name} does not serve: {why}",
+                name=source.name,
+                why=error.text,
+            ),
+            code="source_unavailable",
+            advice=say("Make sure that it has a quorum, then try again."),
+        ) from error
+    except PanelError as error:
+        advice = external_advice(error)
+        raise BackendError(error.text, code=error.code, advice=advice) from error
+
+
+def _open(source: Cluster) -> "KeySession":
+    return prepare_session(source)(NUL)
+
+
+def _as_source(job: Job, source: Cluster) -> Job:
+    """Add the step to the operation's ID, since a restore saves other snapshots too."""
+    spec, tagged = source.to_spec(), f"{job.operation}/{job.step.kind}"
+    backends = wiring.build_backends(spec)
+    return replace(job, spec=spec, backends=backends, operation=tagged)
+
+
+def _check_applications(source: Cluster) -> None:
+    now = time.time()
+    evidence = read_external_evidence(source, Evidence(anonymous_probe_at=now), now)
+    _raise_first(rules.application_problems(evidence))
+
+
+def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object]:
+    """Return the result. `stored` is the revision to which etcdutl adds the bump."""
+    if not taken.is_consistent:
+        raise BackendError(
+            say("The members of {name} have different data.", name=source.name),
+            code="source_diverged",
+            advice=say("Replace the members whose data is wrong, then try again."),
+        )
+    lacks = taken.authentication and not source.external.to_settings().user
+    _raise_first(
+        rules.data_problems(
+            job.spec, taken.etcd_version, taken.size, lacks_password=lacks
+        )
+    )
+    stored = read_last_revision(job.backends.catalog.folder.data(taken.key))
+    return {
+        "key": taken.key,
+        "revision": max(taken.revision, stored),
+        "reported": taken.revision,
+        "stored": stored,
+        "authentication": taken.authentication,
+    }
+
+
+def _complete_test_restore(job: Job) -> None:
+    """Compare the file's keys if a compaction made etcd's hashes incomparable."""
+    tested = get_source_snapshot(job)
+    if (
+        tested
+        and tested.proof.get("operation") == job.operation
+        and not tested.proof["same"]
+    ):
+        path = job.backends.catalog.folder.data(tested.key)
+        found = digest_keys(comparison.read_stored_pages(path, tested.sha256))
+        if found.sha256 != get_step_result(job, StepKind.HASH_SOURCE)["sha256"]:
+            raise differs_error(say("keys"))
+
+
+def _raise_first(problems: Iterable[Problem]) -> None:
+    for problem in problems:
+        raise BackendError(problem.text, code=problem.code)

@@ -1,0 +1,122 @@
+"""Check a migration's target, prove its copy, and predict the write pause."""
+
+from dataclasses import asdict
+
+from clusters.core.errors import BackendError, ConflictError
+from clusters.core.keyspace.encoding import NUL
+from clusters.core.migration.results import Proof, Rehearsal
+from clusters.core.migration.rules import TARGET_HAS_KEYS, own_keys_warning
+from clusters.core.outcome import Done, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import Text, say
+from clusters.engine.job import Job
+from clusters.engine.keyspace.access import prepare_session
+from clusters.engine.migration import comparison
+from clusters.engine.preflight.ports import port_in_use_finding
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.restore import await_download
+from clusters.engine.steps.restore_state import get_source_snapshot, read_result
+from clusters.etcd.keyspace.digest import digest_keys, read_pages
+from clusters.models import Cluster, ClusterMigration, StepRecord
+
+# For which a cut-over first watches the source.
+WATCH_SECONDS = 3.0
+# To check again, save the target's own data, and elect a leader.
+_SWITCH_SECONDS = 2.5
+# What each further member on a host adds to the time of one restore and start.
+_SHARED_HOST_FACTOR = 0.4
+
+
+def check_target(job: Job) -> None:
+    """Raise BackendError for keys that would be replaced, or a new port in use."""
+    removals = StepRecord.objects.filter(
+        operation=job.operation, kind=StepKind.REMOVE_MEMBER, started_at__isnull=False
+    )
+    if removals.exists():  # this check passed before, and the members are gone
+        return
+    target = Cluster.objects.get(name=job.spec.name)
+    current = target.to_spec()
+    for member in job.spec.members:
+        if (port := member.client_port) != current.member(member.name).client_port:
+            driver = job.backends.drivers[member.host]
+            if busy := driver.busy_ports(job.spec.bind_address_of(member), [port]):
+                found = port_in_use_finding(member.host, port, busy[port])
+                advice = say("Restart the source on other client ports first.")
+                raise BackendError(found.text, code=found.code, advice=advice)
+    if TARGET_HAS_KEYS not in job.accepted and _count_keys(target):
+        advice = say("Choose another target, or accept the warning target_has_keys.")
+        text = own_keys_warning(target.name).text
+        raise BackendError(text, code=TARGET_HAS_KEYS, advice=advice)
+
+
+def _count_keys(target: Cluster) -> int:
+    try:
+        with prepare_session(target)(NUL) as session:
+            return int(session.range(NUL, NUL, count_only=True).count)
+    except ConflictError as error:
+        raise BackendError(error.text, code=error.code, advice=error.advice) from error
+
+
+class ProveCopy(StepHandler):
+    """Compare the target's first revision with the source's last; clients may write."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome:
+        row = ClusterMigration.objects.get(operation=job.operation)
+        cut_over = row.operation and row.operation.request.get("proves", job.operation)
+        key = read_result(str(cut_over), StepKind.COPY_SOURCE)["key"]
+        stored = comparison.read_unversioned(job.backends.catalog.folder.data(key))
+        if not comparison.has_same_users(row.target.to_spec(), stored.auth):
+            raise differs_error(say("users and roles"))
+        with prepare_session(row.target)(NUL) as session:
+            keys = digest_keys(read_pages(session, row.target_revision))
+            if (
+                keys.sha256
+                != read_result(str(cut_over), StepKind.HASH_SOURCE)["sha256"]
+            ):
+                raise differs_error(say("keys"))
+            if not comparison.has_same_leases(session, stored.leases, keys):
+                raise differs_error(say("leases"))
+        users, roles = len(stored.auth.users), len(stored.auth.roles)
+        proof = Proof(
+            keys=keys.keys, leases=len(stored.leases), users=users, roles=roles
+        )
+        text = say(
+            "equal: keys {keys}, leases {leases}, users {users}, roles {roles}",
+            **asdict(proof),
+        )
+        return Done(message=text, result=asdict(proof))
+
+
+def differs_error(what: Text) -> BackendError:
+    return BackendError(
+        say("The copy differs from the source in its {what}.", what=what),
+        code="copy_differs",
+        advice=say("Keep the source, which is unchanged, and compare both clusters."),
+    )
+
+
+class EstimatePause(StepHandler):
+    """Predict a cut-over's write pause from the times of the rehearsal's steps."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome:
+        if (taken := get_source_snapshot(job)) is None:
+            return await_download(job)
+        seconds = {
+            step.kind: (step.finished_at - step.started_at).total_seconds()
+            for step in StepRecord.objects.filter(operation=job.operation)
+            if step.started_at and step.finished_at
+        }
+        sharing = max(len(job.spec.on(host)) for host in job.spec.hosts) - 1
+        restore = seconds[StepKind.VERIFY_SNAPSHOT] * (
+            1 + _SHARED_HOST_FACTOR * sharing
+        )
+        copy = max(seconds[StepKind.COPY_SOURCE], WATCH_SECONDS)
+        pause = round(copy + restore + _SWITCH_SECONDS, 1)
+        found = Rehearsal(
+            revision=taken.revision,
+            size=taken.size,
+            keys=taken.keys,
+            pause_seconds=pause,
+        )
+        text = say("expect a write pause of about {seconds} s", seconds=round(pause))
+        return Done(message=text, result=asdict(found))

@@ -1,0 +1,1 @@
+"""Tests of external clusters on real etcd, without a running panel."""

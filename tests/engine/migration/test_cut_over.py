@@ -1,0 +1,342 @@
+"""Rehearsals and cut-overs from a real etcd to members on a process host."""
+
+import itertools
+import socket
+import threading
+from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
+
+import pytest
+
+from clusters import actions
+from clusters.actions.migration.requests import (
+    end_migration,
+    migrate_cluster,
+    rehearse_migration,
+)
+from clusters.core.errors import BackendError, PanelError
+from clusters.core.migration.results import Proof
+from clusters.core.text import quote
+from clusters.engine.health import full_check
+from clusters.engine.steps import migration_source
+from clusters.etcd.compat import etcdrpc, grpc, open_client
+from clusters.models import AuditEntry, Cluster, Operation, PortLease, Snapshot
+from tests.engine.conftest import ACTOR
+from tests.engine.external import backups
+from tests.engine.external.rows import store_external
+from tests.engine.migration import cut_overs
+from tests.ports import free_ports
+from tests.up.panels import until
+
+process_host, move = backups.process_host, cut_overs.move
+DONE = ("succeeded", "")
+
+
+def refusal(call, *arguments, **keywords):
+    with pytest.raises(PanelError) as refused:
+        call(*arguments, **keywords)
+    return refused.value.code
+
+
+@contextmanager
+def repeating(call):
+    """Make a call again and again, as a client that retries does."""
+    is_over = threading.Event()
+
+    def repeat():
+        while not is_over.wait(0.02):
+            with suppress(grpc.RpcError):
+                call()
+
+    thread = threading.Thread(target=repeat)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
+
+
+def put(client, key, lease=0):
+    request = etcdrpc.PutRequest(key=key, value=b"1", lease=lease)
+    client.kvstub.Put(request, timeout=5)
+
+
+def grant(client, ttl):
+    return client.leasestub.LeaseGrant(etcdrpc.LeaseGrantRequest(TTL=ttl)).ID
+
+
+def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
+    move.start_source()
+    put(move.client, b"/leader", lease := grant(move.client, 600))
+    move.etcd.etcdctl("role", "add", "reader")
+    move.etcd.etcdctl("role", "grant-permission", "reader", "read", "/app/", "--prefix")
+    move.etcd.etcdctl("user", "add", "app:secret")
+    move.etcd.etcdctl("user", "grant-role", "app", "reader")
+    move.connect()
+    before, numbers = move.target_state(), itertools.count()
+
+    with repeating(lambda: put(move.client, b"/jobs/%d" % next(numbers))):
+        assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+        assert move.view.rehearsal.pause_seconds > 0
+        assert move.cut_over() == ("rejected", "source_changing")
+    assert "/jobs/" in move.explanation
+    assert (move.target_state(), move.view.stage) == (before, "rehearsed")
+
+    keys, actor = move.keys("old"), replace(ACTOR, key="once")
+    operation = migrate_cluster(actor, "old", "shop", confirm="shop")
+    assert refusal(end_migration, ACTOR, "old") == "operation_running"
+    assert refusal(actions.delete_cluster, ACTOR, "old", confirm="old") == (
+        "operation_running"
+    )
+    assert move.run(operation) == DONE
+    view = move.view
+    assert view.proof == Proof(keys=len(keys), leases=1, users=1, roles=1)
+    assert (view.stage, view.target_writes) == ("finished", 0)
+    assert move.keys() == move.keys("old") == keys
+    with move.session() as target, move.session("old") as source:
+        assert target.lease(lease).grantedTTL == 600
+        assert (source.revision, source.lease_ids()) == (view.revision, [lease])
+    copies = Snapshot.objects.filter(manifest__operation__endswith="/copy_source")
+    assert {row.cluster_name for row in copies} == {"old"}
+
+    assert migrate_cluster(actor, "old", "shop", confirm="shop") == operation
+    assert refusal(move.request, accept=["target_has_keys"]) == "migration_finished"
+    end_migration(ACTOR, "old")
+    assert {"migration.rehearse", "migration.cut_over", "migration.end"} <= set(
+        AuditEntry.objects.values_list("action", flat=True)
+    )
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("change", ["put", "compacted_delete", "password", "lease"])
+def test_a_client_that_returns_during_the_copy_fails_the_cut_over(move, change):
+    move.start_source()
+    move.etcd.etcdctl("user", "add", "app:secret")
+    lease = grant(move.client, 600)
+    move.connect()
+    before = move.target_state()
+
+    def delete_and_compact():
+        move.client.delete("/app/config")
+        move.client.put("/last", "1")
+        move.client.delete("/last")
+        with move.session("old") as source:
+            move.client.compact(source.revision, physical=True)
+
+    request = etcdrpc.AuthUserChangePasswordRequest(name="app", password="other")
+    changes = {
+        "put": lambda: put(move.client, b"/late"),
+        "compacted_delete": delete_and_compact,
+        "password": lambda: etcdrpc.AuthStub(move.client.channel).UserChangePassword(
+            request
+        ),
+        "lease": lambda: list(move.client.refresh_lease(lease)),
+    }
+    move.at("restore_data.after_call", changes[change])
+    code = "leases_renewed" if change == "lease" else "source_changing"
+    assert move.cut_over() == ("failed", code)
+    assert (move.target_state(), move.view.stage) == (before, "prepared")
+    assert move.retry() == DONE
+    assert move.keys() == move.keys("old")
+
+
+@pytest.mark.extended
+def test_expiring_leases_are_no_writers_and_renewed_ones_need_acceptance(move):
+    move.start_source(line="3.4")
+    renewed, ending = grant(move.client, 60), grant(move.client, 600)
+    put(move.client, b"/lock", ending)
+    move.connect()
+    with repeating(lambda: list(move.client.refresh_lease(renewed))):
+        assert move.cut_over() == ("rejected", "leases_renewed")
+        # etcd revokes an expired lease in the same way.
+        move.at("restore_data.after_call", lambda: move.client.revoke_lease(ending))
+        assert move.cut_over(accept=["leases_renewed"]) == DONE
+    assert move.view.proof == Proof(keys=2, leases=2, users=0, roles=0)
+
+
+@pytest.mark.extended
+def test_a_retrying_writer_loses_nothing_when_the_target_takes_its_port(move):
+    move.start_source()
+    member, acknowledged, numbers = move.etcd.members[0], [], itertools.count()
+    port, (private, *others) = int(member.url.rpartition(":")[2]), free_ports(3)
+
+    def write():
+        with closing(open_client("127.0.0.1", port, 5)) as client:
+            put(client, key := b"/jobs/%d" % next(numbers))
+        acknowledged.append(key)
+
+    with repeating(write):
+        until(lambda: acknowledged)
+        member.kill()
+        url = f"http://127.0.0.1:{private}"
+        member.flags = [flag.replace(member.url, url) for flag in member.flags]
+        member.url = url
+        member.start()
+        move.etcd.wait_healthy()
+        with closing(open_client("127.0.0.1", private, 5)) as client:
+            client.compact(client.get_response("/app/config").header.revision)
+        move.connect(size=3)
+        ports, earlier = [port, *others], len(acknowledged)
+        assert refusal(move.request, client_ports=[port]) == "ports_count"
+        assert refusal(move.request, client_ports=[port] * 3) == "port_twice"
+        before = move.target_state()
+        with socket.create_server(("127.0.0.1", others[0])):
+            assert move.cut_over(client_ports=ports) == ("rejected", "port_in_use")
+        assert move.target_state() == before
+        move.at(
+            "prove_copy.before_intent", lambda: until(lambda: acknowledged[earlier:])
+        )
+        assert move.cut_over(client_ports=ports) == DONE
+    assert set(acknowledged) <= move.keys().keys()
+    members = Cluster.objects.get(name="shop").to_spec().members
+    assert [one.client_port for one in members] == ports
+    leased = set(PortLease.objects.values_list("port", flat=True))
+    assert leased == {*ports, *(one.peer_port for one in members)}
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("tls", [False, True])
+def test_a_source_with_users_and_another_ca_leaves_the_target_usable(move, tls):
+    move.start_source(tls=True)
+    move.etcd.etcdctl("role", "add", "root")
+    move.etcd.enable_auth()
+    move.connect(tls=tls)
+    assert move.cut_over() == DONE
+    assert move.view.proof == Proof(keys=1, leases=0, users=1, roles=1)
+    assert bool(Cluster.objects.get(name="shop").login) != tls
+    assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
+    assert move.run(actions.take_snapshot(ACTOR, "shop")) == DONE
+    assert list(move.keys()) == [b"/app/config"]
+
+
+@pytest.mark.extended
+def test_a_target_that_would_lock_the_panel_out_is_refused(move):
+    move.start_source(tls=True)
+    move.etcd.etcdctl("user", "add", "client", "--no-password")
+    move.etcd.etcdctl("user", "grant-role", "client", "root")
+    move.etcd.enable_auth()
+    move.etcd.login = {}
+    move.connect()
+    assert move.cut_over() == ("rejected", "target_locked_out")
+    full_check.observe_cluster(Cluster.objects.get(name="old"))
+    assert refusal(move.request) == "target_locked_out"
+
+
+@pytest.mark.extended
+def test_a_source_that_loses_its_quorum_leaves_the_target_as_it_was(move, monkeypatch):
+    monkeypatch.setattr(migration_source, "PATIENCE_SECONDS", 3)
+    move.start_source(size=3)
+    move.connect()
+    before = move.target_state()
+    move.at(
+        "restore_data.after_call", lambda: [m.kill() for m in move.etcd.members[1:]]
+    )
+    assert move.cut_over() == ("failed", "source_unavailable")
+    assert move.retry() == ("rejected", "source_unavailable")
+    assert (move.target_state(), move.view.stage) == (before, "prepared")
+
+
+@pytest.mark.extended
+def test_unsuitable_sources_and_targets_are_refused(move):
+    move.start_source(flags=["--enable-v2"])
+    move.connect(options={"quota_backend_bytes": 16 << 20})
+    assert refusal(migrate_cluster, ACTOR, "old", "shop", confirm="") == "not_confirmed"
+    assert refusal(rehearse_migration, ACTOR, "shop", "shop") == "already_managed"
+    assert refusal(rehearse_migration, ACTOR, "old", "old") == "cluster_not_managed"
+
+    with move.session() as target:
+        request = {"request_put": {"key": b"/own"}}
+        target.txn(etcdrpc.TxnRequest(success=[request]))
+    assert move.cut_over() == ("rejected", "target_has_keys")
+    full_check.observe_cluster(Cluster.objects.get(name="shop"))
+    assert refusal(move.request) == "target_has_keys"
+    store_external("twin", move.etcd.settings)
+    assert refusal(rehearse_migration, ACTOR, "twin", "shop") == "target_taken"
+
+    def rehearse():
+        return move.run(rehearse_migration(ACTOR, "old", "shop"))
+
+    put(move.client, b"/registry/namespaces/kube-system")
+    assert rehearse() == ("rejected", "kubernetes_cluster")
+    move.client.delete("/registry/namespaces/kube-system")
+    for number in range(17):
+        move.client.put(f"/large/{number}", b"x" * (1 << 20))
+    assert rehearse() == ("rejected", "quota_below_data")
+    full_check.observe_cluster(Cluster.objects.get(name="old"))
+    assert refusal(rehearse) == "quota_below_data"
+    Cluster.objects.filter(name="old").update(version="3.7.0")
+    assert refusal(rehearse) == "snapshot_newer"
+
+
+@pytest.mark.extended
+def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
+    move, monkeypatch
+):
+    move.start_source()
+    move.connect()
+
+    def refuse(*_):
+        raise BackendError(quote("a test"), code="planted")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("clusters.engine.steps.migration_target.read_pages", refuse)
+        assert move.cut_over() == ("failed", "planted")
+    assert move.view.stage == "switched"
+    assert refusal(move.request) == "migration_finished"
+    with move.session() as target:
+        request = {"request_put": {"key": b"/app/config", "value": b"2"}}
+        target.txn(etcdrpc.TxnRequest(success=[request]))
+    move.etcd.members[0].kill()
+    assert move.retry() == DONE
+    assert (move.view.stage, move.view.target_writes) == ("finished", 1)
+    assert move.keys()[b"/app/config"].value == b"2"
+
+    assert move.run(actions.undo_restore(ACTOR, "shop", confirm="shop")) == DONE
+    assert (move.view.stage, move.view.proof, move.keys()) == ("prepared", None, {})
+
+
+@pytest.mark.extended
+def test_a_copy_that_differs_is_not_proven(move):
+    move.start_source()
+    move.connect()
+
+    def plant():
+        steps = Operation.objects.first().steps
+        steps.filter(kind="hash_source").update(result={"sha256": "other"})
+
+    move.at("keep_data.after_record", plant)
+    assert move.cut_over() == ("failed", "copy_differs")
+    assert (move.view.stage, move.view.proof) == ("switched", None)
+
+
+@pytest.mark.extended
+def test_a_worker_can_be_killed_at_each_step(move):
+    move.start_source()
+    move.connect()
+    rehearsal = rehearse_migration(ACTOR, "old", "shop")
+    for failpoint in ("check_source.after_intent", "estimate_pause.after_intent"):
+        move.kill_worker(rehearsal, failpoint)
+    assert move.run(rehearsal) == DONE
+    operation = move.request()
+    for failpoint in (
+        *("copy_source.after_call", "hash_source.after_intent"),
+        *("recheck_source.after_intent", "recheck_source.after_record"),
+        *("start_member.after_call", "prove_copy.after_intent"),
+    ):
+        move.kill_worker(operation, failpoint)
+    assert move.run(operation) == DONE
+    assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("step", ["recheck_source", "create_member"])
+def test_a_restarted_worker_checks_the_source_again(move, step):
+    move.start_source()
+    move.connect()
+    before = move.target_state()
+    operation = move.request(client_ports=free_ports(1))
+    move.kill_worker(operation, f"{step}.after_record")
+    put(move.client, b"/late")
+    assert move.run(operation) == ("failed", "source_changing")
+    assert move.target_state() == before
