@@ -28,10 +28,13 @@ from clusters.actions.submission import (
     require_idle,
     run_idempotent,
 )
-from clusters.core.errors import SpecError
+from clusters.core.errors import ConflictError, SpecError
 from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.plan import StepKind
+from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration, Operation, PortLease
 from clusters.models.operation import OperationKind
+from clusters.models.step import StepState
 from clusters.queries.migration.validation import migration_problems, pairing_problems
 from clusters.queries.migration.views import (
     MigrationView,
@@ -99,9 +102,11 @@ def require_no_migration_running(row: ClusterMigration) -> None:
 
 
 def needs_proof(old: Operation) -> bool:
-    """Return whether it is the last attempt at a migration that lacks its proof."""
-    rows = ClusterMigration.objects.filter(operation=old, proof__isnull=True)
-    return rows.exclude(switched_at=None).exists()
+    """Return whether it is a cut-over that had switched, but ended without a proof."""
+    done = old.steps.filter(state=StepState.SUCCEEDED).values_list("kind", flat=True)
+    has_switched = "proves" in old.request or StepKind.COMMIT_DATA in done
+    is_unproven = has_switched and StepKind.PROVE_COPY not in done
+    return "migration" in old.request and old.cluster is not None and is_unproven
 
 
 def retry_proof(actor: Actor, old: Operation) -> Operation:
@@ -116,10 +121,10 @@ def retry_proof(actor: Actor, old: Operation) -> Operation:
     @transaction.atomic
     def submit() -> Operation:
         operation = start_with_params(actor, OperationKind.RESTORE, request, {})
-        if not ClusterMigration.objects.filter(operation=old).update(
-            operation=operation
-        ):
-            raise concurrent_change_error(old.cluster_name)
+        rows = ClusterMigration.objects.filter(operation=old)
+        if not rows.update(operation=operation):
+            text = say("The migration was retried, undone or ended since.")
+            raise ConflictError(text, code="superseded")
         return operation
 
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)

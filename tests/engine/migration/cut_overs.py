@@ -25,10 +25,12 @@ from tests.external_etcd import running_etcd
 
 _WORKER = """
 import json, sys, django
+from pathlib import Path
 from django.conf import settings # noqa: TID251 (passed on to a worker)
 given = json.loads(sys.argv[1])
 settings.DATABASES["default"]["NAME"] = given["database"]
-settings.PANEL_HOME, settings.PANEL_ETCD_DIRS = given["home"], given["etcd"]
+settings.PANEL_HOME = Path(given["home"])
+settings.PANEL_ETCD_DIRS = list(map(Path, given["etcd"]))
 settings.SECRET_KEY = given["key"]
 django.setup()
 from clusters.engine.operations.dispatch import advance_operation
