@@ -185,19 +185,22 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
             code="source_diverged",
             advice=say("Replace the members whose data is wrong, then try again."),
         )
-    lacks = taken.authentication and not source.external.to_settings().user
+    path = job.backends.catalog.folder.data(taken.key)
+    # The manifest misses it if the panel's certificate logs in.
+    has_authentication = comparison.read_unversioned(path).auth.enabled
+    lacks = has_authentication and not source.external.to_settings().user
     _raise_first(
         rules.data_problems(
             job.spec, taken.etcd_version, taken.size, lacks_password=lacks
         )
     )
-    stored = read_last_revision(job.backends.catalog.folder.data(taken.key))
+    stored = read_last_revision(path)
     return {
         "key": taken.key,
         "revision": max(taken.revision, stored),
         "reported": taken.revision,
         "stored": stored,
-        "authentication": taken.authentication,
+        "authentication": has_authentication,
     }
 
 

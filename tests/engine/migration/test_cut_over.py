@@ -218,9 +218,9 @@ def test_a_target_that_would_lock_the_panel_out_is_refused(move):
     move.etcd.enable_auth()
     move.etcd.login = {}
     move.connect()
+    before = move.target_state()
     assert move.cut_over() == ("rejected", "target_locked_out")
-    full_check.observe_cluster(Cluster.objects.get(name="old"))
-    assert refusal(move.request) == "target_locked_out"
+    assert move.target_state() == before
 
 
 @pytest.mark.extended
