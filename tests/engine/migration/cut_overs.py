@@ -22,6 +22,7 @@ from clusters.models import Cluster, Operation, PortLease
 from tests.engine.conftest import ACTOR
 from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
+from tests.ports import free_ports
 
 _WORKER = """
 import json, sys, django
@@ -60,6 +61,8 @@ class Move:
         if not Cluster.objects.filter(name="old").exists():
             store_external("old", self.etcd.settings)
         wanted = {"version": "3.6", "hosts": ("local",), **wanted}
+        ports = tuple(free_ports(2 * size))
+        wanted |= {"client_ports": ports[:size], "peer_ports": ports[size:]}
         request = ClusterRequest(name=name, size=size, **wanted)
         assert self.finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
 
