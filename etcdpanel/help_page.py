@@ -51,7 +51,7 @@ USER_COMMANDS = {
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
     _("Command line"): {"login", "logout", "whoami", "completion"},
-    _("Keys"): {"keys", "writes", "etcdctl", "access"},
+    _("Keys"): {"keys", "etcdctl", "access"},
     _("Alerts"): {
         *("alert", "alerts", "silence", "silences"),
         *("channel", "channels", "deliveries", "heartbeat"),
@@ -78,7 +78,7 @@ SUBJECTS = {
     },
     _("Clusters"): {
         *("cluster", "clusters", "credentials", "connection"),
-        *("checkup", "prometheus", "apply"),
+        *("checkup", "prometheus", "apply", "migration", "late"),
     },
 }
 SUBJECT_ORDER = (

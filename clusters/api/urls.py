@@ -35,6 +35,7 @@ from clusters.api.views import (
     logs,
     maintenance,
     members,
+    migration,
     operations,
     prometheus,
     restore_commands,
@@ -73,6 +74,7 @@ _ROUTES = [
     *checkup.routes(),
     *channels.routes(),
     *keyspace.routes(),
+    *migration.routes(),
     *commands.routes(),
     *_under(
         "clusters/<str:name>/",

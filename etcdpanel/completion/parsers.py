@@ -99,7 +99,8 @@ def _find_choices(action: Action, text: str) -> list[str]:
 
 def _names_cluster(action: Action, text: str) -> bool:
     if action.option_strings:
-        return "--cluster" in action.option_strings
+        is_target = action.required and action.metavar == "TARGET"
+        return is_target or "--cluster" in action.option_strings
     return text.startswith("name of the cluster") or "or cluster name" in text
 
 

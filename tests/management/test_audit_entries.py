@@ -61,6 +61,7 @@ ARGUMENTS = {
     "export_cluster": "a --keys",
     "import_cluster": "compose.yml --name b",
     "import_keys": "a keys.yaml",
+    "migrate_cluster": "external --to b --prepare",
     "remove_member": "a etcd3",
     "schedule_snapshots": "a --every 2h",
 }

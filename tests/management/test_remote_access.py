@@ -40,7 +40,7 @@ READS = {
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
     *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),
-    *("show_rollout", "analyze_cluster"),
+    *("show_rollout", "analyze_cluster", "show_migration"),
     "export_client_access",  # its action gives a viewer no certificate
 }
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
@@ -136,6 +136,7 @@ def test_limited_token_reaches_no_other_cluster(db):
     [
         ("resize_cluster shop 5 --dry-run", None),
         ("schedule_snapshots shop", None),
+        ("copy_late_writes shop --dry-run", "only_looks"),
         ("export_cluster shop --keys", "only_looks"),
         ("analyze_cluster shop --snapshot NEW", "only_looks"),
     ],

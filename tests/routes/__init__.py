@@ -10,6 +10,7 @@ from tests.routes.rows import OLD_PATHS, ROWS
 SUBJECTS = (
     *("accounts", "backups", "clusters", "hosts", "keys"),
     *("members", "monitoring", "operations", "security"),
+    "migration_api",
 )
 for subject in SUBJECTS:
     import_module(f"{__name__}.{subject}")

@@ -59,6 +59,11 @@ class CreateBody(StrictSerializer):
         return ClusterRequest.from_json(self.validated_data)
 
 
+def create_body(request: ClusterRequest) -> dict[str, Any]:
+    """Return a request as a `CreateBody`, without the fields that only stores use."""
+    return {k: v for k, v in request.as_json().items() if k not in {"serves", "volume"}}
+
+
 # These take effect at once, without an operation.
 _IMMEDIATE_FIELDS = {"hands_off", "replace_after", "free_space_days", "server_names"}
 MEMBER_SETTING_FIELDS = {"options", *SETTINGS}

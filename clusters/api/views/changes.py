@@ -1,6 +1,7 @@
 """Shared parts of endpoints that change a cluster: idempotency key and 202."""
 
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, ClassVar
 
 from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
@@ -50,7 +51,7 @@ def accepted_response(operation: Operation) -> Response:
 class ClusterApiView(ApiView):
     """Base view for URLs that contain a cluster name."""
 
-    token_scope = TokenScope.CLUSTER
+    token_scope: ClassVar[TokenScope | Mapping[str, TokenScope]] = TokenScope.CLUSTER
     is_managed_only = False
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:

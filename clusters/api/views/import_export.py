@@ -19,7 +19,7 @@ from clusters import actions, queries
 from clusters.actions.tls.key_export import export_keys
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import group_by_field
-from clusters.api.requests.clusters import CreateQuery
+from clusters.api.requests.clusters import CreateQuery, create_body
 from clusters.api.requests.import_export import ExportQuery, ImportBody
 from clusters.api.responses.base import serialize
 from clusters.api.responses.import_export import (
@@ -36,7 +36,6 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.core.errors import SpecError
-from clusters.core.request import ClusterRequest
 from clusters.queries import PlanPreview
 from clusters.queries.compose.import_preview import ImportView
 from clusters.queries.exports import Export as Exported
@@ -45,8 +44,6 @@ from clusters.queries.exports import export_cluster
 ZIP = "application/zip"
 _NO_STORE = {"Cache-Control": "no-store"}
 _FILE = OpenApiResponse(OpenApiTypes.STR, "The file.")
-# Only stores use these fields, and stores have their own endpoint.
-_STORE_ONLY_FIELDS = ("serves", "volume")
 
 
 class FileRenderer(BaseRenderer):
@@ -149,7 +146,7 @@ class Import(ApiView):
         return {
             **serialize(ImportAnswer, view),
             "problems": group_by_field(problems),
-            "request": cluster_request and _request_body(cluster_request),
+            "request": cluster_request and create_body(cluster_request),
             "plan": preview and serialize(PlanAnswer, preview),
             "check": preview and self._start_check(preview),
         }
@@ -159,10 +156,6 @@ class Import(ApiView):
             self.get_actor(), preview.spec, ports_may_move=preview.ports_may_move
         )
         return reverse("api:check", args=[check.pk])
-
-
-def _request_body(request: ClusterRequest) -> dict[str, Any]:
-    return {k: v for k, v in request.as_json().items() if k not in _STORE_ONLY_FIELDS}
 
 
 def _download_response(name: str, exported: Exported) -> HttpResponse:

@@ -28,7 +28,7 @@ VIEWER_ACTIONS = {
     "preview_apply",
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
-    *("request_analysis", "read_analysis"),
+    *("request_analysis", "read_analysis", "read_migration"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
@@ -78,6 +78,10 @@ MODULE_ACTIONS = {
     "keyspace.writes": (
         *("put_key", "delete_key", "delete_selected", "delete_prefix"),
         "set_key_writes_allowed",
+    ),
+    "migration.late_writes": ("preview_late_copy", "copy_late_writes"),
+    "migration.requests": (
+        *("read_migration", "rehearse_migration", "migrate_cluster", "end_migration"),
     ),
     "takeover": ("take_over",),
     "members.takeover": ("survey_takeover", "take_over_cluster"),

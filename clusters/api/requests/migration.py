@@ -1,0 +1,40 @@
+"""Request serializers for migrations."""
+
+from clusters.api.fields import (
+    IntegerListField,
+    StrictCharField,
+    StrictIntegerField,
+    StrictSerializer,
+)
+from clusters.api.requests.base import optional_list, text_parameter
+from clusters.core.keyspace.limits import MAX_REVISION
+
+
+class MigrationTargetQuery(StrictSerializer):
+    """The name of a target that does not exist yet."""
+
+    to = text_parameter("The `name` in the answer.", max_length=40)
+
+
+class RehearsalBody(StrictSerializer):
+    """The target of a migration."""
+
+    to = StrictCharField(max_length=40, help_text="Name of the managed cluster.")
+
+
+class CutOverBody(RehearsalBody):
+    """The target whose data is replaced, and the confirmation."""
+
+    confirm = StrictCharField(help_text="The target's name again, as confirmation.")
+    accept = optional_list("Codes of warnings to accept, such as `target_has_keys`.")
+    client_ports = IntegerListField(
+        default=(), help_text="New client ports of the target, one for each member."
+    )
+
+
+class LateCopyBody(StrictSerializer):
+    """The last of the source's writes to copy."""
+
+    revision = StrictIntegerField(
+        min_value=1, max_value=MAX_REVISION, help_text="The preview's `revision`."
+    )

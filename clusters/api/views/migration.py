@@ -1,0 +1,161 @@
+"""API views that move an external cluster's data into a managed cluster."""
+
+from typing import ClassVar
+
+from django.urls import URLPattern, path
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework import status
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
+from clusters.actions.migration.requests import (
+    end_migration,
+    migrate_cluster,
+    read_migration,
+    rehearse_migration,
+)
+from clusters.actions.token_scope import TokenScope
+from clusters.api.base import parse_query
+from clusters.api.requests.base import NoQuery
+from clusters.api.requests.clusters import create_body
+from clusters.api.requests.migration import (
+    CutOverBody,
+    LateCopyBody,
+    MigrationTargetQuery,
+    RehearsalBody,
+)
+from clusters.api.responses.base import serialize
+from clusters.api.responses.migration import LateCopyAnswer, MigrationAnswer
+from clusters.api.views.changes import (
+    ACCEPTED,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
+    idempotency_key,
+)
+from clusters.api.views.keyspace.base import KeysApiView, respond
+from clusters.queries.migration.summary import propose_target, summarize_migration
+
+
+class Migration(KeysApiView):
+    """The migration whose source or target a cluster is."""
+
+    token_scope: ClassVar = {"GET": TokenScope.CLUSTER}
+    reads_can_conflict = False
+
+    @extend_schema(
+        operation_id="show_migration",
+        summary="Show the migration of a source or target",
+        responses=MigrationAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        view = read_migration(self.get_actor(), name)
+        return Response(serialize(MigrationAnswer, summarize_migration(view)))
+
+    @extend_schema(
+        operation_id="end_migration",
+        summary="Forget a migration, and change neither cluster",
+        responses={204: None},
+    )
+    def delete(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        end_migration(self.get_actor(), name)
+        return Response(status=status.HTTP_204_NO_CONTENT)
+
+
+class MigrationTarget(ClusterApiView):
+    """The request that creates a managed cluster like an external one."""
+
+    @extend_schema(
+        operation_id="propose_migration_target",
+        summary="Propose a target with the source's settings",
+        parameters=[MigrationTargetQuery],
+        responses=OpenApiResponse(OpenApiTypes.OBJECT, "The body of a create request."),
+    )
+    def get(self, request: Request, name: str) -> Response:
+        target = parse_query(request, MigrationTargetQuery)["to"]
+        return Response(create_body(propose_target(name, target)))
+
+
+class Rehearsal(ClusterApiView):
+    """Copies and verifies the source while it serves."""
+
+    performs = rehearse_migration
+
+    @extend_schema(
+        operation_id="rehearse_migration",
+        summary="Rehearse a migration, and predict its write pause",
+        parameters=[IDEMPOTENCY_KEY],
+        request=RehearsalBody,
+        responses={202: ACCEPTED},
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = RehearsalBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actor, given = self.get_actor(idempotency_key(request)), body.validated_data
+        return accepted_response(rehearse_migration(actor, name, given["to"]))
+
+
+class CutOver(ClusterApiView):
+    """Replaces the target's data with the source's."""
+
+    performs = migrate_cluster
+
+    @extend_schema(
+        operation_id="migrate_cluster",
+        summary="Replace the target's data with that of the unchanging source",
+        parameters=[IDEMPOTENCY_KEY],
+        request=CutOverBody,
+        responses={202: ACCEPTED},
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = CutOverBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actor, given = self.get_actor(idempotency_key(request)), body.validated_data
+        return accepted_response(migrate_cluster(actor, name, given.pop("to"), **given))
+
+
+class LateWrites(KeysApiView):
+    """The writes that the source has received since the cut-over."""
+
+    performs = copy_late_writes
+
+    @extend_schema(
+        operation_id="preview_late_writes",
+        summary="Show what copying the source's late writes would do",
+        responses=LateCopyAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        return respond(LateCopyAnswer, preview_late_copy(self.get_actor(), name))
+
+    @extend_schema(
+        operation_id="copy_late_writes",
+        summary="Copy the source's late writes, except to keys that have changed",
+        request=LateCopyBody,
+        responses=LateCopyAnswer,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = LateCopyBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        report = copy_late_writes(self.get_actor(), name, **body.validated_data)
+        return respond(LateCopyAnswer, report)
+
+
+def routes() -> list[URLPattern]:
+    return [
+        path(f"clusters/<str:name>/migration/{rest}", view.as_view(), name=name)
+        for rest, name, view in (
+            ("", "migration", Migration),
+            ("target/", "migration_target", MigrationTarget),
+            ("rehearsal/", "migration_rehearsal", Rehearsal),
+            ("cut-over/", "migration_cut_over", CutOver),
+            ("late-writes/", "migration_late_writes", LateWrites),
+        )
+    ]

@@ -1,0 +1,127 @@
+"""The commands of a migration. tests/scenarios/external/ moves real clusters."""
+
+import pytest
+from django.core.management import CommandError
+
+from clusters.models import Cluster, ClusterMigration, Operation
+from etcdpanel.completion.parsers import describe_commands
+from etcdpanel.help_page import get_subject
+from tests import builders
+from tests.routes import given
+from tests.stored_migrations import PROOF, store_migration
+
+MIGRATE = ("migrate_cluster", "external", "--to", "a")
+LATE = {"/late": {"revision": 9, "is_delete": False}}
+
+
+@pytest.fixture(autouse=True)
+def _clusters(db):
+    given.external({})
+    builders.record_observations(builders.cluster_row("a"))
+
+
+def test_without_a_step_it_explains_all_three(manage):
+    done = manage(*MIGRATE, "--wait")
+
+    assert done.code == 2
+    assert all(flag in done.err for flag in ("--prepare", "--rehearse", "--confirm a"))
+    assert not Operation.objects.exists()
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("migrate_cluster external --to a --rehearse --host docker", "other_step"),
+        ("migrate_cluster external --to b --prepare --client-ports 1", "other_step"),
+        ("migrate_cluster a --to b --prepare", "already_managed"),
+        ("migrate_cluster absent --to b --prepare", "no_such_cluster"),
+        ("migrate_cluster external --to absent --rehearse", "no_such_cluster"),
+        ("copy_late_writes a --revision 0", "number_invalid"),
+        ("copy_late_writes a", "no_migration"),
+        ("show_migration a", "no_migration"),
+        ("end_migration a", "no_migration"),
+    ],
+)
+def test_bad_input_changes_nothing(manage, line, code):
+    done = manage(*line.split(), "--json")
+
+    assert (done.code, done.json()["code"]) == (2, code)
+    assert not Operation.objects.exists()
+
+
+@pytest.mark.parametrize(
+    "flags", ["--rehearse --confirm a", "--confirm a --client-ports 2379,,x"]
+)
+def test_two_steps_and_malformed_ports_do_not_parse(manage, flags):
+    with pytest.raises(CommandError, match=r"not allowed with|Use port numbers"):
+        manage(*MIGRATE, *flags.split())
+
+
+def test_prepare_requests_a_cluster_of_the_sources_size(manage):
+    builders.host_row("second")
+
+    done = manage(*MIGRATE[:3], "b", "--prepare", "--host", "second", "--json")
+
+    assert (done.code, done.json().get("hosts")) == (0, ["second"]), done.out
+    assert Cluster.objects.get(name="b").size == 1
+
+
+def test_a_rehearsed_migration_shows_the_pause_and_the_next_step(manage):
+    store_migration("external", "a", proof=None, switched_at=None)
+
+    shown = manage("show_migration", "a").out
+
+    assert "Expected write pause: 3.2 s." in shown
+    assert "migrate_cluster external --to a --confirm a --wait" in shown
+    assert "Going back" not in shown
+
+
+def test_a_finished_migration_shows_its_proof_and_late_writes(manage):
+    store_migration("external", "a", late_writes=LATE, has_unlisted_writes=True)
+
+    shown = manage("show_migration", "external").out
+
+    assert "Equal at revision 7: keys 4, leases 3, users 2, roles 1." in shown
+    assert "Going back to external loses all later writes to a." in shown
+    assert ["9", "put", "/late"] in [line.split() for line in shown.splitlines()]
+    assert "more late writes" in shown
+    assert "copy_late_writes external --dry-run" in shown
+    assert "keeps the backups: manage.py disconnect_cluster external" in shown
+    assert manage("show_migration", "a", "--json").json()["proof"] == PROOF
+
+
+def test_an_unproven_cut_over_does_not_suggest_disconnecting(manage):
+    store_migration("external", "a", proof=None)
+
+    shown = manage("show_migration", "a").out
+
+    assert "not proven equal" in shown
+    assert "disconnect" not in shown
+
+
+def test_nothing_is_suggested_for_a_disconnected_source(manage):
+    store_migration("external", "a", late_writes=LATE)
+    Cluster.objects.filter(name="external").delete()
+
+    done = manage("show_migration", "a")
+
+    assert (done.code, "/late" in done.out) == (0, True)
+    assert "manage.py" not in done.out
+
+
+def test_ending_keeps_both_clusters(manage):
+    store_migration("external", "a")
+
+    assert manage("end_migration", "a").code == 0
+
+    assert (ClusterMigration.objects.count(), Cluster.objects.count()) == (0, 2)
+
+
+def test_help_and_completion_treat_them_as_commands_of_clusters():
+    names = ("migrate-cluster", "show-migration", "copy-late-writes", "end-migration")
+    arguments = describe_commands()["migrate-cluster"]["arguments"]
+
+    assert {get_subject(name) for name in names} == {"Clusters"}
+    assert get_subject("allow-key-writes") == "Keys"
+    completed = [each["flags"] for each in arguments if each["is_cluster"]]
+    assert completed == [[], ["--to"]]

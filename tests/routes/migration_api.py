@@ -1,0 +1,29 @@
+"""REST routes of migrations."""
+
+# fmt: off
+from tests.routes import given
+from tests.stored_migrations import store_migration
+
+from tests.routes.rows import (  # isort: skip
+    CLUSTER_API, OPERATOR, VIEWER, External, Token, delete, get, post, section,
+)
+
+
+def _finished(values):
+    named = given.external(values)
+    store_migration(named["name"], "a")
+    return named
+
+
+_CUT_OVER = {"to": "a", "confirm": "a", "accept": ["target_has_keys"]}
+
+row = section(f"{CLUSTER_API}migration/", token=Token.REFUSED, external=External.WORKS)
+row("", get(VIEWER, token=Token.TARGET),
+    delete(OPERATOR, "migration.end", prepare=_finished))
+row("target/", get(VIEWER), token=Token.TARGET)
+row("rehearsal/",
+    post(OPERATOR, "migration.rehearse", {"to": "a"}, prepare=given.external))
+row("cut-over/",
+    post(OPERATOR, "migration.cut_over", _CUT_OVER, prepare=given.external))
+row("late-writes/", get(OPERATOR),
+    post(OPERATOR, "migration.copy_writes", {"revision": 9}, prepare=_finished))
