@@ -53,12 +53,12 @@ def test_ending_keeps_both_clusters(api):
 
 
 def test_the_proposed_target_is_the_body_of_a_create(api, host):
-    body = api.found(f"{PATH}target/?to=new")
+    body = api.found(f"{PATH}target/?to=shop")
 
     created = api.post("/clusters/", body | {"hosts": ["local"]})
 
     assert created.status_code == 202, created.json()
-    assert Cluster.objects.get(name="new").size == 1
+    assert Cluster.objects.get(name="shop").size == 1
 
 
 def test_a_managed_cluster_gets_no_target(api):

@@ -8,9 +8,9 @@ from importlib import import_module
 from tests.routes.rows import OLD_PATHS, ROWS
 
 SUBJECTS = (
+    "migration_api",
     *("accounts", "backups", "clusters", "hosts", "keys"),
     *("members", "monitoring", "operations", "security"),
-    "migration_api",
 )
 for subject in SUBJECTS:
     import_module(f"{__name__}.{subject}")
