@@ -52,6 +52,19 @@ def test_ending_keeps_both_clusters(api):
     assert Cluster.objects.count() == 2
 
 
+def test_late_writes_are_previewed_and_then_copied(api, monkeypatch):
+    given.answer_for_the_worker(monkeypatch)
+    late = {"/a": {"revision": 9, "is_delete": False}}
+    store_migration("external", "a", late_writes=late, checked_revision=9)
+
+    preview = api.found(f"{PATH}late-writes/")
+    assert preview == {"revision": 9, "keys": [{"key": "/a", "outcome": "put"}]}
+    assert api.found(PATH)["late_writes"]
+
+    assert api.post(f"{PATH}late-writes/", {"revision": 9}).json() == preview
+    assert not api.found(PATH)["late_writes"]
+
+
 def test_the_proposed_target_is_the_body_of_a_create(api, host):
     body = api.found(f"{PATH}target/?to=shop")
 

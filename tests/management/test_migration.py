@@ -36,7 +36,7 @@ def test_without_a_step_it_explains_all_three(manage):
         ("migrate_cluster a --to b --prepare", "already_managed"),
         ("migrate_cluster absent --to b --prepare", "no_such_cluster"),
         ("migrate_cluster external --to absent --rehearse", "no_such_cluster"),
-        ("copy_late_writes a --revision 0", "number_invalid"),
+        ("copy_late_writes a --revision 9", "no_migration"),
         ("copy_late_writes a", "no_migration"),
         ("show_migration a", "no_migration"),
         ("end_migration a", "no_migration"),
@@ -88,6 +88,16 @@ def test_a_finished_migration_shows_its_proof_and_late_writes(manage):
     assert "copy_late_writes external --dry-run" in shown
     assert "keeps the backups: manage.py disconnect_cluster external" in shown
     assert manage("show_migration", "a", "--json").json()["proof"] == PROOF
+
+
+def test_copying_without_a_revision_takes_all_late_writes(manage, monkeypatch):
+    given.answer_for_the_worker(monkeypatch)
+    store_migration("external", "a", late_writes=LATE, checked_revision=9)
+
+    assert manage("copy_late_writes", "a", "--revision", "10").code == 2
+    assert "a --revision 9" in manage("copy_late_writes", "a", "--dry-run").out
+    assert "Keys copied: 1. Left unchanged: 0." in manage("copy_late_writes", "a").out
+    assert "no late writes" in manage("copy_late_writes", "a").out
 
 
 def test_an_unproven_cut_over_does_not_suggest_disconnecting(manage):

@@ -5,6 +5,7 @@ objects, and may return other parameters.
 """
 
 from allauth.mfa.totp.internal.auth import TOTP, generate_totp_secret
+from clusters.core.migration.late_writes import HandledWrite, SourceCheck
 from django.contrib.auth.models import User
 from django.utils import timezone
 
@@ -13,12 +14,14 @@ from clusters.actions.discovery import tokens
 from clusters.actions.external import connect, connection, examination
 from clusters.actions.keyspace import export, imports, search, staging, writes
 from clusters.actions.members import takeover
+from clusters.actions.migration import late_writes
 from clusters.core.auth.state import AuthState
 from clusters.core.backups.key_comparison import Comparison, KeyCounts
 from clusters.core.external.examination import Examination
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.keyspace.results import ExportPart, KeyValue, SearchPage, WriteResult
 from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.migration.results import CopyOutcome
 from clusters.core.spec import HostKind
 from clusters.core.takeover.survey import Survey
 from clusters.core.text import say
@@ -54,6 +57,12 @@ def confirm_auth_request(request, *_, **__):
     return request
 
 
+def copy_every_late_write(_cluster, _kind, result, revision, writes=(), **_):
+    if result is SourceCheck:
+        return SourceCheck(revision=revision, writes=(), is_complete=True)
+    return tuple(HandledWrite(write=one, outcome=CopyOutcome.PUT) for one in writes)
+
+
 def answer_for_the_worker(monkeypatch):
     """Give the answers of a worker whose etcd accepts everything."""
     found = Examination(cluster_id="c1", members=(), endpoints=())
@@ -78,6 +87,7 @@ def answer_for_the_worker(monkeypatch):
     monkeypatch.setattr(authentication, "ask_worker", confirm_auth_request)
     for module in (export, search, writes):
         monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
+    monkeypatch.setattr(late_writes, "request_once", copy_every_late_write)
     monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)
 

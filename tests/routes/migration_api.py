@@ -11,7 +11,8 @@ from tests.routes.rows import (  # isort: skip
 
 def _finished(values):
     named = given.external(values)
-    store_migration(named["name"], "a")
+    late = {"/a": {"revision": 9, "is_delete": False}}
+    store_migration(named["name"], "a", late_writes=late, checked_revision=9)
     return named
 
 

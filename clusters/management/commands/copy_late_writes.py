@@ -10,10 +10,7 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
 from clusters.actions.submission import AccessLevel
-from clusters.core.errors import field_error
-from clusters.core.keyspace.limits import MAX_REVISION
 from clusters.core.migration.results import CopyOutcome, LateCopy
-from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.tables import format_table
 
@@ -48,11 +45,8 @@ class Command(PanelCommand):
             found = preview_late_copy(self.actor, args.name)
             if found.keys and not args.dry_run:
                 found = copy_late_writes(self.actor, args.name, revision=found.revision)
-        elif 1 <= args.revision <= MAX_REVISION:
-            found = copy_late_writes(self.actor, args.name, revision=args.revision)
         else:
-            text = say("Choose from 1 to {most}.", most=MAX_REVISION)
-            raise field_error("revision", "number_invalid", text)
+            found = copy_late_writes(self.actor, args.name, revision=args.revision)
         if args.json:
             self.print_json(asdict(found))
         for line in () if args.json else self._describe(args, found):
