@@ -16,7 +16,7 @@ def _finished(values):
     return named
 
 
-_CUT_OVER = {"to": "a", "confirm": "a", "accept": ["target_has_keys"]}
+_CUT_OVER = {"to": "a", "confirm": "a", "accept": ["disables_authentication"]}
 
 row = section(f"{CLUSTER_API}migration/", token=Token.REFUSED, external=External.WORKS)
 row("", get(VIEWER, token=Token.TARGET),
