@@ -28,6 +28,9 @@ TOPICS = {
     "activity": "guides/monitoring/#operations-and-state-changes",
     "settings": "guides/operating/#change-etcd-options",
     "exports": "guides/compose/#export",
+    "migration": "guides/migration/",
+    "own_addresses": "guides/migration/#keep-the-sources-addresses",
+    "going_back": "guides/migration/#go-back",
     # Hosts and discovery
     "hosts": "guides/hosts/",
     "stores": "guides/discovery-stores/",
