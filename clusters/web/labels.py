@@ -9,6 +9,7 @@ from django.utils.translation import pgettext_lazy
 
 from clusters.core.discovery_config import StoreProtocol
 from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.migration.results import CopyOutcome
 from clusters.core.observed import OrphanKind
 from clusters.core.spec import BootstrapMode, Role
 from clusters.models.discovery_token import TokenState
@@ -191,6 +192,15 @@ PROTOCOL_SENTENCES: Mapping[str, LazyText] = {
     StoreProtocol.V3: _("For clusters of etcd 3.6 and newer."),
 }
 
+COPY_OUTCOMES: Mapping[str, LazyText] = {
+    CopyOutcome.PUT: _("write to the target"),
+    CopyOutcome.DELETE: _("delete on the target"),
+    CopyOutcome.EQUAL: _("already equal"),
+    CopyOutcome.CHANGED_ON_TARGET: _("skip: it has changed on the target"),
+    CopyOutcome.LEASE_MISSING: _("skip: the target lacks its lease"),
+    CopyOutcome.TOO_LARGE: _("skip: it is too large"),
+}
+
 INTERFACES: Mapping[str, LazyText] = {via.value: via.label for via in Via}
 
 # Checkbox labels for accepting warnings: statements that follow "I accept:". Other
@@ -239,6 +249,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "newer_data": _("the newer data is left out"),
     "version_changes": _("the cluster runs that version"),
     "writes_discarded": _("the later writes are discarded"),
+    "writes_left_behind": _("later writes are left behind"),
     "other_history": _("the other history is not used"),
     "destination_not_listed": _("these destinations may have newer data"),
     "less_protection": _("backups protect less"),

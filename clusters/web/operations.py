@@ -10,6 +10,7 @@ from django.views.decorators.http import require_POST, require_safe
 from clusters import actions, queries
 from clusters.models.operation import OperationState
 from clusters.queries.audit.entries import operation_entries
+from clusters.queries.migration.links import find_migration_target
 from clusters.queries.operations.progress import EventLine
 from clusters.web.parameters import (
     choice_param,
@@ -58,6 +59,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "operation": progress,
         "timeline": build_timeline(progress),
         "ways_out": remedy_links(progress),
+        "migration_target": find_migration_target(progress.id),
     }
     if is_partial_request(request):
         after = parse_number(request.GET.get("after", ""))

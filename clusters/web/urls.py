@@ -42,6 +42,7 @@ from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
 from clusters.web.keyspace import urls as keys
 from clusters.web.members import changes
+from clusters.web.migration import views as migration
 from clusters.web.notifications import urls as notifications
 from clusters.web.old_paths import old_paths
 from clusters.web.provisioning import create_cluster
@@ -85,6 +86,16 @@ urlpatterns = [
     path("connect-cluster/", connection.connect, name="cluster_connect"),
     path(
         "clusters/<slug:name>/connection/", connection.change, name="cluster_connection"
+    ),
+    path("clusters/<slug:name>/migration/", migration.show, name="cluster_migration"),
+    *(
+        path(f"clusters/<slug:name>/migration/{action}/", view, name=name)
+        for action, name, view in (
+            ("rehearse", "migration_rehearse", migration.rehearse),
+            ("cut-over", "migration_cut_over", migration.cut_over),
+            ("copy-writes", "migration_copy", migration.copy),
+            ("end", "migration_end", migration.end),
+        )
     ),
     path("clusters/import/", import_cluster.create, name="cluster_import"),
     path("clusters/import/preview/", import_cluster.preview, name="import_preview"),

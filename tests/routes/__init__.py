@@ -10,7 +10,7 @@ from tests.routes.rows import OLD_PATHS, ROWS
 SUBJECTS = (
     "migration_api",
     *("accounts", "backups", "clusters", "hosts", "keys"),
-    *("members", "monitoring", "operations", "security"),
+    *("members", "migration_pages", "monitoring", "operations", "security"),
 )
 for subject in SUBJECTS:
     import_module(f"{__name__}.{subject}")

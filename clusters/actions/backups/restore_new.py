@@ -29,6 +29,7 @@ from clusters.queries.backups.restore_preview import build_restore_request
 from clusters.queries.backups.restore_request import takes_over_clients
 from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.migration.links import WRITES_LEFT_BEHIND, left_behind_warnings
 
 
 @action(
@@ -49,7 +50,8 @@ def restore_as_new(
     """
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
-    require_accepted(actor, newer_data_warnings(row), accept)
+    warnings = (*newer_data_warnings(row), *left_behind_warnings(row))
+    require_accepted(actor, warnings, (*accept, WRITES_LEFT_BEHIND))
     return create_from_snapshot(actor, request, row)
 
 

@@ -41,6 +41,7 @@ from clusters.queries.backups.restore_validation import (
     past_in_place_problems,
     unverified_problems,
 )
+from clusters.queries.migration.links import WRITES_LEFT_BEHIND, left_behind_warnings
 
 
 @action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
@@ -101,7 +102,8 @@ def restore_past_as_new(
         row = require_stored(name, choice.revision, _find_source(choice))
         request = build_restore_request(row, new_name, hosts, accept, settings)
         point = _build_params(choice).get("point", {})
-        require_accepted(actor, warnings, accept)
+        found = (*warnings, *left_behind_warnings(row))
+        require_accepted(actor, found, (*accept, WRITES_LEFT_BEHIND))
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)
             operation.request_hash = hash_request(kind, asked)

@@ -28,8 +28,8 @@ def not_managed_error(name: str) -> ConflictError:
         ),
         code=NOT_MANAGED,
         advice=say(
-            "Use the tool that installed the cluster, or restore one of its snapshots "
-            "as a managed cluster."
+            "Use the tool that installed the cluster, or move it under management with "
+            "`migrate-cluster`."
         ),
     )
 

@@ -19,6 +19,7 @@ from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.migration.links import left_behind_warnings
 from clusters.queries.provisioning.names import name_problems
 from clusters.queries.provisioning.previews import request_warnings
 from clusters.queries.texts import translate
@@ -73,7 +74,7 @@ def preview_restore(
     if problems := name_problems(spec.name):
         raise SpecError(problems)
     newer = () if is_base else newer_data_warnings(row)
-    report_advisory((*request_warnings(request), *newer))
+    report_advisory((*request_warnings(request), *newer, *left_behind_warnings(row)))
     tls = tls_of_request(row, request)
     return RestorePreview(
         name=spec.name,

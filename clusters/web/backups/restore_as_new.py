@@ -26,6 +26,7 @@ from clusters.queries.backups.restore_tls import (
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.migration.links import left_behind_warnings
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
 
@@ -93,7 +94,7 @@ def form_context(
     known: Iterable[Problem] = (),
 ) -> dict[str, Any]:
     """Return the form with the snapshot's defaults, or as submitted with errors."""
-    default = default_request(snapshot.id)
+    default, row = default_request(snapshot.id), get_snapshot(snapshot.id)
     quota = raised_quota(default.options, snapshot.size)
     options = {**default.options, **({QUOTA: quota} if quota else {})}
     values: dict[str, Any] = {
@@ -107,6 +108,7 @@ def form_context(
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(request, default),
         "tls": _tls_choices(request, snapshot),
+        "notes": [translate(p.text) for p in left_behind_warnings(row)],
     }
     warnings = {problem.code: False for problem in known}
     if not _was_sent(request):

@@ -25,6 +25,7 @@ from clusters.queries.health.links import broken_links
 from clusters.queries.health.transitions import recent_transitions
 from clusters.queries.key_access import key_writes_view
 from clusters.queries.members.tls_status import tls_status
+from clusters.queries.migration.views import find_migration
 from clusters.queries.rollouts.views import find_waiting
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.alerts import cluster_cards
@@ -125,6 +126,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
         **dashboard.tile_context(cluster.name, space),
         "topology": build_topology(cluster.members, broken_links(cluster.name)),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
+        "migration": find_migration(cluster.name),
         **snapshots.card_context(cluster.name, only_newest=True),
         **checkup.card_context(cluster),
         **cluster_cards.firing_context(cluster),

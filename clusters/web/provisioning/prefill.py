@@ -45,6 +45,12 @@ def form_data_from_operation(operation_id: str) -> QueryDict:
     return data
 
 
+def create_form_url(request: ClusterRequest) -> str:
+    """Return the URL of the create form with a request's values."""
+    _fill_in(data := QueryDict(mutable=True), request)
+    return f"{reverse('cluster_create')}?{data.urlencode()}"
+
+
 def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
     for name, row in CLUSTER_FIELDS.items():
         value = getattr(request, name)

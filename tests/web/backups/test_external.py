@@ -19,6 +19,7 @@ from clusters.models.snapshot_capacity import get_capped_clusters
 from clusters.queries.backups.restore_commands import restore_commands
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.lookup import find_snapshot_to_restore
+from tests import builders
 from tests.stored_snapshots import store_snapshot
 
 MEMBER = ExternalMember(id="1f", name="<b>a</b>", peer_urls=("http://old:2380",))
@@ -157,3 +158,15 @@ def test_the_list_marks_the_snapshots_of_a_disconnected_cluster(row):
     out = io.StringIO()
     call_command("list_snapshots", stdout=out)
     assert out.getvalue().rstrip().endswith("  cluster disconnected")
+
+
+def test_restore_as_new_notes_later_writes_and_refuses_nothing(admin_client, row):
+    builders.host_row()
+    path = f"/snapshots/{row.pk}/restore/"
+    assert "does not get later writes to prod" in admin_client.get(path).text
+    assert admin_client.post(path, {"name": "copy-1", "way": "new"}).status_code == 302
+    for url in (f"/api/v1{path}?dry_run=true", f"/api/v1{path}"):
+        answer = admin_client.post(url, {"name": "copy-2"}, "application/json").json()
+        assert "writes_left_behind" in [each["code"] for each in answer["warnings"]]
+    Cluster.objects.filter(name="prod").delete()
+    assert "later writes" not in admin_client.get(path).text

@@ -13,6 +13,7 @@ from django.db import OperationalError
 from django.test import override_settings
 from django.utils import timezone
 
+from clusters.actions.migration import late_writes
 from clusters.actions.takeover import mark_restored
 from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.analysis.finding import find_cause
@@ -21,12 +22,27 @@ from clusters.core.errors import LimitError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.oidc import OidcSettings
 from clusters.core.text import say
-from clusters.models import Cluster, Host, Installation, Member, Outage
+from clusters.models import (
+    Cluster,
+    ClusterMigration,
+    Host,
+    Installation,
+    Member,
+    Outage,
+)
 from clusters.queries.exports import FORMATS
 from clusters.web.clusters.tabs import TABS
 from tests.second_factors import totp_code
 from tests.web.compose.test_import import compose
 from tests.web.conftest import Page
+from tests.web.migration.rows import (
+    PREVIEW,
+    REHEARSED,
+    end_last,
+    finished,
+    store_migration,
+    store_source,
+)
 from tests.web.pages.browser import CHINESE
 from tests.web.pages.rows.clusters import NO_ENGINE, TRY_AGAIN
 from tests.web.pages.rows.operations import LOG_LINE
@@ -224,6 +240,21 @@ def backups(browser, values):
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2}, status=INVALID)
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 1})
     browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
+
+
+@visit
+def migrations(browser, _values):
+    page = "/clusters/old-1/migration/"
+    source = store_source("old-1", "https")
+    get_all(browser, page, "", "?to=shop-eu")
+    row = store_migration(source, Cluster.objects.get(name="shop-eu"), **REHEARSED)
+    end_last(row, "restore", "rejected", code="leases_renewed", text=TRY_AGAIN)
+    get_all(browser, "", page, SHOP, f"/operations/{row.operation_id}/")
+    browser.post(f"{page}cut-over/", {"client_ports": "1-"}, status=INVALID)
+    ClusterMigration.objects.update(**finished(), operation=None)
+    get_all(browser, "", page, SHOP)
+    with patch.object(late_writes, "preview_late_copy", return_value=PREVIEW):
+        browser.post(f"{page}copy-writes/")
 
 
 @visit

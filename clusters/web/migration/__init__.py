@@ -1,0 +1,1 @@
+"""The page that moves an external cluster under management."""

@@ -1,0 +1,233 @@
+"""The page of a migration in each stage, and the links that lead to it."""
+
+import uuid
+from types import SimpleNamespace
+from unittest.mock import patch
+
+import pytest
+from django.utils import timezone
+
+from clusters.actions.accounts.users import set_viewer
+from clusters.actions.migration import late_writes, requests
+from clusters.core.checkup.evidence import Evidence
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.migration.results import CopyOutcome
+from clusters.core.text import say
+from clusters.models import CheckupEvidence, ClusterMigration, Observation, Operation
+from clusters.web.labels import COPY_OUTCOMES
+from tests import builders
+from tests.web.conftest import Page
+from tests.web.migration.rows import (
+    PREVIEW,
+    REHEARSED,
+    end_last,
+    finished,
+    store_migration,
+    store_source,
+)
+
+pytestmark = pytest.mark.django_db
+PAGE = "/clusters/old/migration/"
+
+
+@pytest.fixture
+def source():
+    return store_source()
+
+
+@pytest.fixture
+def target():
+    return builders.record_observations(builders.cluster_row("shop"))
+
+
+@pytest.fixture
+def row(source, target):
+    return store_migration(source, target)
+
+
+def open_steps(page):
+    steps = (page.root.id(f"step-{number}") for number in range(1, 5))
+    return [number for number, step in enumerate(steps, 1) if step.has("open")]
+
+
+def change(**columns):
+    ClusterMigration.objects.update(**columns)
+
+
+def store_evidence(source, **found):
+    times = dict.fromkeys(("started_at", "collected_at", "due_at"), timezone.now())
+    values = Evidence(**found).as_json()
+    CheckupEvidence.objects.create(cluster=source, values=values, generation=1, **times)
+
+
+def test_the_menu_leads_to_a_choice_of_free_managed_clusters(visitor, source, target):
+    store_migration(store_source("other"), builders.cluster_row("taken", first_port=1))
+    assert visitor.get("/clusters/old/").root.id("actions-menu").all("a", href=PAGE)
+    page = visitor.get(PAGE, to="taken")
+    assert open_steps(page) == [1]
+    assert [one["value"] for one in page.root.id("id_to").all("option")] == ["", "shop"]
+    assert not page.root.id("migration").all("form", method="post")
+
+
+def test_the_create_form_has_the_settings_of_the_source(visitor, target):
+    source = store_source(scheme="https")
+    store_evidence(source, flags={"auto-compaction-retention": "7h"})
+    link = visitor.get(PAGE).root.id("create-target")["href"]
+    answers = Page(visitor.client.get(link)).answers
+    assert (answers["name"], answers["size"]) == (["old-1"], ["3"])
+    assert answers["options.auto_compaction_retention"] == ["7h"]
+    assert "tls" in answers
+    assert visitor.post("/clusters/new/", answers).status == 302
+
+
+def test_a_chosen_target_shows_what_clients_need(visitor, target):
+    store_source(scheme="https")
+    page = visitor.get(PAGE, to="shop")
+    assert open_steps(page) == [1]
+    assert "127.0.0.1:20000" in page.root.id("target-endpoints").text
+    assert "must use http" in page.root.id("certificate-advice").text
+    assert open_steps(visitor.get(PAGE, to="shop", rehearse="")) == [2]
+    assert not ClusterMigration.objects.exists()
+
+
+def test_the_open_step_follows_the_stage_for_both_clusters(visitor, row):
+    for columns, step in (({}, 2), (REHEARSED, 3), (finished(), 4)):
+        change(source_name="old", **columns)
+        for name in ("old", "shop"):
+            path = f"/clusters/{name}/migration/"
+            assert open_steps(visitor.get(path)) == [step]
+            assert (
+                visitor.get(f"/clusters/{name}/").root.id("tab-overview").all(href=path)
+            )
+    assert "about 8 s" in visitor.get(PAGE).root.id("step-2").text
+
+
+def test_a_running_cut_over_offers_only_its_progress(visitor, row):
+    change(operation=(operation := builders.operation_row("shop", "restore")))
+    page, path = visitor.get(PAGE), f"/operations/{operation.pk}/"
+    assert page.root.id("step-3").all("a", href=path)
+    assert not page.root.id("migration").all("form")
+    assert visitor.get(path).root.all("a", href="/clusters/shop/migration/")
+
+
+def test_a_rejection_shows_its_prefixes_and_keeps_the_ports(visitor, row):
+    text = say("Still written: {prefixes}", prefixes="/<b>jobs/")
+    asked = {"client_ports": [2379, 2479, 2579]}
+    end_last(
+        row, "restore", "rejected", code="source_changing", text=text, request=asked
+    )
+    page = visitor.get(PAGE)
+    assert open_steps(page) == [3]
+    assert "/<b>jobs/" in page.root.id("last-operation").text
+    assert page.root.id("own-addresses").has("open")
+    assert page.root.id("id_client_ports")["value"] == "2379, 2479, 2579"
+    assert not page.root.all("input", name="accept")
+
+
+def test_renewed_leases_can_be_accepted_after_a_rejection(visitor, row):
+    end_last(row, "restore", "rejected", code="leases_renewed")
+    assert (
+        not visitor.get(PAGE).root.one("input", value="leases_renewed").has("checked")
+    )
+    page = visitor.post(f"{PAGE}cut-over/", to="shop", accept="leases_renewed")
+    assert page.status == 422
+    assert page.notes("confirm")
+    assert page.root.one("input", value="leases_renewed").has("checked")
+
+
+def test_the_form_passes_its_values_to_the_cut_over(visitor, row):
+    sent = {"confirm": " shop", "accept": "leases_renewed", "client_ports": "2379-2381"}
+    started = SimpleNamespace(pk=uuid.uuid4())
+    with patch.object(requests, "migrate_cluster", return_value=started) as action:
+        page = visitor.post(f"{PAGE}cut-over/", sent, to="shop")
+    assert page.redirect_url == f"/operations/{started.pk}/"
+    assert action.call_args.args[1:] == ("old", "shop")
+    assert action.call_args.kwargs == {
+        "confirm": "shop",
+        "accept": ["leases_renewed"],
+        "client_ports": (2379, 2380, 2381),
+    }
+
+
+@pytest.mark.parametrize("ports", ["2379, x", "2379"])
+def test_wrong_ports_are_explained_and_start_nothing(visitor, row, ports):
+    page = visitor.post(
+        f"{PAGE}cut-over/", to="shop", confirm="shop", client_ports=ports
+    )
+    assert (page.status, open_steps(page)) == (422, [3])
+    assert page.notes("client_ports")
+    assert page.root.id("id_client_ports")["value"] == ports
+    assert not Operation.objects.exists()
+
+
+def test_a_rehearsal_starts_from_the_page(visitor, source, target):
+    page = visitor.post(f"{PAGE}rehearse/", to="shop")
+    assert page.redirect_url == f"/operations/{Operation.objects.get().pk}/"
+    assert open_steps(page := visitor.get(PAGE)) == [2]
+    assert page.root.id("step-2").all(id="last-operation")
+
+
+def test_afterwards_has_the_proof_and_the_cost_of_going_back(visitor, row, target):
+    change(**finished())
+    assert "next health check" in visitor.get(PAGE).root.id("going-back").text
+    facts = RevisionWatermark(revision=1012).as_facts()
+    Observation.keep("healthy", facts, cluster=target)
+    page = visitor.get(PAGE)
+    assert "lose 12 writes" in page.root.id("going-back").text
+    assert page.root.id("proof").text == "Keys 394 Leases 2 Users 3 Roles 4"
+    assert "/app/1.json deleted 92" in page.root.id("late-writes").text
+    assert page.root.id("step-4").all("a", href="/clusters/old/delete/")
+    assert not page.root.id("step-3").all("form")
+
+
+def test_a_copy_without_a_proof_is_not_called_equal(visitor, row):
+    change(**finished() | {"proof": None})
+    page = visitor.get(PAGE)
+    assert page.root.id("unproven")
+    assert "were equal" not in page.text
+
+
+def test_late_writes_are_copied_up_to_the_previewed_revision(visitor, row):
+    change(**finished())
+    with patch.object(late_writes, "preview_late_copy", return_value=PREVIEW):
+        page = visitor.post(f"{PAGE}copy-writes/")
+    assert "/app/3.json skip: it has changed" in page.root.id("copied-keys").text
+    revision = page.root.one("input", name="revision")["value"]
+    with patch.object(late_writes, "copy_late_writes", return_value=PREVIEW) as action:
+        page = visitor.post(f"{PAGE}copy-writes/", revision=revision)
+    assert action.call_args.kwargs == {"revision": 1200}
+    assert "What copying did" in page.text
+    assert set(COPY_OUTCOMES) == set(CopyOutcome)
+
+
+@pytest.mark.parametrize("is_finished", [False, True])
+def test_a_migration_can_be_ended_without_its_source(visitor, row, source, is_finished):
+    change(**finished() if is_finished else REHEARSED)
+    source.delete()
+    page = visitor.get(path := "/clusters/shop/migration/")
+    assert "disconnected" in page.text
+    forms = page.root.id("migration").all("form")
+    assert [form["action"] for form in forms] == [f"{path}end/"]
+    assert visitor.post(f"{path}end/").redirect_url == "/clusters/shop/"
+    assert not ClusterMigration.objects.exists()
+
+
+def test_a_viewer_sees_each_stage_without_buttons(visitor, ann, source, target):
+    set_viewer(ann, viewer=True)
+    pages = [visitor.get(PAGE), visitor.get(PAGE, to="shop")]
+    store_migration(source, target, **REHEARSED)
+    pages.append(visitor.get(PAGE))
+    change(**finished())
+    pages.append(visitor.get(PAGE))
+    assert "/app/0.json" in pages[-1].text
+    for steps in (page.root.id("migration") for page in pages):
+        assert not steps.all("form")
+        assert not steps.all("a", cls="button")
+
+
+def test_a_cluster_that_cannot_move_shows_the_reason_instead(visitor, source, target):
+    store_evidence(source, has_kubernetes=True)
+    for name, reason in (("old", "Kubernetes"), ("shop", "already manages")):
+        page = visitor.get(f"/clusters/{name}/migration/")
+        assert reason in page.root.id("reason-1").text
+        assert not page.root.all(id="step-1")
