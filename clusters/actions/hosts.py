@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 
 from django.db import IntegrityError, transaction
@@ -28,10 +29,12 @@ from clusters.core.provisioning.validation import (
     dns_label_message,
     unaccepted_problems,
 )
+from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.models import Host, Installation, Observation
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.queries.hosts.status import find_host
+from clusters.queries.hosts.usage import find_data_folder_problem
 
 KEY_IN_USE = "key_in_use"
 MACHINE_UNVERIFIED = "machine_unverified"
@@ -59,6 +62,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
     if problems := list(_name_problems(host.name)):
         raise SpecError(problems)
     host.kind = settings.kind.value
+    host.trial_due_at = _trial_time(host)
     host.encrypted_credentials = encrypt_fields(settings.secrets)
     try:
         with transaction.atomic():
@@ -94,6 +98,8 @@ def change_host(
         connection = host.connection
         current = host.to_settings(_read_secrets(host))
         new = change_settings(current, given)
+        if problem := find_data_folder_problem(host, new.data_folder):
+            raise SpecError([problem])
         if new.target != current.target:
             _reject_duplicate(host, new)
             _reject_unverified_move(host, new, accept)
@@ -107,6 +113,7 @@ def change_host(
         _save(host, new)
         if host.connection != connection:
             Observation.objects.filter(host=host).delete()
+            Host.objects.filter(pk=host.pk).update(trial=None)
     _request_check(host)
     if new.target != current.target:  # another host may now be a duplicate of this one
         transaction.on_commit(enqueue_host_checks)
@@ -120,8 +127,14 @@ def check_host(actor: Actor, name: str) -> None:
 
 
 def _request_check(host: Host) -> None:
-    Host.objects.filter(pk=host.pk).update(check_requested_at=timezone.now())
+    Host.objects.filter(pk=host.pk).update(
+        check_requested_at=timezone.now(), trial_due_at=_trial_time(host)
+    )
     transaction.on_commit(partial(enqueue_host_checks, only=host.pk))
+
+
+def _trial_time(host: Host) -> datetime | None:
+    return timezone.now() if HostKind(host.kind).capabilities.units else None
 
 
 @atomic_action("host.accept_engine", Policy.CHANGE_PANEL, subjects.host)

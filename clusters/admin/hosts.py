@@ -23,6 +23,7 @@ from clusters.admin.links import list_link, row_link
 from clusters.admin.readonly import StatusFilter, format_stored_text
 from clusters.core.errors import BackendError
 from clusters.core.hosts.access import Authentication
+from clusters.core.hosts.systemd_layout import volumes_dir
 from clusters.core.names import is_dns_label
 from clusters.core.network.engine_address import TLS_VARIABLES, engine_url, is_local_url
 from clusters.core.provisioning.validation import dns_label_message
@@ -116,13 +117,15 @@ class HostAdmin(admin.ModelAdmin):
         # The host's page checks a new address against the stored credentials.
         is_plain = obj.authentication == Authentication.ENVIRONMENT
         is_editable = obj.kind == HostKind.DOCKER and is_plain
-        return (*(self.fields if is_editable else ("name",)), *self.display_fields)
+        folder = ("members_data",) if HostKind(obj.kind).capabilities.units else ()
+        editable = self.fields if is_editable else ("name",)
+        return (*editable, *self.display_fields, *folder)
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Host | None = None
     ) -> tuple[str, ...]:
         """Make the name read-only: it labels every resource created on the host."""
-        return ("name", *self.display_fields) if obj else ()
+        return ("name", *self.display_fields, "members_data") if obj else ()
 
     def save_model(
         self,
@@ -247,6 +250,10 @@ class HostAdmin(admin.ModelAdmin):
     @admin.display(description=_("Installed etcd versions"))
     def versions(self, host: Host) -> str:
         return ", ".join(_facts(host).get("versions", ())) or "-"
+
+    @admin.display(description=_("Members' data"))
+    def members_data(self, host: Host) -> str:
+        return _page_link("edit_host", host, volumes_dir(host.data_folder))
 
     @admin.display(description=_("free disk space"))
     def disk(self, host: Host) -> str:

@@ -422,6 +422,29 @@ class ListingDriver(Protocol):
         ...
 
 
+class DiskMeasurement(NamedTuple):
+    """The free bytes on the members' disk, and the mean time of a synchronous write."""
+
+    free: int
+    fsync_seconds: float | None
+
+
+@runtime_checkable
+class MachineDriver(Protocol):
+    """Tests of a machine, on hosts with the `units` capability."""
+
+    def run_trial(self, stop: StopCheck) -> str:
+        """Run etcd as a restore would, and return its version.
+
+        Without an etcd, or if `stop()` ends its upload, test the rest and return "".
+        """
+        ...
+
+    def measure_disk(self) -> DiskMeasurement:
+        """Write to the disk for less than half a second."""
+        ...
+
+
 def encode_files(files: Files) -> dict[str, bytes]:
     return {
         name: content.encode() if isinstance(content, str) else content

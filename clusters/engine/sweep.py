@@ -33,6 +33,7 @@ from clusters.engine.health import (
 from clusters.engine.health.repairable_drift import describe_repairable_drift
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
+from clusters.engine.hosts.trial import run_due_trial
 from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (
@@ -205,6 +206,7 @@ def check_hosts(
 def _check_host(host: Host) -> None:
     with isolate_errors(host):
         full_check.observe_host(host)
+        run_due_trial(host)
 
 
 def check_clusters() -> int:

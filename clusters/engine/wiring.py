@@ -97,6 +97,7 @@ class _DriverKey(NamedTuple):
     address: str
     repository: str
     engine_id: str
+    data_folder: str = ""
 
 
 _clients = HostClients(lambda: Path(settings.PANEL_HOME) / "ssh-rejections")
@@ -142,7 +143,9 @@ def has_member_data(host: Host, clusters: Iterable[Cluster]) -> bool:
 
 def driver_for(host: Host) -> Driver:
     """Return a host's driver, cached per process: channels do not survive a fork."""
-    key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
+    key = _DriverKey(
+        host.name, host.address, repository_of(host), host.engine_id, host.data_folder
+    )
     if not has_credentials(host):
         driver = _driver(os.getpid(), host.kind, key)
         if host.kind == HostKind.PROCESS and get_worker_identity().is_excluded_from(
@@ -445,7 +448,11 @@ def _build_driver(kind: str, key: _DriverKey, transport: Transport | None) -> Dr
                     SshAccess(address=key.address, private_key="")
                 )
             return SystemdDriver(
-                transport, get_release_store(), settings.PANEL_ETCD_DIRS, key.engine_id
+                transport,
+                get_release_store(),
+                settings.PANEL_ETCD_DIRS,
+                key.engine_id,
+                key.data_folder,
             )
         case HostKind.EXTERNAL:
             raise ValueError("no host is of the kind external")

@@ -28,6 +28,7 @@ CHECK_TIMEOUT_SECONDS = 30.0
 _METAVARS = {
     "address": "ADDRESS",
     "advertise_address": "IP",
+    "data_folder": "PATH",
     "host_key": "FINGERPRINT",
     "jump_host": "ADDRESS",
     "jump_host_key": "FINGERPRINT",
@@ -82,7 +83,7 @@ def report_check(command: PanelCommand, args: Namespace, name: str) -> ExitCode:
         wait_until(
             lambda: queries.host_view(name).usable is not None, CHECK_TIMEOUT_SECONDS
         )
-    host = queries.host_page(name)
+    host = await_trial(args, name)
     print_host(command, args, host)
     if args.no_wait or host.usable:
         return ExitCode.DONE
@@ -92,6 +93,18 @@ def report_check(command: PanelCommand, args: Namespace, name: str) -> ExitCode:
         )
         return ExitCode.TIMED_OUT
     return ExitCode.FAILED
+
+
+def await_trial(args: Namespace, name: str) -> HostPage:
+    """Return the host, with the warnings of its trial run if that ends in time."""
+
+    def is_over() -> bool:
+        host = queries.host_page(name)
+        return not (host.usable and host.is_trial_pending)
+
+    if not args.no_wait and not is_over():
+        wait_until(is_over, CHECK_TIMEOUT_SECONDS)
+    return queries.host_page(name)
 
 
 def print_host(command: PanelCommand, args: Namespace, host: HostPage) -> None:
@@ -121,6 +134,7 @@ def _list_facts(host: HostPage) -> Iterator[tuple[str, str]]:
     yield _("Worker"), host.worker
     yield _("Advertise address"), host.advertise_address
     yield _("Zone"), host.zone
+    yield _("Members' data"), host.volumes_dir
     yield _("Host key"), host.host_key
     yield _("Jump host's key"), host.jump_host_key
     yield _("Engine"), host.engine

@@ -18,7 +18,7 @@ from clusters.models.installation import Installation
 _PLAIN_FIELDS = tuple(name for name in HOST_FIELDS if name not in SECRET_FIELDS)
 _CONNECTION_FIELDS = (
     *("address", "jump_host", "worker", "host_key", "jump_host_key"),
-    *("authentication", "encrypted_credentials"),
+    *("authentication", "encrypted_credentials", "data_folder"),
 )
 
 
@@ -48,6 +48,10 @@ class Host(models.Model):
         _("advertise address"), protocol="IPv4", null=True, blank=True
     )
     zone = models.CharField(_("zone"), max_length=63, blank=True, default="")
+    # Empty: the default of core.hosts.systemd_layout.
+    data_folder = models.CharField(
+        _("data folder"), max_length=200, default="", db_default="", editable=False
+    )
     authentication = models.CharField(max_length=10, default="", editable=False)
     # `private_key` for an SSH key of its own; `ca`, `certificate` and `key` for TLS;
     # `panel_key` (the public key) once the panel's key has been replaced.
@@ -64,6 +68,10 @@ class Host(models.Model):
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
     # When a user last asked for a check or an operation; both retry a rejected login.
     check_requested_at = models.DateTimeField(null=True, editable=False)
+    # Set until a requested trial run has ended; see engine.hosts.trial.
+    trial_due_at = models.DateTimeField(null=True, editable=False)
+    # The last one's `findings`, and the `version` of etcd that it ran, if any.
+    trial = models.JSONField(null=True, editable=False)
     # The epoch that was last found recorded there.
     epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
 
@@ -112,7 +120,7 @@ class Host(models.Model):
 
     @property
     def connection(self) -> dict[str, str]:
-        """Return the columns that decide which machine a check reaches, and how."""
+        """Return the columns that decide what a check reaches, and how."""
         return {name: getattr(self, name) for name in _CONNECTION_FIELDS}
 
     def to_settings(self, secrets: Mapping[str, str] | None = None) -> HostSettings:

@@ -18,6 +18,7 @@ from clusters.models.external_rules import require_managed
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.compose.yaml_io import dump_compose
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.hosts.usage import get_data_folders
 from clusters.queries.rollouts.definitions import export_definition
 from clusters.queries.texts import translate
 
@@ -145,13 +146,18 @@ def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
 
 
 def _commands(spec: ClusterSpec, repository: str, host: str) -> _Files:
-    lines = export_commands(spec, repository=repository, host=host)
+    folders = get_data_folders(spec.hosts)
+    lines = export_commands(
+        spec, repository=repository, host=host, data_folders=folders
+    )
     name = f"{spec.name}.{host}" if host else spec.name
     return ((f"{name}.sh", "\n".join(lines) + "\n"),)
 
 
 def _systemd(spec: ClusterSpec, repository: str, host: str) -> _Files:
-    return tuple(export_units(spec, repository=repository, host=host).items())
+    folders = get_data_folders(spec.hosts)
+    units = export_units(spec, repository=repository, host=host, data_folders=folders)
+    return tuple(units.items())
 
 
 def _zone(spec: ClusterSpec, _repository: str, _host: str) -> _Files:

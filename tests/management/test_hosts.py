@@ -4,6 +4,7 @@ import io
 
 import pytest
 
+from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import say
 from clusters.management import hosts
 from clusters.management.base import ExitCode
@@ -150,3 +151,21 @@ def test_panel_key_that_is_lost_and_in_use_is_replaced_once_accepted(manage, set
     new = manage("replace_ssh_key", "--accept", "key_in_use").out
     assert new != old
     assert new.startswith(public_line_of(Host.objects.get().access.private_key))
+
+
+def test_warning_of_the_trial_run_is_printed_and_fails_nothing(manage, monkeypatch):
+    warning = Finding(code="unit_failed", level=FindingLevel.WARN, text=say("Failed."))
+    trial = {"findings": [warning.as_json()]}
+    worker = [
+        lambda host: Observation.keep("usable", builders.facts().as_json(), host=host),
+        lambda _: Host.objects.update(trial=trial, trial_due_at=None),
+    ]
+    monkeypatch.setattr(
+        hosts, "wait_until", lambda *_: worker.pop(0)(Host.objects.get())
+    )
+
+    done = manage(*ADD, "--data-folder", "/mnt/etcd")
+
+    assert done.code == ExitCode.DONE
+    assert "Failed." in done.out
+    assert "/mnt/etcd/etcdpanel" in done.out

@@ -46,7 +46,7 @@ _CLUSTER_SETTINGS = (
 _HOST_SETTINGS = (
     *("kind", "address", "image_repository", "advertise_address", "zone", "worker"),
     *("authentication", "host_key", "jump_host", "jump_host_key"),
-    *("is_drained", "engine_id"),
+    *("is_drained", "engine_id", "data_folder"),
 )
 
 

@@ -35,6 +35,7 @@ class HostAnswer(Answer):
     advertise_address = described(
         "Address at which other machines reach it: given, or else detected."
     )
+    data_folder = described("systemd: holds the subfolder etcdpanel. Empty: /var/lib.")
     is_drained = described("A drained host gets no new members.")
     authentication = described(
         "panel_key, own_key, tls, none, or environment (the worker's own Docker and "
@@ -83,6 +84,10 @@ class HostDetailAnswer(HostAnswer):
     retained_data = RetainedDataAnswer(many=True)
     warnings = HostWarningAnswer(many=True)
     since = described("When its current state began.")
+    is_trial_pending = described(
+        "systemd: the trial run after an addition, change or requested check has not "
+        "ended. It starts once the host is usable, and may add `warnings`."
+    )
 
 
 class SshKeyAnswer(Answer):

@@ -1,7 +1,7 @@
 """Export of a cluster as shell commands that run without the panel."""
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from clusters.core.exports.standalone import (
     build_standalone_container,
@@ -33,7 +33,11 @@ PROCESS_NOTICE = (
 
 
 def export_commands(
-    spec: ClusterSpec, *, repository: str = "", host: str = ""
+    spec: ClusterSpec,
+    *,
+    repository: str = "",
+    host: str = "",
+    data_folders: Mapping[str, str] | None = None,
 ) -> tuple[str, ...]:
     """Return shell script lines that create only what is missing.
 
@@ -47,7 +51,7 @@ def export_commands(
     if spec.capabilities.containers:
         return *heading, *_docker_lines(spec, hosts, repository)
     if spec.capabilities.units:
-        return *heading, *_transient_unit_lines(spec, hosts)
+        return *heading, *_transient_unit_lines(spec, hosts, data_folders or {})
     return *heading, *_process_lines(spec, hosts)
 
 
@@ -62,9 +66,13 @@ def unit_notice(spec: ClusterSpec, host: str) -> tuple[str, ...]:
     )
 
 
-def unit_properties(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def unit_properties(
+    spec: ClusterSpec, member: MemberSpec, data_folder: str
+) -> tuple[str, ...]:
     """Return the settings that give a unit the data of the panel's member."""
-    data = layout.data_dir(spec.volume(member))
+    data = layout.data_dir(spec.volume(member), data_folder)
+    if data_folder:  # the unit fails if the path is missing, as without its disk
+        return f"User={layout.USER}", f"ReadWritePaths={data}"
     return (
         f"User={layout.USER}",
         f"StateDirectory={data.removeprefix('/var/lib/')}",
@@ -72,9 +80,11 @@ def unit_properties(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def unit_command(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def unit_command(
+    spec: ClusterSpec, member: MemberSpec, data_folder: str
+) -> tuple[str, ...]:
     """Return the command that runs a member on the data of the panel's unit."""
-    data = layout.data_dir(spec.volume(member))
+    data = layout.data_dir(spec.volume(member), data_folder)
     files = files_dir(spec, member, "systemd")
     return layout.program_path(spec.version), *static_flags(spec, member, data, files)
 
@@ -145,14 +155,22 @@ def _docker_lines(
             yield shlex.join((*start, *docker_run_args(container)))
 
 
-def _transient_unit_lines(spec: ClusterSpec, hosts: Sequence[str]) -> Iterator[str]:
+def _transient_unit_lines(
+    spec: ClusterSpec, hosts: Sequence[str], data_folders: Mapping[str, str]
+) -> Iterator[str]:
     yield "# Run it as root. The members run until the next reboot."
     for host in hosts:
         yield from unit_notice(spec, host)
+        folder = data_folders.get(host, "")
         for member in spec.on(host):
-            settings = (*unit_properties(spec, member), f"LimitNOFILE={OPEN_FILES}")
+            settings = (
+                *unit_properties(spec, member, folder),
+                f"LimitNOFILE={OPEN_FILES}",
+            )
             # systemd expands variables in the arguments.
-            command = (word.replace("$", "$$") for word in unit_command(spec, member))
+            command = (
+                word.replace("$", "$$") for word in unit_command(spec, member, folder)
+            )
             yield shlex.join(
                 (
                     *("systemd-run", "--collect", f"--unit={spec.instance(member)}"),

@@ -1,6 +1,7 @@
 """Export of a cluster as systemd units, one per member, that need no panel."""
 
 import re
+from collections.abc import Mapping
 
 from clusters.core.exports.shell import (
     CONTAINER_NOTICE,
@@ -18,6 +19,7 @@ from clusters.core.exports.standalone import (
 )
 from clusters.core.exports.tls_files import files_dir, tls_notice
 from clusters.core.hosts.container import ETCD, OPEN_FILES
+from clusters.core.hosts.systemd_layout import data_dir
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 _DOCKER = "/usr/bin/docker"
@@ -26,16 +28,22 @@ _PLAIN = re.compile(r"[A-Za-z0-9_./:=,@+-]+")
 
 
 def export_units(
-    spec: ClusterSpec, *, repository: str = "", host: str = ""
+    spec: ClusterSpec,
+    *,
+    repository: str = "",
+    host: str = "",
+    data_folders: Mapping[str, str] | None = None,
 ) -> dict[str, str]:
     """Return the text of each unit by file name, limited to `host` if given."""
     return {
-        f"{spec.instance(member)}.service": _unit(spec, member, repository)
+        f"{spec.instance(member)}.service": _unit(
+            spec, member, repository, (data_folders or {}).get(member.host, "")
+        )
         for member in (spec.on(host) if host else spec.members)
     }
 
 
-def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
+def _unit(spec: ClusterSpec, member: MemberSpec, repository: str, folder: str) -> str:
     notes: tuple[str, ...]
     if spec.capabilities.containers:
         notes, after = (
@@ -48,7 +56,9 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
         )
     else:
         notes, after = _process_notes(spec, member), "network-online.target"
-        needs, service = "Wants=network-online.target", _process_service(spec, member)
+        needs = "Wants=network-online.target"
+        service = _process_service(spec, member, folder)
+    mounts = f"RequiresMountsFor={data_dir(spec.volume(member), folder)}"
     lines = (
         *notes,
         *(f"# {line}" for line in tls_notice(spec, "systemd")),
@@ -59,6 +69,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
         "Documentation=https://etcd.io/docs/",
         f"After={after}",
         needs,
+        *((mounts,) if folder else ()),
         "",
         "[Service]",
         *service,
@@ -113,7 +124,9 @@ def _process_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def _process_service(
+    spec: ClusterSpec, member: MemberSpec, data_folder: str
+) -> tuple[str, ...]:
     """Return the service lines for a member that is not a container.
 
     systemd creates the data folder. etcd reports readiness only with a quorum, which
@@ -128,7 +141,8 @@ def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
         "StateDirectoryMode=0700",
     )
     if spec.capabilities.units:
-        command, data = unit_command(spec, member), unit_properties(spec, member)
+        command = unit_command(spec, member, data_folder)
+        data = unit_properties(spec, member, data_folder)
     return (
         "Type=notify",
         "TimeoutStartSec=0",

@@ -26,6 +26,7 @@ class SupersededData:
     host: str
     host_kind: HostKind
     volume: str
+    data_folder: str = ""
     is_deleted: bool = False
     has_cluster: bool = True
     is_host_in_use: bool = False
@@ -190,7 +191,7 @@ def _removal_advice(data: SupersededData) -> Text:
             "panel's home.",
             path=f"hosts/{data.host}/volumes/{data.volume}",
         )
-    command = ("sudo", "rm", "-r", volume_dir(data.volume))
+    command = ("sudo", "rm", "-r", volume_dir(data.volume, data.data_folder))
     if capabilities.containers:
         command = ("docker", "volume", "rm", data.volume)
     return say(

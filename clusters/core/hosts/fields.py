@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from clusters.core import keys
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import Problem, SpecError, field_problem
 from clusters.core.etcd.images import split_reference
-from clusters.core.hosts import addresses
+from clusters.core.hosts import addresses, systemd_layout
 from clusters.core.spec import HostKind
 from clusters.core.text import Text, say
 
@@ -21,6 +21,12 @@ _KINDS = {
     "process": HostKind.PROCESS,
 }
 _WORKER = re.compile(r"[a-z0-9][a-z0-9._-]*")
+# No character of it has a meaning in a shell, a pattern or a unit file.
+_FOLDER = re.compile(r"(/\w[\w.-]*)+", re.ASCII)
+_RESERVED_DIRS = (
+    *("/boot", "/dev", "/etc", "/proc", "/run", "/sys", "/var/run"),
+    *(systemd_layout.RELEASES_DIR, systemd_layout.VOLUMES_DIR),
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,6 +77,34 @@ def _parse_worker(written: str, field: str) -> str:
     return written.lower()
 
 
+def _parse_data_folder(written: str, field: str) -> str:
+    folder = written.rstrip("/")
+    own = systemd_layout.volumes_dir(folder)
+    if not _FOLDER.fullmatch(folder):
+        text = say(
+            "Enter an absolute path of letters, digits, dots, hyphens and underscores, "
+            "such as {example}.",
+            example="/mnt/etcd",
+        )
+    elif own == systemd_layout.VOLUMES_DIR:
+        return ""
+    elif hidden := _find_parent(own, systemd_layout.HIDDEN_DIRS):
+        text = say(
+            "systemd hides {path} from members. Mount the folder elsewhere, for "
+            "example with a bind mount, and enter that path.",
+            path=hidden,
+        )
+    elif reserved := _find_parent(own, _RESERVED_DIRS):
+        text = say("{path} has another purpose. Choose another folder.", path=reserved)
+    else:
+        return folder
+    raise SpecError([field_problem(field, "data_folder_invalid", text)])
+
+
+def _find_parent(path: str, parents: tuple[str, ...]) -> str:
+    return next((each for each in parents if f"{path}/".startswith(f"{each}/")), "")
+
+
 HOST_FIELDS: Mapping[str, HostField] = {
     "address": HostField(
         label=say("Address"),
@@ -95,6 +129,15 @@ HOST_FIELDS: Mapping[str, HostField] = {
         help=say("A rack or an availability zone. Members are spread over zones."),
         max_length=63,
         parse=_parse_zone,
+    ),
+    "data_folder": HostField(
+        label=say("Data folder"),
+        help=say(
+            "An existing folder, such as a disk's mount point. Members keep their data "
+            "in its subfolder etcdpanel. Default: /var/lib."
+        ),
+        max_length=200,
+        parse=_parse_data_folder,
     ),
     "private_key": HostField(
         label=say("Private key"),

@@ -29,6 +29,7 @@ class HostSettings:
     address: str = ""
     advertise_address: str = ""
     zone: str = ""
+    data_folder: str = ""
     host_key: str = ""
     jump_host: str = ""
     jump_host_key: str = ""
@@ -64,7 +65,9 @@ def get_field_names(kind: HostKind, transport: Transport) -> tuple[str, ...]:
         return (*_COMMON_FIELDS, "worker")
     credentials = {Transport.SSH: SSH_FIELDS, Transport.TCP: TLS_FIELDS}
     images = ("image_repository",) if kind.capabilities.images else ()
-    return ("address", *_COMMON_FIELDS, *credentials.get(transport, ()), *images)
+    folder = ("data_folder",) if kind.capabilities.units else ()
+    own = (*credentials.get(transport, ()), *images, *folder)
+    return ("address", *_COMMON_FIELDS, *own)
 
 
 def guess_kind(given: Mapping[str, str]) -> HostKind:

@@ -8,6 +8,8 @@ VOLUMES_DIR = "/var/lib/etcdpanel"
 RELEASES_DIR = "/opt/etcdpanel"
 UNIT_PREFIX = "etcdpanel-"
 FILES_FOLDER = "discovery"
+# ProtectHome and PrivateTmp hide these from members.
+HIDDEN_DIRS = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")  # noqa: S108
 
 
 def unit_name(instance: str) -> str:
@@ -23,12 +25,22 @@ def files_dir(instance: str) -> str:
     return f"{instance_dir(instance)}/{FILES_FOLDER}"
 
 
-def volume_dir(volume: str) -> str:
-    return f"{VOLUMES_DIR}/{volume}"
+def volumes_dir(data_folder: str) -> str:
+    """Return the panel's own subfolder of a host's data folder, which may be empty."""
+    return f"{data_folder}/etcdpanel" if data_folder else VOLUMES_DIR
 
 
-def data_dir(volume: str) -> str:
-    return f"{volume_dir(volume)}/data"
+def mount_record(data_folder: str) -> str:
+    """Return the file that names the mount point of a data folder."""
+    return f"{INSTANCES_DIR}/.mount{data_folder.replace('/', ':')}"
+
+
+def volume_dir(volume: str, data_folder: str = "") -> str:
+    return f"{volumes_dir(data_folder)}/{volume}"
+
+
+def data_dir(volume: str, data_folder: str = "") -> str:
+    return f"{volume_dir(volume, data_folder)}/data"
 
 
 def program_path(version: str, program: str = "etcd") -> str:

@@ -58,6 +58,17 @@ def blocked_path_finding(
             "DOCKER-USER; members on one machine also pass through INPUT.",
             advice=advice,
         )
+    else:
+        rule = (
+            f"rule family=ipv4 source address={source_address or 'PANEL_ADDRESS'} "
+            f"port port={path.endpoint.port} protocol=tcp accept"
+        )
+        advice = say(
+            "{advice} With firewalld, run this there, and again with --permanent: "
+            "{command}",
+            advice=advice,
+            command=f"sudo firewall-cmd --add-rich-rule='{rule}'",
+        )
     return Finding(
         code="path_blocked",
         level=FindingLevel.BLOCK,

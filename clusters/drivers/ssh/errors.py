@@ -118,7 +118,12 @@ def login_error(server: Server) -> BackendError:
         "Then choose Check now on the host's page: the panel itself retries only three "
         "times in 10 minutes."
     )
+    fips = say(
+        "A machine in FIPS mode rejects Ed25519 keys, such as the panel's: give the "
+        "host an ECDSA key as its private key."
+    )
     advice = say("{first} {then}", first=authorize, then=check)
+    advice = say("{first} {then}", first=advice, then=fips)
     if server.is_jump_host:
         return BackendError(
             say(
@@ -187,6 +192,20 @@ def not_started_error(server: Server, output: str) -> BackendError:
 
 
 def no_sudo_error(server: Server, output: str) -> BackendError:
+    if "must have a tty" in output:
+        return BackendError(
+            say(
+                "sudo on {host} demands a terminal (requiretty), which the panel does "
+                "not use.",
+                host=server.label,
+            ),
+            code="no_sudo",
+            advice=say(
+                "Log in as root, or put this line into /etc/sudoers.d/etcdpanel: "
+                "Defaults:{user} !requiretty",
+                user=server.user,
+            ),
+        )
     return BackendError(
         say(
             "{user} cannot use sudo without a password on {host}: {words}",

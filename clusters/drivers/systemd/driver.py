@@ -17,6 +17,7 @@ from clusters.core.observed import (
     ObservedVolume,
 )
 from clusters.drivers.base import (
+    DiskMeasurement,
     Files,
     LaunchSpec,
     NamedObjects,
@@ -57,8 +58,9 @@ class SystemdDriver(PathProbeMixin):
         releases: ReleaseCache,
         extra_dirs: Sequence[Path] = (),
         identity: str = "",
+        data_folder: str = "",
     ) -> None:
-        self.shell = RemoteShell(ssh, identity)
+        self.shell = RemoteShell(ssh, identity, data_folder)
         self.releases = MachineReleases(self.shell, releases, extra_dirs)
         self._check = HostCheck(self.shell, self.releases)
         self._journal = Journal(self.shell)
@@ -68,6 +70,12 @@ class SystemdDriver(PathProbeMixin):
 
     def facts(self) -> HostFacts:
         return self._check.run()
+
+    def run_trial(self, stop: StopCheck) -> str:
+        return self._restorer.run_trial(stop)
+
+    def measure_disk(self) -> DiskMeasurement:
+        return volumes.measure_disk(self.shell)
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
         return find_busy_ports(self.shell, address, ports)
@@ -122,7 +130,7 @@ class SystemdDriver(PathProbeMixin):
         return volumes.free_bytes(self.shell, volume)
 
     def data_dir(self, volume: str) -> str:
-        return layout.data_dir(volume)
+        return layout.data_dir(volume, self.shell.data_folder)
 
     # Instances
 

@@ -1,10 +1,11 @@
 """The errors of scripts on a machine, and their messages."""
 
 from collections.abc import Callable, Sequence
+from pathlib import PurePosixPath
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.health.lost_data import REPLACE_ADVICE
-from clusters.core.hosts.systemd_layout import RELEASES_DIR, VOLUMES_DIR
+from clusters.core.hosts.systemd_layout import RELEASES_DIR, USER
 from clusters.core.text import quote, say
 from clusters.drivers.restore_support import (
     copy_start_error,
@@ -29,11 +30,11 @@ class ScriptError(BackendError):
         super().__init__(quote(f"{reason} {detail}"), code="host_refused")
 
 
-def translate(error: ScriptError, machine: str) -> BackendError:
+def translate(error: ScriptError, machine: str, volumes: str) -> BackendError:
     """Return the error to show. A reason that only its caller knows is unchanged."""
     output = "\n".join((error.messages, error.detail, *error.log[-3:]))
     if any(message in output for message in _DISK_FULL_MESSAGES):
-        return _disk_full_error(machine)
+        return _disk_full_error(machine, volumes)
     if build := _BUILDERS.get(error.reason):
         return build(error, machine)
     return ScriptError(error.reason, error.detail, error.messages, error.log)
@@ -61,13 +62,13 @@ def instance_missing_error(instance_id: str, machine: str) -> BackendError:
     )
 
 
-def _disk_full_error(machine: str) -> BackendError:
+def _disk_full_error(machine: str, volumes: str) -> BackendError:
     return BackendError(
         say("A disk of {machine} is full.", machine=machine),
         code="disk_full",
         advice=say(
             "Free up space for {paths} there, then retry.",
-            paths=f"{VOLUMES_DIR}, {RELEASES_DIR}, /etc",
+            paths=f"{volumes}, {RELEASES_DIR}, /etc",
         ),
     )
 
@@ -134,6 +135,120 @@ def _folder_private(error: ScriptError, machine: str) -> BackendError:
         advice=say(
             "Give it to root with mode 755. If a panel has its home there, move that "
             "home first."
+        ),
+    )
+
+
+def _folder_hidden(error: ScriptError, machine: str) -> BackendError:
+    path, _, target = error.detail.partition(" ")
+    return BackendError(
+        say(
+            "{path} on {machine} leads to {target}, but systemd hides home and "
+            "temporary folders from members.",
+            path=path,
+            machine=machine,
+            target=target,
+        ),
+        code="folder_hidden",
+        advice=say("Replace the link with a bind mount, and add that to /etc/fstab."),
+    )
+
+
+def _no_data_folder(error: ScriptError, machine: str) -> BackendError:
+    return Unavailable(
+        say(
+            "The data folder {path} does not exist on {machine}.",
+            path=error.detail,
+            machine=machine,
+        ),
+        code="data_folder_missing",
+        advice=say("Mount its disk or create it, or correct the host's data folder."),
+    )
+
+
+def _fstab_unmounted(error: ScriptError, machine: str) -> BackendError:
+    return Unavailable(
+        say(
+            "/etc/fstab on {machine} has a disk for {mount}, but it is not mounted.",
+            machine=machine,
+            mount=error.detail,
+        ),
+        code="data_folder_unmounted",
+        advice=say("Mount it, so that no data goes to another disk in its place."),
+    )
+
+
+def _unmounted(error: ScriptError, machine: str) -> BackendError:
+    path, record, mount = error.detail.split(" ", 2)
+    return Unavailable(
+        say(
+            "The disk with {path} is not mounted at {mount} on {machine}, or that "
+            "folder was removed. The panel starts and changes nothing there.",
+            path=path,
+            mount=mount,
+            machine=machine,
+        ),
+        code="data_folder_unmounted",
+        advice=say(
+            "Mount the disk, and add it to /etc/fstab. If it is gone for good, prepare "
+            "a new one and run “{command}”; the members' data then counts as lost.",
+            command=f"sudo rm {record}",
+        ),
+    )
+
+
+def _folder_differs(error: ScriptError, machine: str) -> BackendError:
+    volume, _, data = error.detail.partition(" ")
+    return BackendError(
+        say(
+            "The volume {name} on {machine} is in the data folder {path}, which is not "
+            "the host's.",
+            name=volume,
+            machine=machine,
+            path=str(PurePosixPath(data).parent.parent.parent),
+        ),
+        code="data_folder_differs",
+        advice=say(
+            "To manage that member, give the host that data folder. For a new cluster, "
+            "choose another name."
+        ),
+    )
+
+
+def _not_executable(error: ScriptError, machine: str) -> BackendError:
+    return BackendError(
+        say(
+            "The user {user} may not execute {path} on {machine}.",
+            user=USER,
+            path=error.detail,
+            machine=machine,
+        ),
+        code="execution_denied",
+        advice=say(
+            "With fapolicyd, run “{command}” there. Otherwise check the file's mode, "
+            "its SELinux label, and that it is not on a noexec mount.",
+            command=f"sudo fapolicyd-cli --file add {error.detail} && "
+            "sudo fapolicyd-cli --update",
+        ),
+    )
+
+
+def _unit_ended(error: ScriptError, machine: str) -> BackendError:
+    unit, result, status = error.detail.split(" ")
+    return BackendError(
+        say(
+            "The temporary unit on {machine} failed with the result {result} and the "
+            "status {status}: {why}",
+            machine=machine,
+            result=result,
+            status=status,
+            why=quote(" ".join(error.log[-1:]) or error.messages or "-"),
+        ),
+        code="unit_failed",
+        advice=say(
+            "The cause is on the machine, not in the data. Run “{command}” there, and "
+            "with SELinux, “sudo ausearch -m avc”.",
+            command=f"sudo journalctl -u {unit}",
         ),
     )
 
@@ -264,18 +379,25 @@ _BUILDERS: dict[str, Callable[[ScriptError, str], BackendError]] = {
     "copy_failed": lambda error, _: copy_start_error(error.log),
     "data_changed": _data_changed,
     "engine_changed": _machine_changed,
+    "folder_differs": _folder_differs,
+    "folder_hidden": _folder_hidden,
     "folder_private": _folder_private,
     "foreign_object": _foreign_object,
+    "fstab_unmounted": _fstab_unmounted,
     "incomplete": _incomplete,
     "instance_missing": lambda error, at: instance_missing_error(error.detail, at),
     "late": _late,
     "name_taken": _name_taken,
+    "no_data_folder": _no_data_folder,
     "no_space": _no_space,
     "no_systemd": _no_systemd,
+    "not_executable": _not_executable,
     "not_runnable": _not_runnable,
     "program_missing": _program_missing,
     "restore_failed": lambda error, _: restore_failed_error(error.log),
     "start_failed": _start_failed,
+    "unit_ended": _unit_ended,
+    "unmounted": _unmounted,
     "verification_failed": lambda *_: verification_failed_error(),
     "volume_in_use": _volume_in_use,
     "volume_missing": _volume_missing,

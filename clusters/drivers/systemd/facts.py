@@ -9,6 +9,7 @@ from clusters.core.errors import BackendError
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.drivers.releases.cache import UNUSED_SECONDS
+from clusters.drivers.systemd.data_folder import RECORD_MOUNT
 from clusters.drivers.systemd.releases import (
     LIST_RELEASES,
     MachineReleases,
@@ -52,6 +53,7 @@ _CLEAN_UP = Script(
     "clean-up",
     f"""
 mkdir -p -m 700 $locks
+{RECORD_MOUNT}
 for path in $volumes/.tmp-* $volumes/.gone-*; do
     [ -e "$path" ] || continue
     volume=${{path##*/}}

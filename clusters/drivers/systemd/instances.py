@@ -103,8 +103,13 @@ case $(systemctl show -p SyslogIdentifier,NeedDaemonReload "$unit") in
 *"=$identifier"*) ;;
 *) systemctl daemon-reload;;
 esac
+# etcd would start, and exit for a lack of permission. A drop-in may lift the sandbox.
+[ "$(readlink -m $volumes)" = $volumes ] ||
+    systemctl show -p ProtectHome,PrivateTmp --value "$unit" | grep -q -v -x yes ||
+    need_visible $volumes
 fence
 if ! systemctl start "$unit"; then
+    explain_unit "$unit" "$program"
     journalctl -q -a -o cat -n 4 -u "$unit" | report_lines log
     fail start_failed "$unit"
 fi
@@ -248,9 +253,9 @@ def create(shell: RemoteShell, launch: LaunchSpec) -> None:
         "name": launch.name,
         "unit": unit_name(launch.name),
         "volume": names.check_name(launch.volume),
-        "data": data_dir(launch.volume),
+        "data": data_dir(launch.volume, shell.data_folder),
         "program": program_path(names.check_name(launch.version)),
-        "text": unit_file.format_unit(launch, instance_id),
+        "text": unit_file.format_unit(launch, instance_id, shell.data_folder),
         "secrets": unit_file.format_secrets(launch),
     }
     shell.run(_CREATE, values)

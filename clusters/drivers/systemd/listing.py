@@ -100,7 +100,11 @@ find_volume() {{
             need_root
             rm -rf --one-file-system "$volumes/.gone-$volume" || :
         fi
-        return 0
+        # It is not lost if its unit has it in another data folder.
+        used=$(grep -s -h "^ReadWritePaths=.*/$volume/data$" $units/$prefix*.service) ||
+            return 0
+        case $used in *"=$folder/data"*) return 0; esac
+        fail folder_differs "$volume" "${{used##*=}}"
     fi
     show_volume "$folder"
     [ -n "$labels" ] || return 0

@@ -8,6 +8,8 @@ Times are the machine's uptime in hundredths of a second, so no wall clock is in
 
 from clusters.core.hosts import systemd_layout as layout
 
+_HIDDEN = " | ".join(f"{folder}/*" for folder in layout.HIDDEN_DIRS)
+
 # Reports go to descriptor 3. `undo` is the script's cleanup, however it ends.
 PRELUDE = rf"""
 set -eu
@@ -15,7 +17,7 @@ umask 022
 export LC_ALL=C TZ=UTC SYSTEMD_PAGER= PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
 cd /
 units={layout.UNITS_DIR} instances={layout.INSTANCES_DIR} prefix={layout.UNIT_PREFIX}
-volumes={layout.VOLUMES_DIR} releases={layout.RELEASES_DIR} user={layout.USER}
+releases={layout.RELEASES_DIR} user={layout.USER}
 locks=/run/etcdpanel undo=: boot=
 trap 'finish $?' EXIT
 trap 'exit 143' HUP INT TERM PIPE
@@ -73,6 +75,41 @@ receive() {{
 need_space() {{
     free=$(($(stat -f -c '%a * %S' "$1")))
     [ "$free" -ge "$2" ] || fail no_space "$1" "$free" "$2"
+}}
+
+create_user() {{
+    [ -d $locks ] || mkdir -p -m 700 $locks
+    id -u $user >/dev/null 2>&1 || (
+        flock 7
+        id -u $user >/dev/null 2>&1 ||
+            useradd -r -U -M -d /nonexistent -s /usr/sbin/nologin $user
+    ) 7>>$locks/user
+}}
+
+# need_visible FOLDER: a member's sandbox does not hide it, wherever links lead.
+need_visible() {{
+    real=$(readlink -m "$1")
+    case $real/ in {_HIDDEN}) fail folder_hidden "$1" "$real"; esac
+}}
+# need_reachable FOLDER: the members' user can also enter it.
+need_reachable() {{
+    need_visible "$1"
+    while [ -n "$real" ]; do
+        case $(stat -c %a "$real" 2>/dev/null) in
+        *[0246]) fail folder_private "$real"
+        esac
+        real=${{real%/*}}
+    done
+}}
+
+# explain_unit UNIT PROGRAM: fail with the cause if the machine kept it from running.
+# The exit statuses from 200 on are systemd's own.
+explain_unit() {{
+    status=$(systemctl show -p ExecMainStatus --value "$1")
+    [ "$status" -ge 200 ] || return 0
+    need_reachable $volumes
+    need_reachable $releases
+    [ "$status" != 203 ] || fail not_executable "$2"
 }}
 
 [ -d /run/systemd/system ] || fail no_systemd

@@ -55,6 +55,13 @@ sync -d "$new"
 mkdir -p "${target%/*}"
 mv -T "$new" "$target"
 sync -d "${target%/*}" $releases
+# fapolicyd exempts root, who runs only etcdctl. The file stays, so it can be trusted.
+[ "$program" != etcdctl ] || exit 0
+create_user
+# setpriv itself would still execute it with root's capabilities.
+as_member="setpriv --reuid=$user --regid=$user --clear-groups env"
+! $as_member true 2>/dev/null || $as_member "$target" $version_argument >/dev/null ||
+    { need_reachable $releases; fail not_executable "$target"; }
 """,
 )
 
@@ -125,6 +132,15 @@ class MachineReleases:
         wanted, installed = _parse_version(version), self.installed()
         if wanted not in installed.versions(program):
             self._upload(installed.platform, wanted, program, progress, stop)
+
+    def provide_any(self, stop: StopCheck) -> str:
+        """Return a version of etcd on the machine; "" if one needs a download first."""
+        installed = self.installed()
+        if not installed.versions("etcd"):
+            for version in self.available(installed, "etcd")[:1]:
+                self._upload(installed.platform, version, "etcd", _ignore, stop)
+                installed = self.installed()
+        return str(max(installed.versions("etcd"), default=""))
 
     def repair(self, version: str) -> None:
         """Upload an etcd that is missing or damaged."""

@@ -78,7 +78,6 @@ _PROPERTIES = shlex.join(
     for value in (
         *HARDENING,
         "RestrictAddressFamilies=AF_UNIX",
-        f"RuntimeMaxSec={_TIMEOUT_SECONDS:.0f}",
         f"TimeoutStopSec={STOP_SECONDS}",
     )
 )
@@ -107,31 +106,47 @@ open_run() {{
     need_space $volumes $(($1 + {_WAL_BYTES}))
     install -d -o $user -g $user -m 700 "$run"
 }}
-# confined UNIT [OPTION...] COMMAND...
+# confined OPTION... COMMAND...; a failed unit stays loaded, with its exit status.
 confined() {{
-    unit=$1
-    shift
-    rm -f "$work/log"
-    (umask 077; : >"$work/log")
-    systemd-run -q --collect "--unit=$unit" {_PROPERTIES} \
+    while [ -e "/run/systemd/transient/$temporary" ]; do
+        systemctl reset-failed "$temporary" 2>/dev/null || :
+        fence
+        sleep 0.05
+    done
+    rm -f "$log"
+    (umask 077; : >"$log")
+    systemd-run -q "--unit=$temporary" {_PROPERTIES} \
         "--property=WorkingDirectory=$run" "--property=ReadWritePaths=$run" \
-        "--property=StandardOutput=file:$work/log" "$@"
+        "--property=StandardOutput=file:$log" "$@"
 }}
-fail_with_log() {{ tail -n {LINES_TO_READ} "$work/log" | report_lines log; fail "$1"; }}
+# The start of a oneshot unit lasts until it exits. Unlike --wait, that needs no D-Bus.
+run_confined() {{
+    confined -p Type=oneshot -p TimeoutStartSec={_TIMEOUT_SECONDS:.0f} "$@"
+}}
+# fail_with_log REASON PROGRAM: the data is not at fault if the program could not start,
+# printed nothing or was killed, or if the REASON is empty.
+fail_with_log() {{
+    explain_unit "$temporary" "$2"
+    result=$(systemctl show -p Result --value "$temporary")
+    if [ -s "$log" ] && [ "$status" -lt 200 ]; then
+        tail -n {LINES_TO_READ} "$log" | report_lines log
+        case $result in success | exit-code) [ -z "$1" ] || fail "$1"; esac
+    fi
+    fail unit_ended "$temporary" "$result" "$status"
+}}
 restore() {{
     open_run $((2 * size))
     receive "$run/snapshot.db"
-    confined "$temporary" --wait "$etcdutl" snapshot restore snapshot.db \
-        --data-dir=data "$@" || fail_with_log restore_failed
+    run_confined "$etcdutl" snapshot restore snapshot.db --data-dir=data "$@" ||
+        fail_with_log restore_failed "$etcdutl"
     rm "$run/snapshot.db"
 }}
 # etcd serves clients only after it has applied its WAL and elected itself.
 start_member() {{
-    while [ -e "/run/systemd/transient/$temporary" ]; do fence; sleep 0.05; done
-    confined "$temporary" "$etcd" {_MEMBER_FLAGS} "$@"
+    confined -p RuntimeMaxSec={_TIMEOUT_SECONDS:.0f} "$etcd" {_MEMBER_FLAGS} "$@"
     read_uptime
     deadline=$((${{now#0}} + {START_SECONDS * 100:.0f}))
-    until grep -q 'serving client traffic' "$work/log"; do
+    until grep -q 'serving client traffic' "$log"; do
         fence
         [ "$now" -lt $deadline ] && systemctl -q is-active "$temporary" || return 1
         sleep 0.05
@@ -153,6 +168,18 @@ publish "$work/volume"
 """,
 )
 
+# Without etcd, another program tests the unit and its folder.
+_TRIAL = Script(
+    "trial-run",
+    _FUNCTIONS
+    + volumes.LOCK
+    + """
+open_run 0
+if [ -n "$etcd" ]; then set -- "$etcd" --version; else set -- touch trial; fi
+run_confined "$@" || fail_with_log "" "$1"
+""",
+)
+
 # Alarms in the snapshot would block the test write. Before 3.5.10, etcd hashes a
 # compacted latest revision only if given revision 0.
 _VERIFY = Script(
@@ -169,7 +196,7 @@ give() {{
 }}
 give {CA_FILE} "$ca"
 give {LEAF_FILE} "$leaf"
-start_member {_ROOT_FLAGS} || fail_with_log verification_failed
+start_member {_ROOT_FLAGS} || fail_with_log verification_failed "$etcd"
 cd "$run"
 target=--endpoints={_CLIENT_URL}
 ask() {{
@@ -224,7 +251,7 @@ receive "$work/data/{WAL_DIR}/${{segment##*/}}"
 [ "$(describe_segment)" = "$state" ] || fail data_changed
 chown -R -h $user: "$work/data"
 mv -T "$work/data" "$run/data"
-start_member {FORCE_NEW_CLUSTER} || fail_with_log copy_failed
+start_member {FORCE_NEW_CLUSTER} || fail_with_log copy_failed "$etcd"
 systemctl stop "$temporary"
 cat "$run/data/{DATABASE_PATH}"
 """,
@@ -259,6 +286,13 @@ class Restorer:
         }
         transfer = Transfer(upload=request.snapshot, stop=stop)
         return _parse_state(self._run(_VERIFY, values, transfer))
+
+    def run_trial(self, stop: StopCheck) -> str:
+        version = self._releases.provide_any(stop)
+        # No member's volume has a dot in its name.
+        values = {"volume": "trial.run", "etcd": version and program_path(version)}
+        self._shell.run(_TRIAL, values)
+        return version
 
     def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
         with self._newest_segment(request.volume, None) as (output, segment):

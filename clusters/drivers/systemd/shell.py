@@ -1,7 +1,8 @@
 """Running the driver's shell scripts on a machine, one SSH command each.
 
 A script travels on standard input, with its values as quoted variables. No value
-becomes code, and none appears in a process list or in sudo's log.
+becomes code, and none appears in a process list, or in sudo's log unless that records
+input (`log_input`).
 """
 
 import functools
@@ -14,11 +15,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from clusters.core.hosts.systemd_layout import mount_record, volumes_dir
 from clusters.disk import translate_os_errors
 from clusters.drivers import fence
 from clusters.drivers.base import StopCheck
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import errors
+from clusters.drivers.systemd.data_folder import GUARD
 from clusters.drivers.systemd.prelude import PRELUDE
 
 TIMEOUT_SECONDS = 30.0
@@ -94,8 +97,11 @@ _READ_CLOCK = Script("read-clock", "", root=False)
 class RemoteShell:
     """The shell of one machine. An empty `identity` accepts any machine ID."""
 
-    def __init__(self, ssh: SshConnection, identity: str = "") -> None:
+    def __init__(
+        self, ssh: SshConnection, identity: str = "", data_folder: str = ""
+    ) -> None:
         self.ssh = ssh
+        self.data_folder = data_folder
         self._identity = identity
         self._clock = _Clock("", 0, 0.0)
 
@@ -129,7 +135,8 @@ class RemoteShell:
                 # A command is also late after a reboot that the panel had not noticed.
                 can_repeat = error.reason in {"needs_root", "late"}
                 if not can_repeat or attempt == _MAX_ATTEMPTS:
-                    raise errors.translate(error, self.ssh.label) from error
+                    volumes = volumes_dir(self.data_folder)
+                    raise errors.translate(error, self.ssh.label, volumes) from error
                 script, attempt = script._replace(root=True), attempt + 1
 
     def _attempt(
@@ -157,11 +164,15 @@ class RemoteShell:
             "issued": issued,
             "expires": issued + int(timeout * 100),
             "lock_seconds": _LOCK_SECONDS,
+            "data_folder": self.data_folder,
+            "volumes": volumes_dir(self.data_folder),
+            "mount_record": mount_record(self.data_folder),
             **values,
         }
         reports = "exec 3>&2" if transfer.download else "exec 3>&1"
         assignments = (_assign(name, value) for name, value in variables.items())
-        return "\n".join((reports, *assignments, PRELUDE, script.text))
+        guard = GUARD if self.data_folder else ""
+        return "\n".join((reports, *assignments, PRELUDE, guard, script.text))
 
     def _execute(
         self, script: Script, text: str, timeout: float, transfer: Transfer

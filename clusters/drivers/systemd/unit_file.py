@@ -57,7 +57,7 @@ ExecCondition=/bin/sh -c "ls -d %s >/dev/null"
 """
 
 
-def format_unit(launch: LaunchSpec, instance_id: str) -> str:
+def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> str:
     """Return the unit. `Type=notify` would block until the member has a quorum."""
     for flag in launch.flags:
         _check_flag(flag)
@@ -69,7 +69,7 @@ def format_unit(launch: LaunchSpec, instance_id: str) -> str:
         "volume": launch.volume,
         "flags": flags,
     }
-    data = layout.data_dir(launch.volume)
+    data = layout.data_dir(launch.volume, data_folder)
     secrets = f"EnvironmentFile={layout.instance_dir(launch.name)}/{SECRETS_FILE}"
     lines = (
         "# Managed by etcdpanel, which replaces this file. Use a drop-in for changes.",

@@ -4,34 +4,35 @@ A volume is built in a temporary folder and renamed, so one that exists is compl
 """
 
 import json
+import re
 from collections.abc import Mapping
 
+from clusters.drivers.base import DiskMeasurement
+from clusters.drivers.systemd.data_folder import RECORD_MOUNT
 from clusters.drivers.systemd.names import check_name
 from clusters.drivers.systemd.shell import RemoteShell, Script
 
 _REMOVE_SECONDS = 300.0
+_MEASURE_SECONDS = 3.0
+_DD_SUMMARY = re.compile(r"(\d+)\+\d+ records out.* copied, ([\d.e-]+) s")
 
 # `$work` is the volume's temporary folder and `$temporary` the unit that may run in it.
 # A script removes both when it ends, and any that a killed script left when it starts.
+# `$log` is the unit's output. SELinux may forbid systemd to open a file on a data disk.
 WORKSPACE = """
 folder=$volumes/$volume work=$volumes/.tmp-$volume
-temporary=etcdpanel_tmp-$volume.service
+temporary=etcdpanel_tmp-$volume.service log=$locks/log.$volume
 remove_work() {
     [ -e "$work" ] || return 0
     if [ -e "/run/systemd/transient/$temporary" ]; then
         systemctl kill -s KILL "$temporary" 2>/dev/null || :
         systemctl stop "$temporary" 2>/dev/null || :
+        systemctl reset-failed "$temporary" 2>/dev/null || :
     fi
-    rm -rf --one-file-system "$work"
-}
-create_user() {
-    id -u $user >/dev/null 2>&1 || (
-        flock 7
-        id -u $user >/dev/null 2>&1 ||
-            useradd -r -U -M -d /nonexistent -s /usr/sbin/nologin $user
-    ) 7>>$locks/user
+    rm -rf --one-file-system "$log" "$work"
 }
 open_work() {
+    RECORD_MOUNT
     remove_work
     create_user
     undo=remove_work
@@ -48,7 +49,7 @@ publish() {
     mv -T "$1" "$folder"
     sync -d $volumes
 }
-"""
+""".replace("RECORD_MOUNT", RECORD_MOUNT)
 LOCK = 'lock "volume.$volume"\n'
 
 _CREATE = Script(
@@ -90,6 +91,18 @@ cd "$volumes/$volume" 2>/dev/null || exit 0
     root=False,
 )
 
+# Synchronous writes of the size of a typical WAL entry. dd also reports at SIGINT.
+_MEASURE = Script(
+    "measure-disk",
+    """
+mkdir -p $volumes
+report free $(($(stat -f -c '%a * %S' $volumes)))
+undo='rm -f "$volumes/.tmp-fsync.$$"'
+timeout -s INT 0.4 dd if=/dev/zero "of=$volumes/.tmp-fsync.$$" bs=2300 count=50 \
+    oflag=dsync 2>&1 | report_lines dd
+""",
+)
+
 
 def create(shell: RemoteShell, name: str, labels: Mapping[str, str]) -> None:
     shell.run(_CREATE, {"volume": check_name(name), "labels": format_labels(labels)})
@@ -102,6 +115,13 @@ def remove(shell: RemoteShell, name: str) -> None:
 def free_bytes(shell: RemoteShell, name: str) -> int | None:
     free = shell.run(_FREE_BYTES, {"volume": check_name(name)}).one("free")
     return int(free) if free else None
+
+
+def measure_disk(shell: RemoteShell) -> DiskMeasurement:
+    output = shell.run(_MEASURE, timeout=_MEASURE_SECONDS)
+    found = _DD_SUMMARY.search(" ".join(output.all("dd")))
+    seconds = float(found[2]) / max(int(found[1]), 1) if found else None
+    return DiskMeasurement(int(output.one("free")), seconds)
 
 
 def format_labels(labels: Mapping[str, str]) -> str:

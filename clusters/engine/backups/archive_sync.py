@@ -47,7 +47,7 @@ def _all_except(model: type[Model], *volatile: str) -> tuple[type[Model], list[s
 
 # A change to one of these columns makes a new archive due.
 _WATCHED = (
-    _all_except(models.Host, "check_requested_at"),
+    _all_except(models.Host, "check_requested_at", "trial_due_at", "trial"),
     _all_except(models.Cluster, "next_check_at"),
     _all_except(models.ExternalCluster, "listed_members"),
     _all_except(models.Member),

@@ -25,6 +25,7 @@ from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
+from clusters.engine.hosts.trial import run_due_trial
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.definitions import DefinitionCache, DueCluster
 from clusters.engine.monitor.quick import Baseline
@@ -318,6 +319,10 @@ class Monitor:
 
         with isolate_errors(host):
             full_check.observe_host(host, list_host)
+            if host.trial_due_at:
+                subject = ("trial", host.pk)
+                trial = partial(run_due_trial, host)
+                self._general_pool.submit(subject, partial(self._run, subject, trial))
             # A job of its own, because copying a database can take minutes.
             if (
                 sweep.any_row(SupersededMember)

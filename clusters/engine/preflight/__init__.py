@@ -15,6 +15,7 @@ from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine.hosts.inspection import inspect_host
 from clusters.engine.job import Backends
+from clusters.engine.preflight.data_disk import check_data_disk
 from clusters.engine.preflight.host_state import (
     check_clock,
     check_disk_space,
@@ -84,7 +85,9 @@ def _check_resources(
         yield from _check_binary(spec, observed_host, backends)
     for member in members[:1]:
         backends.etcd(spec).check_route(member.name)
-    yield from check_disk_space(observed_host.name, backends, len(members))
+    host = observed_host.name
+    yield from check_disk_space(host, backends, len(members))
+    yield from check_data_disk(spec, host, backends.drivers[host], len(members))
 
 
 def _block(host: str, code: str, text: Text, advice: Text) -> Finding:

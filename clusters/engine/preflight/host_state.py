@@ -2,15 +2,16 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import PurePosixPath
 
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.hosts import systemd_layout
 from clusters.core.hosts.name_conflicts import name_conflict_advice
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, Value, say
+from clusters.drivers.base import Driver
 from clusters.engine.hosts.other_panels import may_be_in_use
 from clusters.engine.job import Backends
 from clusters.models import Operation
@@ -34,8 +35,9 @@ def check_leftover_volumes(
         if volume.belongs_to(
             backends.installation, spec.name
         ) and not _belongs_to_current_cluster(spec, volume):
-            finding = _leftover_volume_finding(spec, member, volume.name)
-            if may_be_in_use(volume, backends.drivers[member.host]):
+            driver = backends.drivers[member.host]
+            finding = _leftover_volume_finding(spec, member, volume.name, driver)
+            if may_be_in_use(volume, driver):
                 finding = replace(finding, advice=name_conflict_advice(volume))
             yield finding
 
@@ -75,7 +77,7 @@ def _belongs_to_current_cluster(spec: ClusterSpec, observed: ObservedObject) -> 
 
 
 def _leftover_volume_finding(
-    spec: ClusterSpec, member: MemberSpec, volume: str
+    spec: ClusterSpec, member: MemberSpec, volume: str, driver: Driver
 ) -> Finding:
     advice = say(
         "Choose another cluster name, or remove the data on {host} if it is no longer "
@@ -88,7 +90,7 @@ def _leftover_volume_finding(
             "Choose another cluster name, or remove the data on {host} if it is no "
             "longer needed: {command}",
             host=member.host,
-            command=f"sudo rm -r {systemd_layout.volume_dir(volume)}",
+            command=f"sudo rm -r {PurePosixPath(driver.data_dir(volume)).parent}",
         )
     elif not spec.capabilities.containers:
         advice = say(

@@ -73,7 +73,10 @@ def evaluate_findings(
     if not blocking:
         count = sum(f.level == FindingLevel.PASS for f in findings)
         passed = say("checks passed: {count}", count=count)
-        return Done(message=passed if count else say("nothing prevents it"))
+        message = passed if count else say("nothing prevents it")
+        for note in (f.text for f in findings if f.data.get("is_advisory")):
+            message = say("{message}; note: {note}", message=message, note=note)
+        return Done(message=message)
     first = blocking[0]
     advice = first.advice
     if first.level == FindingLevel.WARN:

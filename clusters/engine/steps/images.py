@@ -5,6 +5,7 @@ from clusters.core.observed import ObservedImage
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_IMAGE
 from clusters.core.text import say
+from clusters.engine.hosts.trial import complete_trial
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 
@@ -39,6 +40,8 @@ class PullImage(StepHandler):
 
     def apply(self, job: Job, observed: ObservedImage | None) -> None:
         job.driver.pull_image(get_image_reference(job), job.progress, job.stop)
+        if job.spec.capabilities.units and not job.stop():
+            complete_trial(job.step.host)
 
     def verify(self, job: Job, observed: ObservedImage | None) -> Outcome | None:
         if observed is None and job.stop():

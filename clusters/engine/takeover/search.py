@@ -146,6 +146,9 @@ class _Search:
         for host, listing in self._listings.items():
             for instance in (i for i in listing.instances.values() if i.member):
                 config = self._drivers[host].instance_config(instance.id)
+                if self._kind.capabilities.units:
+                    # Fails if the host was added without the member's data folder.
+                    self._drivers[host].find_volume(config.volume)
                 advertised = urlsplit(config.peer_url).hostname
                 if instance.id not in found or advertised == self._addresses[host]:
                     found[instance.id] = FoundMember(

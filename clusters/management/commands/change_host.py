@@ -14,6 +14,7 @@ from clusters.management.destinations import wait_until
 from clusters.management.hosts import (
     CHECK_TIMEOUT_SECONDS,
     add_host_options,
+    await_trial,
     parse_host_options,
     print_host,
     report_check,
@@ -63,6 +64,6 @@ class Command(PanelCommand):
                 CHECK_TIMEOUT_SECONDS,
             )
         elif queries.host_view(args.name).usable is not None:  # the same connection
-            print_host(self, args, queries.host_page(args.name))
+            print_host(self, args, await_trial(args, args.name))
             return ExitCode.DONE
         return report_check(self, args, args.name)

@@ -40,6 +40,7 @@ def superseded_warnings(where: Q) -> Iterator[tuple[SupersededMember, HostWarnin
             host=row.host.name,
             host_kind=HostKind(row.host.kind),
             volume=row.volume,
+            data_folder=row.host.data_folder,
             known_revision=row.known_revision,
             revision=row.revision,
             snapshot=row.snapshot,

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields
 from datetime import datetime
 
+from clusters.core.findings import Finding
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
@@ -54,6 +55,7 @@ class HostPage(HostView):
     settings: Mapping[str, str]
     since: datetime | None = None
     foreign_members: tuple[ForeignMember, ...] = ()
+    is_trial_pending: bool = False
 
     @property
     def lacks_panel_key(self) -> bool:
@@ -79,7 +81,9 @@ def host_page(name: str) -> HostPage:
                 for w in host_warnings(row)
             ),
             *_find_warnings(view),
+            *_trial_warnings(row),
         ),
+        is_trial_pending=row.trial_due_at is not None,
         settings=_stored_settings(row),
         since=row.observation.since if view.seen_at else None,
         foreign_members=HostFacts.from_json(row.observation.facts).foreign_members
@@ -131,6 +135,11 @@ def _find_warnings(host: HostView) -> Iterator[HostWarning]:
             what=say("The panel could not detect the address of this machine."),
             do=say("Set its advertise address to use it together with other machines."),
         )
+
+
+def _trial_warnings(row: Host) -> Iterator[HostWarning]:
+    for found in map(Finding.from_json, (row.trial or {}).get("findings", ())):
+        yield _warning(code=found.code, what=found.text, do=found.advice)
 
 
 def _warning(*, code: str, what: Text, do: Text) -> HostWarning:

@@ -9,6 +9,7 @@ from django.db.models import Func, IntegerField, OuterRef, QuerySet, Subquery
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.errors import NotFoundError
 from clusters.core.hosts.addresses import Transport
+from clusters.core.hosts.systemd_layout import volumes_dir
 from clusters.core.names import is_dns_label
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
@@ -67,6 +68,7 @@ class HostView:
     advertise_address: str = ""
     detected_address: str = ""
     zone: str = ""
+    data_folder: str = ""
     is_drained: bool = False
     authentication: str = ""
     host_key: str = ""
@@ -81,6 +83,11 @@ class HostView:
     @property
     def capabilities(self) -> HostCapabilities:
         return HostKind(self.kind).capabilities
+
+    @property
+    def volumes_dir(self) -> str:
+        """Return the folder with its members' data; "" unless they are units."""
+        return volumes_dir(self.data_folder) if self.capabilities.units else ""
 
     @property
     def can_accept_engine(self) -> bool:
@@ -217,6 +224,7 @@ def _view(host: Host) -> HostView:
         advertise_address=host.advertise_address or known.address,
         detected_address=known.address,
         zone=host.zone,
+        data_folder=host.data_folder,
         is_drained=host.is_drained,
         authentication=host.authentication or "environment",
         host_key=host.host_key,

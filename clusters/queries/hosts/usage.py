@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import ConflictError, Problem
+from clusters.core.errors import ConflictError, Problem, field_problem
+from clusters.core.observed import OrphanKind
 from clusters.core.text import say
-from clusters.models import Cluster, Host, Operation, SupersededMember
+from clusters.models import Cluster, Host, Observation, Operation, SupersededMember
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.hosts.status import find_host
 
@@ -32,6 +33,35 @@ def get_retained_data(host: Host) -> tuple[RetainedData, ...]:
         for old in old_data
         if old["host"] == host.name
     )
+
+
+def get_data_folders(hosts: Iterable[str]) -> dict[str, str]:
+    return dict(Host.objects.filter(name__in=hosts).values_list("name", "data_folder"))
+
+
+def find_data_folder_problem(host: Host, folder: str) -> Problem | None:
+    """Refuse another data folder while the current one holds volumes, or soon may."""
+    if folder == host.data_folder:
+        return None
+    seen = Observation.objects.filter(host=host).first()
+    orphans = seen.facts.get("orphans", ()) if seen else ()
+    superseded = SupersededMember.unresolved().filter(host=host)
+    operation = _find_operation(host, set())
+    clusters = {
+        *host.members.values_list("cluster__name", flat=True),
+        *(data.cluster for data in get_retained_data(host)),
+        *superseded.values_list("operation__cluster_name", flat=True),
+        *(each["cluster"] for each in orphans if each["kind"] == OrphanKind.VOLUME),
+        *((operation.cluster_name,) if operation else ()),
+    }
+    if not clusters:
+        return None
+    text = say(
+        "The data folder cannot be changed while it holds current or old data of these "
+        "clusters: {clusters}. Drain the host, and wait until the old data is deleted.",
+        clusters=_join(clusters),
+    )
+    return field_problem("data_folder", "data_folder_in_use", text)
 
 
 def preview_host_removal(name: str) -> ConflictError | None:

@@ -7,6 +7,7 @@ from clusters.core.hosts.systemd_layout import unit_name, volume_dir
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData
 from clusters.core.text import say
 from clusters.models import Cluster, Host
+from clusters.queries.hosts.usage import get_data_folders
 from clusters.queries.operations.progress import OperationRow, operation_list
 
 
@@ -51,11 +52,16 @@ def preview_removal(name: str) -> RemovalView:
         )
     spec = cluster.to_spec()
     newest = operation_list(cluster_name=name, limit=1)[0]
+    folders = get_data_folders(spec.hosts) if spec.capabilities.units else {}
     return RemovalView(
         name=cluster.name,
         generation=cluster.generation,
         in_containers=spec.in_containers,
-        members=tuple(_removed_member(spec, m) for m in spec.members if m.host),
+        members=tuple(
+            _removed_member(spec, m, folders.get(m.host, ""))
+            for m in spec.members
+            if m.host
+        ),
         network=spec.network_name
         if spec.capabilities.networks and spec.owns_network
         else "",
@@ -75,10 +81,12 @@ def _unreachable_hosts(spec: ClusterSpec) -> tuple[str, ...]:
     return tuple(rows.order_by("name").values_list("name", flat=True))
 
 
-def _removed_member(spec: ClusterSpec, member: MemberSpec) -> RemovedMember:
+def _removed_member(
+    spec: ClusterSpec, member: MemberSpec, folder: str
+) -> RemovedMember:
     instance, data = spec.instance(member), spec.volume(member)
     if spec.capabilities.units:
-        instance, data = unit_name(instance), volume_dir(data)
+        instance, data = unit_name(instance), volume_dir(data, folder)
     return RemovedMember(
         name=member.name,
         host=member.host,

@@ -42,11 +42,12 @@ def open_driver(machine, ssh, tmp_path):
     """Return a factory for drivers with another login or other sources of etcd."""
     with ExitStack() as stack:
 
-        def build(*folders, user="", url="", identity=""):
+        def build(*folders, user="", url="", identity="", data_folder=""):
             login = ssh
             if user:
                 login = stack.enter_context(closing(connect_to(machine, user)))
-            return SystemdDriver(login, ReleaseCache(tmp_path, url), folders, identity)
+            cache = ReleaseCache(tmp_path, url)
+            return SystemdDriver(login, cache, folders, identity, data_folder)
 
         yield build
 

@@ -24,7 +24,7 @@ CLEANUP_SECONDS = 90.0
 # The fields of a host that a test may change.
 HOST_SETTINGS = (
     *("address", "advertise_address", "zone", "is_drained", "jump_host"),
-    *("authentication", "host_key", "image_repository"),
+    *("authentication", "host_key", "image_repository", "data_folder"),
 )
 
 
@@ -70,7 +70,14 @@ class Site:
             "POST", "/hosts/", machine.host_body(**overrides)
         )
         assert status == 201, host
-        return self.wait_usable(host["name"])
+        self.wait_usable(host["name"])
+        return self.wait_for_trial(host["name"])
+
+    def wait_for_trial(self, host: str) -> Any:
+        """Return the host once its trial run, which has a unit of its own, is over."""
+        path = f"/hosts/{host}/"
+        until(lambda: not self.client.get(path)["is_trial_pending"])
+        return self.client.get(path)
 
     def wait_usable(self, host: str) -> Any:
         path = f"/hosts/{host}/"
@@ -216,6 +223,8 @@ class Site:
             if host:
                 self._remove_host(machine.name)
             self._add_initial_host(machine)
+        for machine in self.machines:
+            self.wait_for_trial(machine.name)
 
     def _remove_host(self, name: str) -> None:
         path = f"/hosts/{name}/?accept=host_has_data"

@@ -189,3 +189,16 @@ def test_host_with_retained_data_is_removed_once_that_is_accepted(admin, host, d
     code = page.root.one("input", name="accept")["value"]
     assert admin.post("/hosts/m1/remove/", accept=code).redirect_url == "/hosts/"
     assert admin.get("/hosts/m1/").status == 404
+
+
+def test_data_folder_is_entered_shown_and_edited(admin):
+    assert admin.get("/add-host/").root.one("input", name="data_folder")
+    fields = {"kind": "systemd", "address": "ops@new.test"}
+    assert "hides /home" in admin.post("/add-host/", **fields, data_folder="/home").text
+    admin.post("/add-host/", **fields, data_folder="/mnt/etcd")
+
+    assert "/mnt/etcd/etcdpanel" in admin.get("/hosts/new/").text
+    change = f"/admin/clusters/host/{Host.objects.get().pk}/change/"
+    assert "/mnt/etcd/etcdpanel" in admin.get(change).text
+    data = form_data(admin.get("/hosts/new/edit/"), "/hosts/new/edit/")
+    assert data["data_folder"] == "/mnt/etcd"
