@@ -20,7 +20,14 @@ from clusters.core.errors import ConflictError, IdempotencyError, PanelError
 from clusters.core.interrupts import raise_if_interrupted
 from clusters.core.names import is_dns_label
 from clusters.core.text import say
-from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
+from clusters.models import (
+    ApiToken,
+    Cluster,
+    ClusterMigration,
+    Event,
+    Operation,
+    StepRecord,
+)
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.event import LogLine
 from clusters.models.operation import OperationKind, Via
@@ -354,6 +361,11 @@ def require_idle(cluster_name: str) -> None:
             "created_at": running.created_at.isoformat(),
         },
     )
+
+
+def require_no_migration_running(row: ClusterMigration) -> None:
+    if row.operation and not row.operation.is_over:
+        require_idle(row.target.name)
 
 
 def get_active_operation(cluster_name: str) -> Operation | None:

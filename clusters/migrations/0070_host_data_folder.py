@@ -6,7 +6,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
     """Existing hosts keep the default folder, and no trial run is due."""
 
-    dependencies = (("clusters", "0068_cluster_migrations"),)
+    dependencies = (("clusters", "0069_rehearse_kind"),)
 
     operations = (
         migrations.AddField(

@@ -5,7 +5,6 @@ objects, and may return other parameters.
 """
 
 from allauth.mfa.totp.internal.auth import TOTP, generate_totp_secret
-from clusters.core.migration.late_writes import HandledWrite, SourceCheck
 from django.contrib.auth.models import User
 from django.utils import timezone
 
@@ -21,6 +20,7 @@ from clusters.core.external.examination import Examination
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.keyspace.results import ExportPart, KeyValue, SearchPage, WriteResult
 from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.migration.late_writes import HandledWrite, SourceCheck
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.spec import HostKind
 from clusters.core.takeover.survey import Survey

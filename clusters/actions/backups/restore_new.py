@@ -24,12 +24,15 @@ from clusters.models import (
 )
 from clusters.models.credentials import encrypt_login
 from clusters.models.history import load_history
-from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.backups.newer_data import (
+    WRITES_LEFT_BEHIND,
+    left_behind_warnings,
+    newer_data_warnings,
+)
 from clusters.queries.backups.restore_preview import build_restore_request
 from clusters.queries.backups.restore_request import takes_over_clients
 from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
-from clusters.queries.migration.links import WRITES_LEFT_BEHIND, left_behind_warnings
 
 
 @action(

@@ -29,6 +29,7 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.newer_data import WRITES_LEFT_BEHIND, left_behind_warnings
 from clusters.queries.backups.past_checks import (
     Moment,
     past_key_problems,
@@ -41,7 +42,6 @@ from clusters.queries.backups.restore_validation import (
     past_in_place_problems,
     unverified_problems,
 )
-from clusters.queries.migration.links import WRITES_LEFT_BEHIND, left_behind_warnings
 
 
 @action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")

@@ -1,13 +1,13 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
 from clusters.actions.lookup import find_cluster, require_generation
-from clusters.actions.migration.requests import require_no_migration_running
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     Actor,
     concurrent_change_error,
     get_active_operation,
+    require_no_migration_running,
     run_idempotent,
 )
 from clusters.core.errors import Problem, SpecError

@@ -26,6 +26,7 @@ from clusters.actions.submission import (
     get_active_operation,
     limited_token_error,
     require_idle,
+    require_no_migration_running,
     run_idempotent,
 )
 from clusters.core.errors import ConflictError, SpecError
@@ -94,11 +95,6 @@ def end_migration(actor: Actor, name: str) -> None:
             require_no_migration_running(row)
             record(actor, cluster=row.target, target=row.source_name)
             row.delete()
-
-
-def require_no_migration_running(row: ClusterMigration) -> None:
-    if row.operation and not row.operation.is_over:
-        require_idle(row.target.name)
 
 
 def needs_proof(old: Operation) -> bool:

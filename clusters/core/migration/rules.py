@@ -45,7 +45,7 @@ def data_problems(
             name=target.name,
             now=target.version,
         )
-        yield Problem(field="target", code="snapshot_newer", text=text)
+        yield Problem(field="to", code="snapshot_newer", text=text)
     if quota := raised_quota(target.options, size):
         text = say(
             "The source's database fills the quota of {name}: etcd would refuse all "
@@ -53,7 +53,7 @@ def data_problems(
             name=target.name,
             quota=str(quota),
         )
-        yield Problem(field="target", code="quota_below_data", text=text)
+        yield Problem(field="to", code="quota_below_data", text=text)
     if lacks_password and needs_password(target):
         text = say(
             "The source has authentication on, and {name} has no TLS, so the panel "
@@ -61,7 +61,7 @@ def data_problems(
             "password of a user with the root role.",
             name=target.name,
         )
-        yield Problem(field="target", code=LOCKED_OUT, text=text)
+        yield Problem(field="to", code=LOCKED_OUT, text=text)
 
 
 def needs_password(target: ClusterSpec) -> bool:
@@ -83,4 +83,4 @@ def finished_problem(name: str) -> Problem:
         "was written since.",
         name=name,
     )
-    return Problem(field="target", code=FINISHED, text=text)
+    return Problem(field="to", code=FINISHED, text=text)

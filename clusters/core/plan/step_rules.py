@@ -116,10 +116,16 @@ STEPS: dict[str, StepRules] = {
         say("Check the source of {name}"), _CHECKS, is_preparation=True
     ),
     StepKind.COPY_SOURCE: StepRules(
-        say("Take a snapshot of the source of {name}"), _CHECKS, is_preparation=True
+        say("Take a snapshot of the source of {name}"),
+        _CHECKS,
+        timeout_seconds=_COPY,
+        is_preparation=True,
     ),
     StepKind.HASH_SOURCE: StepRules(
-        say("Hash the keys of the source of {name}"), _CHECKS, is_preparation=True
+        say("Hash the keys of the source of {name}"),
+        _CHECKS,
+        timeout_seconds=_COPY,
+        is_preparation=True,
     ),
     StepKind.SAVE_PREVIOUS_DATA: StepRules(
         say("Save the data of {name} from before the previous restore"),
@@ -213,6 +219,7 @@ STEPS: dict[str, StepRules] = {
     StepKind.RECHECK_SOURCE: StepRules(
         say("Check that the source of {name} is unchanged"),
         _MEMBERS,
+        timeout_seconds=_COPY,
         is_preparation=True,
     ),
     StepKind.REMOVE_MEMBER: StepRules(
@@ -365,7 +372,9 @@ STEPS: dict[str, StepRules] = {
         ),
     ),
     StepKind.VERIFY_WRITES: StepRules(say("Check that {name} accepts writes"), FINAL),
-    StepKind.PROVE_COPY: StepRules(say("Compare {name} with its source"), FINAL),
+    StepKind.PROVE_COPY: StepRules(
+        say("Compare {name} with its source"), FINAL, timeout_seconds=_COPY
+    ),
     StepKind.ESTIMATE_PAUSE: StepRules(
         say("Predict the write pause for {name}"), FINAL
     ),

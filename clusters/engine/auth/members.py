@@ -4,10 +4,10 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
+from clusters.engine.auth.errors import get_auth_error, no_quorum_auth_error
 from clusters.engine.cluster_network import join_networks
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
-from clusters.engine.steps.authentication import get_auth_error, no_quorum_auth_error
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster
 from clusters.models.authorities import TlsKeysLostError, are_keys_lost

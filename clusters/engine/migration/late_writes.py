@@ -53,7 +53,7 @@ def _is_ahead(facts: Mapping[str, Any], checked_revision: int) -> bool:
 
 
 def _check(row: ClusterMigration) -> None:
-    from clusters.etcd.keyspace.late_writes import check_source
+    from clusters.etcd.late_writes import check_source
 
     if row.source is None:
         return
@@ -81,7 +81,7 @@ def prepare_copy(params: Mapping[str, Any], *, is_preview: bool) -> Callable[[],
     writes = from_wire(tuple[RecordedWrite, ...], params["writes"])
 
     def call() -> Any:
-        from clusters.etcd.keyspace.late_writes import LateCopier, Side
+        from clusters.etcd.late_writes import LateCopier, Side
 
         with refusals_as_conflicts(), to_source(b"") as old, to_target(b"") as new:
             source = Side(row.source_name, old, row.source_revision)

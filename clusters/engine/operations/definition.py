@@ -14,7 +14,7 @@ from clusters.core.plan.definition import apply_step, with_member
 from clusters.core.plan.restore import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.hosts.left_behind import record_unreached
-from clusters.engine.migration.records import store_migration_result
+from clusters.engine.operations.migration_records import store_migration_result
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,

@@ -16,10 +16,10 @@ from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.liveness import LivenessLock
 from clusters.engine.lease.owner import current_owner, is_alive
 from clusters.engine.lease.takeover import release_if_abandoned
-from clusters.engine.migration.records import requeue_source_check
 from clusters.engine.operations import transitions
 from clusters.engine.operations.epoch_guard import require_current_epoch
 from clusters.engine.operations.journal import Journal
+from clusters.engine.operations.migration_records import requeue_source_check
 from clusters.engine.operations.planning import freeze_plan
 from clusters.engine.operations.step_runner import StepRunner
 from clusters.models import Operation

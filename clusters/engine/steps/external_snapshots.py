@@ -11,8 +11,8 @@ from clusters.core.observed import NO_LEADER, MemberReport, PortHolder
 from clusters.core.operations.advice import repair_first
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
+from clusters.engine.auth.errors import UNANSWERED, no_quorum_auth_error
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
-from clusters.engine.steps.authentication import UNANSWERED, no_quorum_auth_error
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.models import CheckupEvidence, ExternalCluster
 

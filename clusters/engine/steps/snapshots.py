@@ -28,11 +28,11 @@ from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.engine.auth.errors import UNANSWERED, get_auth_error
 from clusters.engine.backups.member_hashes import compare_hashes, fetch_hashes
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.steps import external_snapshots as external
-from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots

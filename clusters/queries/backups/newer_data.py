@@ -1,16 +1,17 @@
-"""Warn that the panel holds newer data than the snapshot that a request names."""
+"""Warn of newer data than that of the snapshot which a request names."""
 
 from collections.abc import Iterator
 
 from clusters.core.backups.choice import NEWEST, Wanted, list_newest
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem
-from clusters.core.text import say, say_count
-from clusters.models import Snapshot
+from clusters.core.errors import Problem, advisory_problem
+from clusters.core.migration.rules import application_problems
+from clusters.core.text import NOTHING, say, say_count
+from clusters.models import CheckupEvidence, Cluster, Snapshot
 from clusters.models.history import load_history
 
-NEWER_DATA = "newer_data"
+NEWER_DATA, WRITES_LEFT_BEHIND = "newer_data", "writes_left_behind"
 
 
 def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
@@ -49,3 +50,24 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
             is_advisory=True,
         )
         return
+
+
+def left_behind_warnings(row: Snapshot) -> Iterator[Problem]:
+    """Yield a note for a restore as a new cluster, if the old one is still connected.
+
+    No interface asks to accept it: a copy of a serving cluster has many uses.
+    """
+    source = Cluster.objects.filter(name=row.cluster_name).first()
+    if not source or source.is_managed or str(source.pk) != row.cluster_uuid:
+        return
+    is_refused = any(application_problems(CheckupEvidence.read(source)))
+    advice = say(
+        "To move it without losing writes, choose Move under management on its page, "
+        "or run `migrate-cluster`."
+    )
+    text = say(
+        "The new cluster does not get later writes to {name}. {advice}",
+        name=source.name,
+        advice=NOTHING if is_refused else advice,
+    )
+    yield advisory_problem("accept", WRITES_LEFT_BEHIND, text)

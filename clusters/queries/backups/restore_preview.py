@@ -13,13 +13,15 @@ from clusters.core.provisioning.versions import with_full_version
 from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.backups.newer_data import (
+    left_behind_warnings,
+    newer_data_warnings,
+)
 from clusters.queries.backups.restore_request import request_from_snapshot
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
-from clusters.queries.migration.links import left_behind_warnings
 from clusters.queries.provisioning.names import name_problems
 from clusters.queries.provisioning.previews import request_warnings
 from clusters.queries.texts import translate

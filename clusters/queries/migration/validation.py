@@ -51,7 +51,7 @@ def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
     """Yield the reasons why the two cannot begin or continue a migration."""
     if not target.is_managed or target.serves:
         text = say("The target must be a managed cluster, and no discovery store.")
-        yield Problem(field="target", code=NOT_MANAGED, text=text)
+        yield Problem(field="to", code=NOT_MANAGED, text=text)
     for row in ClusterMigration.objects.filter(Q(source=source) | Q(target=target)):
         if row.switched_at and row.target == target and row.source in {source, None}:
             yield rules.finished_problem(target.name)
@@ -62,7 +62,7 @@ def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
                 target=row.target.name,
             )
             code = "target_taken" if row.target == target else "source_taken"
-            yield Problem(field="target", code=code, text=text)
+            yield Problem(field="to", code=code, text=text)
 
 
 def _data_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
@@ -82,4 +82,4 @@ def _data_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
             "an undo. Turn its authentication off: it gets the source's users.",
             name=target.name,
         )
-        yield Problem(field="target", code=rules.LOCKED_OUT, text=text)
+        yield Problem(field="to", code=rules.LOCKED_OUT, text=text)

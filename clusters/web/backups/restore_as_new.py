@@ -17,6 +17,7 @@ from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
 from clusters.forms import OPTION_FIELDS, option_texts, request_fields
+from clusters.queries.backups.newer_data import left_behind_warnings
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.backups.restore_tls import (
     PASSWORD_NEEDED,
@@ -26,7 +27,6 @@ from clusters.queries.backups.restore_tls import (
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
-from clusters.queries.migration.links import left_behind_warnings
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
 

@@ -11,8 +11,8 @@ from clusters.core.errors import ConflictError, SpecError, Unavailable
 from clusters.core.keyspace import errors
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.engine.migration.late_writes import record_late_writes
+from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc, open_client
-from clusters.etcd.keyspace import late_writes
 from clusters.models import AuditEntry, ClusterMigration, ExternalCluster, Observation
 from clusters.queries.migration.views import migration_view
 from tests import dependencies
