@@ -30,10 +30,10 @@ from clusters.engine.health import (
     repair_report,
     superseded_data,
 )
+from clusters.engine.health.host_trial import run_due_trial
 from clusters.engine.health.repairable_drift import describe_repairable_drift
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
-from clusters.engine.hosts.trial import run_due_trial
 from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (

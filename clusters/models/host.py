@@ -68,7 +68,7 @@ class Host(models.Model):
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
     # When a user last asked for a check or an operation; both retry a rejected login.
     check_requested_at = models.DateTimeField(null=True, editable=False)
-    # Set until a requested trial run has ended; see engine.hosts.trial.
+    # Set until a requested trial run has ended; see engine.health.host_trial.
     trial_due_at = models.DateTimeField(null=True, editable=False)
     # The last one's `findings`, and the `version` of etcd that it ran, if any.
     trial = models.JSONField(null=True, editable=False)

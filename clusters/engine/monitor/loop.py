@@ -20,12 +20,12 @@ from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims, full_check, results, superseded_data
 from clusters.engine.health.external_check import observe_external
+from clusters.engine.health.host_trial import run_due_trial
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
-from clusters.engine.hosts.trial import run_due_trial
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.definitions import DefinitionCache, DueCluster
 from clusters.engine.monitor.quick import Baseline

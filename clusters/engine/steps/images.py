@@ -5,7 +5,7 @@ from clusters.core.observed import ObservedImage
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_IMAGE
 from clusters.core.text import say
-from clusters.engine.hosts.trial import complete_trial
+from clusters.engine.health.host_trial import complete_trial
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 
