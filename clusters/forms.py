@@ -214,7 +214,8 @@ def _bare_field(option: Option) -> forms.Field:
         case OptionKind.CHOICE:
             words = [(word, word) for word in option.choices]
             return forms.ChoiceField(choices=[("", _("default")), *words])
-    return OptionField(option)
+        case _:
+            return OptionField(option)
 
 
 def option_fields(prefix: str = "options.") -> dict[str, forms.Field]:

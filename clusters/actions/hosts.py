@@ -123,13 +123,13 @@ def change_host(
 def check_host(actor: Actor, name: str) -> None:
     """Have a worker check the host now, even if its last SSH login was rejected."""
     authorize(actor, AccessLevel.VIEW)
-    _request_check(find_host(name))
+    # A trial uploads etcd and starts a unit.
+    _request_check(find_host(name), with_trial=actor.is_admin)
 
 
-def _request_check(host: Host) -> None:
-    Host.objects.filter(pk=host.pk).update(
-        check_requested_at=timezone.now(), trial_due_at=_trial_time(host)
-    )
+def _request_check(host: Host, *, with_trial: bool = True) -> None:
+    trial = {"trial_due_at": _trial_time(host)} if with_trial else {}
+    Host.objects.filter(pk=host.pk).update(check_requested_at=timezone.now(), **trial)
     transaction.on_commit(partial(enqueue_host_checks, only=host.pk))
 
 

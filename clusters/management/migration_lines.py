@@ -45,6 +45,8 @@ def _later_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
     yield template % {"source": view.source, "target": view.target}
     if view.target_writes is not None:
         yield _("Revisions written to the target so far: %s") % view.target_writes
+    if keys := ", ".join(each.key for each in view.skipped_writes):
+        yield _("Late writes that were skipped, and are only on the source: %s") % keys
     if view.late_writes:
         yield _("Written to %s since the cut-over, and not copied:") % view.source
         rows = [

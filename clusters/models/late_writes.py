@@ -7,7 +7,7 @@ from typing import Any
 from django.db import transaction
 from django.db.models import QuerySet
 
-from clusters.core.migration.late_writes import RecordedWrite, SourceCheck
+from clusters.core.migration.late_writes import HandledWrite, RecordedWrite, SourceCheck
 from clusters.core.migration.results import MAX_LATE_WRITES
 from clusters.models.migration import ClusterMigration
 
@@ -45,18 +45,20 @@ def store_check(read: ClusterMigration, check: SourceCheck) -> None:
 
 
 @transaction.atomic
-def settle_writes(read: ClusterMigration, handled: Iterable[RecordedWrite]) -> None:
+def settle_writes(read: ClusterMigration, handled: Iterable[HandledWrite]) -> None:
     """Store the copies. A key that has been written again meanwhile stays open."""
     rows = _same_cut_over(read)
     if (row := rows.select_for_update().first()) is None:
         return
     writes = load_writes(row)
-    for done in handled:
-        old = writes[done.key]
+    for each in handled:
+        done, old = each.write, writes[each.write.key]
+        outcome = str(each.outcome) if old.revision == done.revision else ""
         latest = max(done, old, key=lambda write: write.copied_revision)
         writes[done.key] = replace(
             old,
             is_settled=old.is_settled or old.revision == done.revision,
+            outcome=old.outcome or outcome,
             existed=latest.existed,
             copied_revision=latest.copied_revision,
         )

@@ -11,7 +11,7 @@ from clusters.core.observed import Orphan
 from clusters.core.text import say
 from clusters.drivers.base import DiskMeasurement
 from clusters.engine import wiring
-from clusters.engine.hosts import trial
+from clusters.engine.health import host_trial as trial
 from clusters.engine.preflight.data_disk import check_data_disk
 from clusters.engine.steps.base import evaluate_findings
 from clusters.models import Cluster, Host, Observation

@@ -16,6 +16,8 @@ from clusters.core.text import say
 from clusters.models import ClusterMigration, ExternalCluster, Operation
 from clusters.models.operation import OperationKind
 from clusters.models.takeovers import find_new_manager, require_not_taken_over
+from clusters.queries.advisory import report_advisory
+from clusters.queries.migration.views import uncopied_write_warnings
 
 
 def is_disconnect(actor: Actor, name: str) -> bool:
@@ -57,6 +59,7 @@ def disconnect_cluster(
             require_not_taken_over(name)
         for row in ClusterMigration.objects.filter(source=cluster):
             require_no_migration_running(row)  # it needs the source's credentials
+            report_advisory(uncopied_write_warnings(name))
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

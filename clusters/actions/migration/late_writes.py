@@ -17,6 +17,7 @@ from clusters.core.migration.late_writes import (
     history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, LateCopy
+from clusters.core.plan import StepKind
 from clusters.core.text import say
 from clusters.models import ClusterMigration, Operation
 from clusters.models.key_rules import require_keys_writable
@@ -26,7 +27,8 @@ from clusters.models.late_writes import (
     settle_writes,
     store_check,
 )
-from clusters.models.operation import OperationKind, OperationState
+from clusters.models.operation import OperationKind
+from clusters.models.step import StepState
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
@@ -71,8 +73,11 @@ def _check_source(name: str) -> ClusterMigration:
         text = say("{name} has been disconnected.", name=row.source_name)
         raise ConflictError(text, code="source_disconnected")
     restores = Operation.objects.filter(
-        cluster=row.target, kind=OperationKind.RESTORE, state=OperationState.SUCCEEDED
-    ).exclude(pk=row.operation_id)
+        cluster=row.target,
+        kind=OperationKind.RESTORE,
+        steps__kind=StepKind.COMMIT_DATA,
+        steps__state=StepState.SUCCEEDED,
+    )
     # A restore brings back older revisions of keys, which would count as unchanged.
     if restores.filter(created_at__gt=row.switched_at).exists():
         raise history_replaced_error(row.target.name)
@@ -100,5 +105,5 @@ def _copy(
             CopiedKey(key=h.write.key, outcome=h.outcome) for h in part if h.outcome
         )
         if kind.is_write:
-            settle_writes(row, (each.write for each in part if each.outcome))
+            settle_writes(row, (each for each in part if each.outcome))
         writes = writes[len(part) :]

@@ -36,11 +36,13 @@ from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration, Operation, PortLease
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.queries.advisory import report_advisory
 from clusters.queries.migration.validation import migration_problems, pairing_problems
 from clusters.queries.migration.views import (
     MigrationView,
     get_migration,
     migration_view,
+    uncopied_write_warnings,
 )
 
 
@@ -93,6 +95,7 @@ def end_migration(actor: Actor, name: str) -> None:
         found = ClusterMigration.objects.filter(pk=get_migration(name).pk)
         for row in found.select_for_update():
             require_no_migration_running(row)
+            report_advisory(uncopied_write_warnings(name))
             record(actor, cluster=row.target, target=row.source_name)
             row.delete()
 
@@ -107,6 +110,8 @@ def needs_proof(old: Operation) -> bool:
 
 def retry_proof(actor: Actor, old: Operation) -> Operation:
     """Prove the copy of a cut-over that has switched. No data is replaced."""
+    if actor.is_cluster_limited:
+        raise limited_token_error()
     request = {
         "name": old.cluster_name,
         "migration": old.request["migration"],

@@ -23,6 +23,13 @@ class LateWriteAnswer(Answer):
     """The last write to a key of the source after the cut-over."""
 
 
+@derived_from(results.CopiedKey)
+class LateKeyAnswer(Answer):
+    """What copying does, or has done, with a late write."""
+
+    outcome = described(f"One of: {', '.join(results.CopyOutcome)}.")
+
+
 @derived_from(MigrationView)
 class MigrationAnswer(Answer):
     """The move of an external cluster's data into a managed cluster."""
@@ -34,15 +41,9 @@ class MigrationAnswer(Answer):
     revision = described("The source's revision at the cut-over.")
     target_writes = described("The revisions that going back to the source loses.")
     late_writes = LateWriteAnswer(many=True, help_text="Those not copied yet.")
+    skipped_writes = LateKeyAnswer(many=True)
     has_unlisted_writes = described("There are more than `late_writes` lists.")
     certificate_advice = CharField(help_text="Which clients need new certificates.")
-
-
-@derived_from(results.CopiedKey)
-class LateKeyAnswer(Answer):
-    """What copying does, or has done, with a late write."""
-
-    outcome = described(f"One of: {', '.join(results.CopyOutcome)}.")
 
 
 @derived_from(results.LateCopy)

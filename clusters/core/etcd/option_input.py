@@ -62,10 +62,11 @@ def _parse(option: Option, text: str) -> Value | None:
             return _integer(option, text)
         case OptionKind.CIPHER_SUITES:
             return ",".join(re.findall(r"[^\s,]+", text.upper())) or None
-    is_retention = option.kind == OptionKind.RETENTION
-    has_unit = option.kind == OptionKind.DURATION and text[-1:].isalpha()
-    is_converted = is_retention or (has_unit and not DURATION.fullmatch(text))
-    return _retention(text) if is_converted else None
+        case _:
+            is_retention = option.kind == OptionKind.RETENTION
+            has_unit = option.kind == OptionKind.DURATION and text[-1:].isalpha()
+            is_converted = is_retention or (has_unit and not DURATION.fullmatch(text))
+            return _retention(text) if is_converted else None
 
 
 def _integer(option: Option, text: str) -> int | None:

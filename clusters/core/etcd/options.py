@@ -319,7 +319,8 @@ def _value_error(option: Option, value: object) -> Text | None:
             return None if good else _choice_error(option)
         case OptionKind.RETENTION:
             return retention_format_error(value)
-    return _text_error(option, value)
+        case _:
+            return _text_error(option, value)
 
 
 def _text_error(option: Option, value: object) -> Text | None:

@@ -9,7 +9,7 @@ from clusters.core.text import say
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecordedWrite:
-    """The last write to a key, which `is_settled` once it was copied or skipped.
+    """The last write to a key, which `is_settled` once it has an `outcome`.
 
     `copied_revision` is the target's revision of the panel's last copy of the key.
     `existed` says whether the target has had the key since that copy, or else since the
@@ -22,6 +22,7 @@ class RecordedWrite:
     is_settled: bool = False
     existed: bool | None = None
     copied_revision: int = 0
+    outcome: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

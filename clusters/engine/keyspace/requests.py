@@ -68,9 +68,9 @@ def _lease_denials(kind: KeyRequest) -> Iterator[None]:
 
 
 def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> object:
+    from clusters.etcd import late_writes
     from clusters.etcd.keyspace import (
         export,
-        late_writes,
         leases,
         search,
         space,

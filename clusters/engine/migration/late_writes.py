@@ -1,9 +1,9 @@
 """Record the writes to migrated sources, and answer the live reads that copy them."""
 
 import logging
-import random
 import time
 from collections.abc import Callable, Mapping
+from itertools import count
 from typing import Any
 
 from django.db.models import QuerySet
@@ -25,14 +25,15 @@ log = logging.getLogger(__name__)
 
 # One run starts no check after this time, to free its worker process.
 RUN_SECONDS = 4.0
+_runs = count()
 
 
 def record_late_writes() -> None:
     """Check the sources whose last health check saw a new revision."""
     deadline = time.monotonic() + RUN_SECONDS
     due = [pk for pk, checked, facts in _sources() if _is_ahead(facts, checked)]
-    random.shuffle(due)  # a source that hangs must not always come first
-    for pk in due:
+    first = next(_runs) % max(len(due), 1)  # one that hangs must not always be first
+    for pk in due[first:] + due[:first]:
         if time.monotonic() > deadline or shutdown.is_stop_requested():
             break
         for row in ClusterMigration.objects.filter(pk=pk).select_related("source"):

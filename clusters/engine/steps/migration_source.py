@@ -136,7 +136,7 @@ class RecheckSource(StepHandler):
 @contextmanager
 def _reading_source(job: Job) -> Iterator[Cluster]:
     """Yield the source, and fail instead of waiting long for it."""
-    source = Cluster.objects.filter(migration_out__operation=job.operation).first()
+    source = Cluster.objects.filter(migration_out__operation__pk=job.operation).first()
     if source is None:
         text = say("The source was disconnected.")
         advice = say("Connect it again, then request the migration again.")

@@ -30,7 +30,9 @@ _SHARED_HOST_FACTOR = 0.4
 def check_target(job: Job) -> None:
     """Raise BackendError for keys that would be replaced, or a new port in use."""
     removals = StepRecord.objects.filter(
-        operation=job.operation, kind=StepKind.REMOVE_MEMBER, started_at__isnull=False
+        operation__pk=job.operation,
+        kind=StepKind.REMOVE_MEMBER,
+        started_at__isnull=False,
     )
     if removals.exists():  # this check passed before, and the members are gone
         return
@@ -61,7 +63,7 @@ class ProveCopy(StepHandler):
     """Compare the target's first revision with the source's last; clients may write."""
 
     def evaluate(self, job: Job, observed: None) -> Outcome:
-        row = ClusterMigration.objects.get(operation=job.operation)
+        row = ClusterMigration.objects.get(operation__pk=job.operation)
         cut_over = row.operation and row.operation.request.get("proves", job.operation)
         key = read_result(str(cut_over), StepKind.COPY_SOURCE)["key"]
         stored = comparison.read_unversioned(job.backends.catalog.folder.data(key))
@@ -103,7 +105,7 @@ class EstimatePause(StepHandler):
             return await_download(job)
         seconds = {
             step.kind: (step.finished_at - step.started_at).total_seconds()
-            for step in StepRecord.objects.filter(operation=job.operation)
+            for step in StepRecord.objects.filter(operation__pk=job.operation)
             if step.started_at and step.finished_at
         }
         sharing = max(len(job.spec.on(host)) for host in job.spec.hosts) - 1

@@ -1,6 +1,6 @@
 """The pre-restore data that an undo returns to, and the undo's validation."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import takewhile
@@ -81,17 +81,36 @@ def pre_restore_view(name: str) -> PreRestoreView | None:
     )
 
 
-def _is_undone(cluster: Cluster) -> bool:
-    """Return whether an odd number of undos followed the last restore."""
+def _restore_requests(cluster: Cluster) -> Iterable[dict[str, Any]]:
+    """Return those of the restores that replaced the data, the latest first."""
     restores = Operation.objects.filter(
         cluster=cluster,
         kind=OperationKind.RESTORE,
         steps__kind=StepKind.COMMIT_DATA,
         steps__state=StepState.SUCCEEDED,
     )
-    requests = restores.order_by("-created_at").values_list("request", flat=True)
-    undos = list(takewhile(lambda request: request.get("undo"), requests))
+    return restores.order_by("-created_at").values_list("request", flat=True)
+
+
+def _is_undone(cluster: Cluster) -> bool:
+    """Return whether an odd number of undos followed the last restore."""
+    undos = list(takewhile(lambda one: one.get("undo"), _restore_requests(cluster)))
     return len(undos) % 2 == 1
+
+
+def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
+    last, before, *_ = (*_restore_requests(cluster), {}, {})
+    if last.get("migration") and last.get("client_ports"):
+        text = say(
+            "{name} has taken the ports of {source}, whose clients would then use the "
+            "wrong data. To go back, delete {name} and restart the source on them.",
+            name=cluster.name,
+            source=last["migration"],
+        )
+        yield Problem(field="name", code="undo_of_migration", text=text)
+    elif last.get("undo") and before.get("migration"):
+        text = say("The cut-over was undone, and its copy is outdated. Cut over again.")
+        yield Problem(field="name", code="undo_of_migration", text=text)
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
@@ -107,6 +126,7 @@ def undo_problems(name: str) -> Iterator[Problem]:
     """Yield the errors and warnings for an undo."""
     cluster = find_cluster(name)
     previous = find_pre_restore_data(cluster)
+    yield from _cut_over_problems(cluster) if cluster.earlier else ()
     if not cluster.earlier:
         text = say("{name} has no restore to undo.", name=name)
         yield Problem(field="name", code="nothing_to_undo", text=text)

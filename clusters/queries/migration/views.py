@@ -7,14 +7,27 @@ from datetime import datetime
 from django.db.models import Q
 
 from clusters.core.backups.revisions import MARGIN
-from clusters.core.errors import NotFoundError
+from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.migration.results import LateWrite, Proof, Rehearsal, Stage
+from clusters.core.migration.results import (
+    CopiedKey,
+    CopyOutcome,
+    LateWrite,
+    Proof,
+    Rehearsal,
+    Stage,
+)
 from clusters.core.text import say
 from clusters.models import ClusterMigration
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import find_cluster, observed_facts
+
+_SKIPPED = (
+    CopyOutcome.CHANGED_ON_TARGET,
+    CopyOutcome.LEASE_MISSING,
+    CopyOutcome.TOO_LARGE,
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,6 +51,7 @@ class MigrationView:
     target_writes: int | None
     late_writes: tuple[LateWrite, ...]
     has_unlisted_writes: bool
+    skipped_writes: tuple[CopiedKey, ...] = ()
 
 
 def find_migration(name: str) -> ClusterMigration | None:
@@ -75,6 +89,11 @@ def migration_view(row: ClusterMigration) -> MigrationView:
             if not one.get("is_settled")
         ),
         has_unlisted_writes=row.has_unlisted_writes,
+        skipped_writes=tuple(
+            CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
+            for key, one in sorted(row.late_writes.items())
+            if one.get("outcome") in _SKIPPED
+        ),
     )
 
 
@@ -85,3 +104,17 @@ def _get_stage(row: ClusterMigration) -> Stage:
     if row.switched_at:
         return Stage.FINISHED if row.proof else Stage.SWITCHED
     return Stage.REHEARSED if row.rehearsal else Stage.PREPARED
+
+
+def uncopied_write_warnings(name: str) -> list[Problem]:
+    """Warn before a migration or its source's connection ends."""
+    row = find_migration(name)
+    if not (row and (migration_view(row).late_writes or row.has_unlisted_writes)):
+        return []
+    text = say(
+        "{name} has writes that were not copied to {target}. Without its connection "
+        "and the migration, the panel cannot copy them.",
+        name=row.source_name,
+        target=row.target.name,
+    )
+    return [advisory_problem("accept", "late_writes_uncopied", text)]

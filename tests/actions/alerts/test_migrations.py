@@ -6,17 +6,23 @@ import pytest
 
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
 from clusters.core.errors import ConflictError
-from clusters.core.migration.late_writes import RecordedWrite, SourceCheck
+from clusters.core.migration.late_writes import HandledWrite, RecordedWrite, SourceCheck
+from clusters.core.migration.results import CopyOutcome
 from clusters.engine.migration import late_writes
 from clusters.models import Cluster, ClusterMigration, Operation
 from clusters.models.late_writes import load_writes, settle_writes, store_check
 from clusters.queries.alerts import listing
+from clusters.queries.migration import views
 from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
 from tests.stored_channels import PANEL
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 FIRING, RESOLVED = ([(k, "source_written", "old")] for k in ("firing", "resolved"))
 WRITE = RecordedWrite(key="/app/{x}", revision=11, is_delete=False, existed=False)
+
+
+def settle(row, write, outcome=CopyOutcome.PUT):
+    settle_writes(row, [HandledWrite(write=write, outcome=outcome)])
 
 
 @pytest.fixture
@@ -56,7 +62,7 @@ def test_it_fires_at_once_and_names_keys_only_in_its_finding(alerts, row):
     assert (alert.severity, alert.path) == ("critical", "/clusters/old/migration/")
     assert alert.finding == "Written keys: /app/{x}"
     assert "/app" not in alert.cause + alert.next_step
-    settle_writes(row, [WRITE])
+    settle(row, WRITE)
     assert alerts.after() == RESOLVED
 
 
@@ -64,7 +70,7 @@ def test_it_fires_at_once_and_names_keys_only_in_its_finding(alerts, row):
 def test_unlisted_writes_last_until_the_migration_or_source_is_gone(alerts, row, gone):
     store(row, is_complete=False)
     assert alerts.after() == FIRING
-    settle_writes(row, [WRITE])
+    settle(row, WRITE)
     assert alerts.after() == []
     assert ("not listed" in shown().cause, shown().finding) == (True, "")
     (row if gone is ClusterMigration else row.source).delete()
@@ -75,8 +81,8 @@ def test_workers_with_outdated_rows_lose_nothing(row):
     newer = replace(WRITE, revision=12, is_delete=True)
     store(row, newer)
     store(row, WRITE)
-    settle_writes(row, [replace(WRITE, existed=True, copied_revision=50)])
-    settle_writes(row, [WRITE])
+    settle(row, replace(WRITE, existed=True, copied_revision=50))
+    settle(row, WRITE)
     stored = ClusterMigration.objects.get()
     expected = replace(newer, existed=True, copied_revision=50)
     assert (stored.checked_revision, load_writes(stored)) == (12, {WRITE.key: expected})
@@ -111,12 +117,26 @@ def test_there_is_nothing_to_copy_without_a_switched_source(row, change, code):
 
 @pytest.mark.parametrize(
     ("state", "code"),
-    [("running", "operation_running"), ("succeeded", "history_replaced")],
+    [
+        ("running", "operation_running"),
+        ("succeeded", "history_replaced"),
+        ("failed", "history_replaced"),
+    ],
 )
 def test_nothing_is_copied_during_or_after_a_restore_of_the_target(row, state, code):
-    Operation.objects.create(
+    restore = Operation.objects.create(
         cluster=row.target, cluster_name="new", kind="restore", state=state
     )
+    restore.steps.create(seq=1, kind="keep_data", target="new", state="succeeded")
     with pytest.raises(ConflictError) as refused:
         copy_late_writes(PANEL, "old", revision=10)
     assert refused.value.code == code
+
+
+def test_open_writes_are_warned_of_and_skipped_ones_stay_listed(row):
+    store(row)
+    assert len(views.uncopied_write_warnings("old")) == 1
+    settle(row, WRITE, CopyOutcome.CHANGED_ON_TARGET)
+    assert views.uncopied_write_warnings("old") == []
+    (skipped,) = views.migration_view(views.get_migration("old")).skipped_writes
+    assert (skipped.key, skipped.outcome) == (WRITE.key, "changed_on_target")

@@ -21,6 +21,7 @@ from clusters.engine.health import full_check
 from clusters.engine.steps import migration_source
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.models import AuditEntry, Cluster, Operation, PortLease, Snapshot
+from clusters.queries.backups.undo import undo_problems
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.rows import store_external
@@ -193,6 +194,7 @@ def test_a_retrying_writer_loses_nothing_when_the_target_takes_its_port(move):
     assert [one.client_port for one in members] == ports
     leased = set(PortLease.objects.values_list("port", flat=True))
     assert leased == {*ports, *(one.peer_port for one in members)}
+    assert [problem.code for problem in undo_problems("shop")] == ["undo_of_migration"]
 
 
 @pytest.mark.extended
@@ -294,6 +296,7 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
 
     assert move.run(actions.undo_restore(ACTOR, "shop", confirm="shop")) == DONE
     assert (move.view.stage, move.view.proof, move.keys()) == ("prepared", None, {})
+    assert [problem.code for problem in undo_problems("shop")] == ["undo_of_migration"]
 
 
 @pytest.mark.extended

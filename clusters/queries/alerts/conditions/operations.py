@@ -163,11 +163,14 @@ def _report_failure(
             return
         if cluster.observation.since > failed.created_at:
             return
+    why = Text.from_json(failed.explanation)
+    if failed.code == "source_changing":  # it names keys, which no cause may
+        why = say("The source was still being changed.")
     cause = say(
         "“{title}” failed at {when} UTC. {why}",
         title=failed.rules.title(failed.cluster_name),
         when=f"{failed.finished_at:%Y-%m-%d %H:%M}",
-        why=Text.from_json(failed.explanation),
+        why=why,
     )
     advice = join_sentences(
         Text.from_json(failed.advice),
