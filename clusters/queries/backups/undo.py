@@ -99,7 +99,8 @@ def _is_undone(cluster: Cluster) -> bool:
 
 
 def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
-    last, before, *_ = (*_restore_requests(cluster), {}, {})
+    requests: list[dict[str, Any]] = [*_restore_requests(cluster), {}, {}]
+    last, before = requests[:2]
     if last.get("migration") and last.get("client_ports"):
         text = say(
             "{name} has taken the ports of {source}, whose clients would then use the "
