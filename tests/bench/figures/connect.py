@@ -39,7 +39,7 @@ def measure(count: int) -> list[Outcome]:
         running(ETCDPANEL_ETCD_DIRS=str(binaries)) as (_, api),
     ):
         api.usable_host("local")
-        _fill(etcd)
+        fill(etcd)
         found = pairs.measure_pairs(
             count,
             lambda number: _by_panel(api, etcd, f"data{number}"),
@@ -53,7 +53,7 @@ def measure(count: int) -> list[Outcome]:
     return [of_ratios("connect to verified backup", TARGET, ratios, notes)]
 
 
-def _fill(etcd: ExternalEtcd) -> None:
+def fill(etcd: ExternalEtcd) -> None:
     client = open_client("127.0.0.1", int(etcd.urls[0].rpartition(":")[2]), 30.0)
     for number in range(MEGABYTES):
         client.put(f"large-{number}", b"x" * 1_000_000)
@@ -63,9 +63,9 @@ def _fill(etcd: ExternalEtcd) -> None:
 def _by_panel(api: PanelApi, etcd: ExternalEtcd, name: str) -> pairs.Timed:
     began = time.monotonic()
     connected, _ = api.timed("/external-clusters/", {"name": name, **etcd.body})
-    _follow_next(api, name, "snapshot")
+    follow_next(api, name, "snapshot")
     saved = time.monotonic() - began
-    _follow_next(api, name, "prove")
+    follow_next(api, name, "prove")
     took = time.monotonic() - began
     (snapshot,) = api.rest.results(f"/clusters/{name}/snapshots/")
     assert snapshot["proven_at"]
@@ -79,7 +79,7 @@ def _by_panel(api: PanelApi, etcd: ExternalEtcd, name: str) -> pairs.Timed:
     }
 
 
-def _follow_next(api: PanelApi, name: str, kind: str) -> None:
+def follow_next(api: PanelApi, name: str, kind: str) -> None:
     """Wait for the operation that the panel starts by itself, until it succeeds."""
     ends = time.monotonic() + TIMEOUT
     while time.monotonic() < ends:
