@@ -48,13 +48,16 @@ class Node:
         self.process = self.processes.enter_context(started)
         self.await_role(self.name)
 
-    def restart(self) -> None:
+    def stop(self) -> None:
         """Do as Patroni's systemd unit does, which signals only Patroni itself."""
         self.process.terminate()
         self.process.wait(300)
+
+    def restart(self) -> None:
+        self.stop()
         self.start()
 
-    def patronictl(self, *arguments: str) -> None:
+    def patronictl(self, *arguments: str) -> str:
         program = ["/usr/bin/python3", self.folder / "packages/bin/patronictl"]
         done = subprocess.run(
             [*program, "-c", self.config_file, *arguments],
@@ -65,6 +68,7 @@ class Node:
             **self.options,
         )
         assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
 
     def request(self, method: str, path: str, body=None) -> int:
         """Return the status from Patroni's REST API; 0 means no response."""
