@@ -18,9 +18,9 @@ record_mount() {
     [ "$point" != "$mount" ] || return 0
     mkdir -p $volumes $instances
     write "$mount_record.$$" "$point"
-    sync "$data_folder" "$mount_record.$$"
+    sync -d "$data_folder" "$mount_record.$$"
     mv -T "$mount_record.$$" "$mount_record"
-    sync $instances
+    sync -d $instances
     mount=$point
 }
 mount=

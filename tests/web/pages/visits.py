@@ -251,8 +251,10 @@ def migrations(browser, _values):
     end_last(row, "restore", "rejected", code="leases_renewed", text=TRY_AGAIN)
     get_all(browser, "", page, SHOP, f"/operations/{row.operation_id}/")
     browser.post(f"{page}cut-over/", {"client_ports": "1-"}, status=INVALID)
-    ClusterMigration.objects.update(**finished(), operation=None)
-    get_all(browser, "", page, SHOP)
+    columns, skipped = finished(), {"is_settled": True, "outcome": "too_large"}
+    columns["late_writes"]["/app/2.json"] = {"revision": 92, **skipped}
+    ClusterMigration.objects.update(**columns, operation=None)
+    get_all(browser, "", page, SHOP, "/clusters/old-1/delete/")
     with patch.object(late_writes, "preview_late_copy", return_value=PREVIEW):
         browser.post(f"{page}copy-writes/")
 
