@@ -101,7 +101,7 @@ def test_every_url_is_in_the_schema():
         (
             import_export.ImportAnswer,
             import_views.ImportView,
-            ("request", "problems", "needed"),
+            ("request", "problems", "needed", "offers_other_flags"),
         ),
         (import_export.ImportLineAnswer, import_views.ImportLine, ()),
         (discovery.GridCellAnswer, mode_views.GridCell, ()),

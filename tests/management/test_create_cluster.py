@@ -151,7 +151,8 @@ def test_an_option_without_a_value_is_refused(create, option):
 def test_unknown_option_lists_the_supported_ones(create):
     done = create("--option", "data-dir=/tmp")
     assert done.err.startswith("options.data_dir: data_dir is not a supported option")
-    assert "heartbeat_interval" in done.err
+    assert "the panel manages the members' files" in done.err
+    assert "heartbeat_interval" in create("--option", "colour=red").err
 
 
 def test_a_warning_says_how_to_accept_it(create):
