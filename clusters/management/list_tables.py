@@ -11,7 +11,7 @@ from clusters.core.text import say
 from clusters.management.tables import format_table
 from clusters.models.operation import OperationState
 from clusters.queries import ClusterRow, HostView
-from clusters.queries.codes import format_kind, translate_code
+from clusters.queries.codes import translate_code
 from clusters.queries.health.summaries import READ_ONLY, HealthSummaryView
 from clusters.queries.operations.progress import OperationRow
 
@@ -126,9 +126,7 @@ def _operation_row(operation: OperationRow) -> tuple[str, ...]:
     return (
         operation.id[:SHORT_ID],
         f"{operation.created_at:%Y-%m-%d %H:%M}",
-        format_kind(
-            operation.kind, is_undo=operation.is_undo, is_rename=operation.is_rename
-        ),
+        operation.kind_label,
         operation.cluster,
         translate_code(operation.condition),
         operation.explanation if has_failed else "",

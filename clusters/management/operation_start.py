@@ -16,7 +16,8 @@ from clusters.management.progress_display import select_display
 from clusters.models import Operation
 from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress
-from clusters.queries.codes import format_kind, translate_code
+from clusters.queries.codes import translate_code
+from clusters.queries.operations.progress import operation_row
 
 WAIT_SECONDS = 900
 
@@ -58,9 +59,7 @@ class OperationStartCommand(PanelCommand):
 
     def outcome(self, progress: OperationProgress) -> str:
         params = {
-            "kind": format_kind(
-                progress.kind, is_undo=progress.is_undo, is_rename=progress.is_rename
-            ),
+            "kind": progress.kind_label,
             "cluster": progress.cluster,
         }
         template = _("%(kind)s of %(cluster)s: %(state)s.")
@@ -88,8 +87,8 @@ class OperationStartCommand(PanelCommand):
             self.print_json(_operation_json(operation))
         else:
             kind = operation.get_kind_display()
-            if operation.is_rename:
-                kind = format_kind(operation.kind, is_rename=True)
+            if operation.is_rename or operation.is_cut_over:
+                kind = operation_row(operation).kind_label
             params = {"kind": kind, "cluster": operation.cluster_name}
             self.print_line(self.started_message() % params)
             self.print_line(_("operation %s") % operation.pk)

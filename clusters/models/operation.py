@@ -14,7 +14,12 @@ from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.manifest import SnapshotReason
-from clusters.core.operations.kinds import OPERATIONS, OperationRules, select_kinds
+from clusters.core.operations.kinds import (
+    CUT_OVER_RULES,
+    OPERATIONS,
+    OperationRules,
+    select_kinds,
+)
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.panel_state import require_active_panel
@@ -221,7 +226,11 @@ class Operation(models.Model):
     @property
     def rules(self) -> OperationRules:
         """Return the rules for this kind of operation."""
-        return OPERATIONS[self.kind]
+        return CUT_OVER_RULES if self.is_cut_over else OPERATIONS[self.kind]
+
+    @property
+    def is_cut_over(self) -> bool:
+        return self.kind == OperationKind.RESTORE and "migration" in self.request
 
     @property
     def is_rename(self) -> bool:

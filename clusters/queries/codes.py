@@ -89,12 +89,8 @@ def translate_code(code: str) -> str:
     return gettext(code) if code in _CODES else code
 
 
-def format_kind(kind: str, *, is_undo: bool = False, is_rename: bool = False) -> str:
+def format_kind(kind: str) -> str:
     """Translate an operation's kind, using the current name of a renamed one."""
-    if is_undo:
-        return gettext("undo")
-    if is_rename:
-        return gettext("rename keys")
     renamed = {"prove": gettext("verify"), "align": gettext("sync")}
     return renamed.get(kind) or translate_code(kind)
 

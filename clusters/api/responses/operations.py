@@ -31,6 +31,7 @@ class OperationRowAnswer(Answer):
     paused_by = described(
         "The user who paused the operation; etcdpanel if a member failed to start."
     )
+    is_cut_over = described("Whether this restore is the cut-over of a migration.")
     is_rename = described("Whether this import of keys is a rename.")
     is_undo = described("Whether this restore undoes the previous one.")
 

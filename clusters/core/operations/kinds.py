@@ -651,6 +651,14 @@ OPERATIONS: dict[str, OperationRules] = {
 }
 
 
+# A cut-over is stored as a restore, and differs only in its wording.
+CUT_OVER_RULES = replace(
+    OPERATIONS["restore"],
+    title=lambda name: say("Cut over to {name}", name=name),
+    success=say("The cluster has the source's data. Clients can use it now."),
+)
+
+
 def select_kinds(predicate: Callable[[OperationRules], bool]) -> tuple[str, ...]:
     """Return the operation kinds whose rules satisfy the predicate."""
     return tuple(kind for kind, rules in OPERATIONS.items() if predicate(rules))

@@ -23,7 +23,7 @@ from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
 from clusters.queries.clusters.client_commands import member_list_for_terminal
-from clusters.queries.codes import format_kind, translate_code
+from clusters.queries.codes import translate_code
 from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 
@@ -108,9 +108,7 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     yield ""
     yield from _connection_lines(page)
     for operation in page.operations[:1]:
-        kind = format_kind(
-            operation.kind, is_undo=operation.is_undo, is_rename=operation.is_rename
-        )
+        kind = operation.kind_label
         text = _format_state(kind, operation.state, operation.explanation)
         yield _("Last operation: %s") % text
 

@@ -20,7 +20,6 @@ from clusters.core.migration.results import (
 )
 from clusters.core.text import say
 from clusters.models import ClusterMigration
-from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 
 _SKIPPED = (
@@ -99,8 +98,7 @@ def migration_view(row: ClusterMigration) -> MigrationView:
 
 def _get_stage(row: ClusterMigration) -> Stage:
     if row.operation and not row.operation.is_over:
-        is_restore = row.operation.kind == OperationKind.RESTORE
-        return Stage.CUTTING_OVER if is_restore else Stage.REHEARSING
+        return Stage.CUTTING_OVER if row.operation.is_cut_over else Stage.REHEARSING
     if row.switched_at:
         return Stage.FINISHED if row.proof else Stage.SWITCHED
     return Stage.REHEARSED if row.rehearsal else Stage.PREPARED

@@ -6,10 +6,11 @@ from datetime import datetime
 from typing import Any
 
 from django.db.models import Q, QuerySet
+from django.utils.translation import gettext
 
 from clusters.core.backups.key_import import OLD_KEYS_REMAIN
 from clusters.core.errors import NotFoundError
-from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.operations.kinds import CUT_OVER_RULES, OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
@@ -18,7 +19,7 @@ from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import FAILED_STATES, OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress
-from clusters.queries.codes import format_actor
+from clusters.queries.codes import format_actor, format_kind
 from clusters.queries.texts import translate, translate_evidence, translate_stored
 
 PAGE_SIZE = 50
@@ -70,6 +71,7 @@ class OperationRow:
     paused_by: str
     is_undo: bool = False
     is_rename: bool = False
+    is_cut_over: bool = False
 
     @property
     def title(self) -> str:
@@ -77,7 +79,16 @@ class OperationRow:
             return translate(say("Undo the restore of {name}", name=self.cluster))
         if self.is_rename:
             return translate(say("Rename keys of {name}", name=self.cluster))
-        return translate(OPERATIONS[self.kind].title(self.cluster))
+        rules = CUT_OVER_RULES if self.is_cut_over else OPERATIONS[self.kind]
+        return translate(rules.title(self.cluster))
+
+    @property
+    def kind_label(self) -> str:
+        if self.is_undo:
+            return gettext("undo")
+        if self.is_rename:
+            return gettext("rename keys")
+        return gettext("cut-over") if self.is_cut_over else format_kind(self.kind)
 
     @property
     def condition(self) -> str:
@@ -304,6 +315,7 @@ def _row(operation: Operation) -> dict[str, Any]:
         "paused_by": format_actor(operation.pause_actor) if operation.paused_at else "",
         "is_undo": bool(operation.request.get("undo")),
         "is_rename": operation.is_rename,
+        "is_cut_over": operation.is_cut_over,
     }
 
 

@@ -13,7 +13,6 @@ from clusters.core.errors import ConflictError, SpecError
 from clusters.core.migration.results import Stage
 from clusters.core.migration.rules import LEASES_RENEWED
 from clusters.models import Cluster, ClusterMigration
-from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.migration.links import list_targets
@@ -71,7 +70,7 @@ def _target_context(source: Cluster | None, target: Cluster) -> Context:
 
 def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> Context:
     view, last = read_migration(get_actor(request), name), row.operation
-    has_tried = last is not None and last.kind == OperationKind.RESTORE
+    has_tried = last is not None and last.is_cut_over
     step = CUT_OVER if has_tried or view.stage == Stage.REHEARSED else REHEARSE
     seconds = view.rehearsal.pause_seconds if view.rehearsal else 0
     return {

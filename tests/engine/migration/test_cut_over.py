@@ -22,6 +22,7 @@ from clusters.engine.steps import migration_source
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.models import AuditEntry, Cluster, Operation, PortLease, Snapshot
 from clusters.queries.backups.undo import undo_problems
+from clusters.queries.operations.progress import operation_row
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.rows import store_external
@@ -91,6 +92,8 @@ def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
         "operation_running"
     )
     assert move.run(operation) == DONE
+    row = operation_row(operation)
+    assert (row.title, row.kind_label) == ("Cut over to shop", "cut-over")
     view = move.view
     assert view.proof == Proof(keys=len(keys), leases=1, users=1, roles=1)
     assert (view.stage, view.target_writes) == ("finished", 0)
