@@ -10,8 +10,8 @@ from django.views.decorators.http import require_POST, require_safe
 from clusters import actions, queries
 from clusters.models.operation import OperationState
 from clusters.queries.audit.entries import operation_entries
-from clusters.queries.migration.links import find_migration_target
 from clusters.queries.operations.progress import EventLine
+from clusters.web.migration.links import migration_url
 from clusters.web.parameters import (
     choice_param,
     operation_cursor,
@@ -59,7 +59,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "operation": progress,
         "timeline": build_timeline(progress),
         "ways_out": remedy_links(progress),
-        "migration_target": find_migration_target(progress.id),
+        "migration_url": migration_url(request, progress),
     }
     if is_partial_request(request):
         after = parse_number(request.GET.get("after", ""))

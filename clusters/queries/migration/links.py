@@ -9,6 +9,12 @@ def find_migration_target(operation_id: str) -> str | None:
     return rows.values_list("target__name", flat=True).first()
 
 
+def is_unpaired_source(name: str) -> bool:
+    """Return whether it is an external cluster that is part of no migration."""
+    rows = Cluster.objects.filter(name=name, migration_out=None)
+    return rows.exclude(external=None).exists()
+
+
 def list_targets() -> list[str]:
     """Return the managed clusters that are no discovery store and no target yet."""
     rows = Cluster.objects.filter(serves="", migration_in=None).order_by("name")

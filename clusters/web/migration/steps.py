@@ -2,6 +2,7 @@
 
 from math import ceil
 from typing import Any
+from urllib.parse import urlencode
 
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
@@ -21,6 +22,7 @@ from clusters.queries.migration.validation import migration_problems, source_pro
 from clusters.queries.migration.views import find_migration
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import choices_context, form_error_context
+from clusters.web.migration.links import SOURCE
 from clusters.web.parameters import choice_param
 from clusters.web.provisioning.prefill import create_form_url
 from clusters.web.responses import error_status, get_actor
@@ -50,7 +52,8 @@ def render_steps(
         chosen = choice_param(request.POST or request.GET, "to", targets)
         target = find_cluster(chosen) if chosen else None
         new = target_request(source, queries.free_name(name[:36]))
-        context |= {"targets": targets, "create_url": create_form_url(new)}
+        create_url = f"{create_form_url(new)}&{urlencode({SOURCE: source.name})}"
+        context |= {"targets": targets, "create_url": create_url}
     if target:
         context |= _target_context(source, target)
     if source and target and context["step"] != AFTERWARDS:

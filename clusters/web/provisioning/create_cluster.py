@@ -36,6 +36,7 @@ from clusters.queries import CheckView
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import free_store_name
 from clusters.queries.texts import translate
+from clusters.web.migration.links import SOURCE, remember_new_target
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_section import non_empty_values
 from clusters.web.provisioning.forms import ClusterForm
@@ -154,7 +155,7 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
     data["tls"] = proposal.form.data.get("tls", "")
     data["ca_certificate"] = extract_certificates(data.get("ca_certificate", ""))
     data.pop("ca_key", None)  # never in a URL
-    values = non_empty_values(data, proposal.form.fields)
+    values = non_empty_values(data, [*proposal.form.fields, SOURCE])
     query = urlencode({**values, "making": operation_id}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
@@ -217,6 +218,7 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
         )
     except ConflictError as error:
         return _render_conflict(request, error)
+    remember_new_target(request, operation)
     return redirect("operation", operation_id=operation.pk)
 
 
@@ -256,6 +258,7 @@ def _render_form(
         "proposal": proposal,
         "check": proposal.check,
         "key": key,
+        SOURCE: text_param(request.POST or request.GET, SOURCE),
         "is_refused": status == INVALID,
         "odd_sizes": SIZES,
         "even_sizes": EVEN_SIZES,

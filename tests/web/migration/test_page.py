@@ -77,7 +77,9 @@ def test_the_create_form_has_the_settings_of_the_source(visitor, target):
     assert (answers["name"], answers["size"]) == (["old-1"], ["3"])
     assert answers["options.auto_compaction_retention"] == ["7h"]
     assert "tls" in answers
-    assert visitor.post("/clusters/new/", answers).status == 302
+    created = visitor.post("/clusters/new/", answers)
+    assert created.status == 302
+    assert visitor.get(created.redirect_url).root.all("a", href=f"{PAGE}?to=old-1")
 
 
 def test_a_chosen_target_shows_what_clients_need(visitor, target):
