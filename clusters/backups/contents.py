@@ -65,6 +65,19 @@ def read_contents(path: Path) -> SnapshotContents:
 
 def read_compaction_mark(path: Path) -> int:
     """Return the revision at which a snapshot is compacted; 0 if unknown."""
+    return _read_int(_read_file_bucket(path, b"meta"), b"scheduledCompactRev")
+
+
+def read_is_auth_enabled(path: Path) -> bool:
+    """Return whether a snapshot has authentication on; False if unknown."""
+    return _is_auth_enabled(_read_file_bucket(path, b"auth"))
+
+
+def _is_auth_enabled(auth: _Entries) -> bool:
+    return auth.get(b"authEnabled") == b"\x01"
+
+
+def _read_file_bucket(path: Path, name: bytes) -> _Entries:
     with (
         path.open("rb") as file,
         map_file(file) as data,
@@ -72,9 +85,8 @@ def read_compaction_mark(path: Path) -> int:
     ):
         if meta := newest_meta(data):
             database = Database(data, meta)
-            entries = _read_bucket(database, database.buckets(), b"meta")
-            return _read_int(entries, b"scheduledCompactRev")
-    return 0
+            return _read_bucket(database, database.buckets(), name)
+    return {}
 
 
 def read_last_revision(path: Path) -> int:
@@ -112,7 +124,7 @@ def _contents(database: Database) -> SnapshotContents:
             cluster.get(b"clusterVersion"), meta.get(b"storageVersion")
         ),
         members=tuple(filter(None, map(_member_name, members.values()))),
-        authentication=auth.get(b"authEnabled") == b"\x01",
+        authentication=_is_auth_enabled(auth),
         raft_term=_read_int(meta, b"term"),
         has_tls=any(map(_serves_https, members.values())),
     )

@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 
+from clusters.backups.contents import read_is_auth_enabled
 from clusters.core.backups.manifest import DataComparison, Manifest
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.external import snapshots
@@ -78,6 +80,13 @@ def with_source(
         ports=[],
         external=snapshots.describe_source(connection.members, application),
     )
+
+
+def with_authentication(manifest: Manifest, file: Path) -> Manifest:
+    """Read it from the file: etcd asks for no login if a certificate names a user."""
+    if not manifest.external or manifest.authentication:
+        return manifest
+    return replace(manifest, authentication=read_is_auth_enabled(file))
 
 
 def mark_uncompared(spec: ClusterSpec, manifest: Manifest) -> Manifest:

@@ -186,9 +186,7 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
             advice=say("Replace the members whose data is wrong, then try again."),
         )
     path = job.backends.catalog.folder.data(taken.key)
-    # The manifest misses it if the panel's certificate logs in.
-    has_authentication = comparison.read_unversioned(path).auth.enabled
-    lacks = has_authentication and not source.external.to_settings().user
+    lacks = taken.authentication and not source.external.to_settings().user
     _raise_first(
         rules.data_problems(
             job.spec, taken.etcd_version, taken.size, lacks_password=lacks
@@ -200,7 +198,7 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
         "revision": max(taken.revision, stored),
         "reported": taken.revision,
         "stored": stored,
-        "authentication": has_authentication,
+        "authentication": taken.authentication,
     }
 
 

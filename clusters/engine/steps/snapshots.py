@@ -232,7 +232,13 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
             _report_progress(job, chain([first], chunks), report.db_size),
             job.guard,
             lambda manifest, file: _with_last_revision(
-                client, _with_hashes(job, manifest, hashes_future.result()), file
+                client,
+                _with_hashes(
+                    job,
+                    external.with_authentication(manifest, file),
+                    hashes_future.result(),
+                ),
+                file,
             ),
         )
 

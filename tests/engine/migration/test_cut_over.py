@@ -226,6 +226,8 @@ def test_a_target_that_would_lock_the_panel_out_is_refused(move):
     before = move.target_state()
     assert move.cut_over() == ("rejected", "target_locked_out")
     assert move.target_state() == before
+    assert move.run(actions.take_snapshot(ACTOR, "old")) == DONE
+    assert Snapshot.taken.filter(cluster_name="old").first().manifest["authentication"]
 
 
 @pytest.mark.extended
