@@ -138,11 +138,13 @@ class LateCopier:
     def _was_deleted(self, write: RecordedWrite, since: int) -> bool:
         """Return whether the target has had a key that it lacks now."""
         key = key_from_text(write.key)
-        if write.existed or (not write.copied_revision and self._was_moved(write)):
+        if write.existed or (
+            not write.copied_revision and self._was_in_snapshot(write)
+        ):
             return True
         return self._target_writes.get(key, 0) > since
 
-    def _was_moved(self, write: RecordedWrite) -> bool:
+    def _was_in_snapshot(self, write: RecordedWrite) -> bool:
         """Return whether the cut-over copied the key, and True if that is unknown."""
         key = key_from_text(write.key)
         for _, session, revision in (self._target, self._source):

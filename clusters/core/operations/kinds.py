@@ -28,9 +28,9 @@ from clusters.core.plan.membership import (
     with_target_members,
 )
 from clusters.core.plan.migration import (
-    plan_any_restore,
     plan_rehearsal,
-    with_any_restore,
+    plan_restore_or_cut_over,
+    with_restore_or_cut_over,
     with_source_snapshot,
 )
 from clusters.core.plan.move import (
@@ -592,8 +592,8 @@ OPERATIONS: dict[str, OperationRules] = {
         is_disruptive=False,
     ),
     "restore": OperationRules(
-        planner=plan_any_restore,
-        target=with_any_restore,
+        planner=plan_restore_or_cut_over,
+        target=with_restore_or_cut_over,
         deadline_minutes=120,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore {name}", name=name),

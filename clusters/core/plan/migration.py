@@ -29,7 +29,9 @@ def with_source_snapshot(spec: ClusterSpec, _request: Mapping[str, Any]) -> Clus
     return replace(spec, snapshot=SOURCE_SNAPSHOT, raises_revision=True)
 
 
-def with_any_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_restore_or_cut_over(
+    spec: ClusterSpec, request: Mapping[str, Any]
+) -> ClusterSpec:
     """Return the definition after a restore or a cut-over."""
     if "proves" in request:
         return replace(spec, snapshot=_SWITCHED)
@@ -51,7 +53,7 @@ def plan_rehearsal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     return in_phases((pulls, first, plan_verification(spec, observed), [estimate]))
 
 
-def plan_any_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+def plan_restore_or_cut_over(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan a restore or a cut-over."""
     if spec.snapshot == _SWITCHED:
         return (verify_writes(spec), _proof_step(spec))

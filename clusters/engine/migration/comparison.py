@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 _CALL_SECONDS = 10.0
 
 
-class Unversioned(NamedTuple):
+class LeasesAndUsers(NamedTuple):
     """What etcd keeps no history of. `leases` has the granted TTLs by ID."""
 
     leases: dict[int, int]
@@ -31,10 +31,10 @@ class Unversioned(NamedTuple):
     auth_revision: int
 
 
-def read_unversioned(snapshot: Path) -> Unversioned:
+def read_leases_and_users(snapshot: Path) -> LeasesAndUsers:
     with translate_read_errors(), snapshot.open("rb") as file, map_file(file) as data:
         auth = read_auth_state(snapshot)
-        return Unversioned(read_lease_ttls(data), auth, read_auth_revision(data))
+        return LeasesAndUsers(read_lease_ttls(data), auth, read_auth_revision(data))
 
 
 def read_stored_pages(snapshot: Path, sha256: str) -> Iterator[Any]:

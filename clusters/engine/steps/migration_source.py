@@ -113,7 +113,7 @@ class RecheckSource(StepHandler):
         copy = get_step_result(job, StepKind.COPY_SOURCE)
         _complete_test_restore(job)
         check_target(job)
-        stored = comparison.read_unversioned(
+        stored = comparison.read_leases_and_users(
             job.backends.catalog.folder.data(copy["key"])
         )
         with _reading_source(job) as source:

@@ -66,9 +66,7 @@ class ProveCopy(StepHandler):
         row = ClusterMigration.objects.get(operation__pk=job.operation)
         cut_over = row.operation and row.operation.request.get("proves", job.operation)
         key = read_result(str(cut_over), StepKind.COPY_SOURCE)["key"]
-        stored = comparison.read_unversioned(job.backends.catalog.folder.data(key))
-        if not comparison.has_same_users(row.target.to_spec(), stored.auth):
-            raise differs_error(say("users and roles"))
+        stored = comparison.read_leases_and_users(job.backends.catalog.folder.data(key))
         with prepare_session(row.target)(NUL) as session:
             keys = digest_keys(read_pages(session, row.target_revision))
             if (
@@ -78,6 +76,10 @@ class ProveCopy(StepHandler):
                 raise differs_error(say("keys"))
             if not comparison.has_same_leases(session, stored.leases, keys):
                 raise differs_error(say("leases"))
+            if not comparison.has_same_users(row.target.to_spec(), stored.auth):
+                if comparison.has_later_auth_revision(session, stored.auth_revision):
+                    raise _users_changed_error(row.target.name)
+                raise differs_error(say("users and roles"))
         users, roles = len(stored.auth.users), len(stored.auth.roles)
         proof = Proof(
             keys=keys.keys, leases=len(stored.leases), users=users, roles=roles
@@ -87,6 +89,16 @@ class ProveCopy(StepHandler):
             **asdict(proof),
         )
         return Done(message=text, result=asdict(proof))
+
+
+def _users_changed_error(name: str) -> BackendError:
+    text = say(
+        "Keys and leases are equal. The users or roles of {name} were changed after "
+        "the cut-over, so they cannot be compared.",
+        name=name,
+    )
+    advice = say("Revert that change and try again, or compare them yourself.")
+    return BackendError(text, code="users_changed", advice=advice)
 
 
 def differs_error(what: Text) -> BackendError:

@@ -7,6 +7,7 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 
 import pytest
+import requests
 
 from clusters import actions
 from clusters.actions.migration.requests import (
@@ -260,6 +261,8 @@ def test_unsuitable_sources_and_targets_are_refused(move):
     assert refusal(move.request) == "target_has_keys"
     store_external("twin", move.etcd.settings)
     assert refusal(rehearse_migration, ACTOR, "twin", "shop") == "target_taken"
+    move.connect(name="other")
+    assert refusal(rehearse_migration, ACTOR, "old", "other") == "source_taken"
 
     def rehearse():
         return move.run(rehearse_migration(ACTOR, "old", "shop"))
@@ -267,6 +270,10 @@ def test_unsuitable_sources_and_targets_are_refused(move):
     put(move.client, b"/registry/namespaces/kube-system")
     assert rehearse() == ("rejected", "kubernetes_cluster")
     move.client.delete("/registry/namespaces/kube-system")
+    v2_key = f"{move.etcd.urls[0]}/v2/keys/service"
+    requests.put(v2_key, {"value": "1"}, timeout=5).raise_for_status()
+    assert rehearse() == ("rejected", "v2_clients")
+    requests.delete(v2_key, timeout=5).raise_for_status()
     for number in range(17):
         move.client.put(f"/large/{number}", b"x" * (1 << 20))
     assert rehearse() == ("rejected", "quota_below_data")
@@ -294,6 +301,9 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
     with move.session() as target:
         request = {"request_put": {"key": b"/app/config", "value": b"2"}}
         target.txn(etcdrpc.TxnRequest(success=[request]))
+        target.call("Auth", "RoleAdd", etcdrpc.AuthRoleAddRequest(name="new"), 5)
+        assert move.retry() == ("failed", "users_changed")
+        target.call("Auth", "RoleDelete", etcdrpc.AuthRoleDeleteRequest(role="new"), 5)
     move.etcd.members[0].kill()
     assert move.retry() == DONE
     assert (move.view.stage, move.view.target_writes) == ("finished", 1)
