@@ -227,20 +227,14 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
         hashes_future = executor.submit(
             fetch_hashes, job.etcd, reachable, initial.revision
         )
-        job.backends.catalog.save(
-            initial,
-            _report_progress(job, chain([first], chunks), report.db_size),
-            job.guard,
-            lambda manifest, file: _with_last_revision(
-                client,
-                _with_hashes(
-                    job,
-                    external.with_authentication(manifest, file),
-                    hashes_future.result(),
-                ),
-                file,
-            ),
-        )
+
+        def complete(manifest: Manifest, file: Path) -> Manifest:
+            manifest = _with_hashes(job, manifest, hashes_future.result())
+            manifest = external.with_authentication(manifest, file)
+            return _with_last_revision(client, manifest, file)
+
+        stream = _report_progress(job, chain([first], chunks), report.db_size)
+        job.backends.catalog.save(initial, stream, job.guard, complete)
 
 
 def _with_hashes(

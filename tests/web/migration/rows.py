@@ -53,7 +53,8 @@ def finished():
 
 def end_last(row, kind, state, *, text=NOTHING, **columns):
     """Give a migration a last operation that has ended."""
-    operation = builders.operation_row(row.target.name, kind, "queued")
+    request = {"migration": row.source_name, **columns.pop("request", {})}
+    operation = builders.operation_row(row.target.name, kind, "queued", request=request)
     row.operation = builders.end(
         operation, state, explanation=text.as_json(), **columns
     )

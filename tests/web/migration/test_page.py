@@ -105,9 +105,11 @@ def test_the_open_step_follows_the_stage_for_both_clusters(visitor, row):
 
 
 def test_a_running_cut_over_offers_only_its_progress(visitor, row):
-    change(operation=(operation := builders.operation_row("shop", "restore")))
+    operation = builders.operation_row("shop", "restore", request={"migration": "old"})
+    change(operation=operation)
     page, path = visitor.get(PAGE), f"/operations/{operation.pk}/"
     assert page.root.id("step-3").all("a", href=path)
+    assert "Cut over to shop" in page.root.id("last-operation").text
     assert not page.root.id("migration").all("form")
     assert visitor.get(path).root.all("a", href="/clusters/shop/migration/")
 
