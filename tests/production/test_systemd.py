@@ -13,7 +13,13 @@ from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.machines.bed import execute
 from tests.production import guide
-from tests.production.server import PROCESSES, RELEASES, WEB_PORTS, install_server
+from tests.production.server import (
+    PROCESSES,
+    RELEASES,
+    WEB_PORTS,
+    WORKERS,
+    install_server,
+)
 from tests.scenarios.backups.test_continuous_backup import record, window
 from tests.scenarios.changes import endpoints
 from tests.scenarios.panels import OPERATION_SECONDS
@@ -140,6 +146,39 @@ def test_remote_files_and_prompts_work_in_round_robin(server, panel, tmp_path):
         process.send_signal(signal.SIGINT)
         assert finish(process).returncode == 130
     assert set(await_upstreams(server, "/input/", 4)) == BOTH_WEBS
+
+
+@pytest.mark.extended
+def test_a_cut_over_survives_a_restart_of_the_worker(server, panel):
+    """The source is the managed cluster, connected under a second name."""
+    etcdctl = dependencies.etcd_dir(RELEASES[0]) / "etcdctl"
+    source = endpoints(panel, NAME)
+    execute(etcdctl, f"--endpoints={source[0]}", "put", "moved", "yes")
+    body = {"name": "old", "endpoints": source}
+    panel.succeeded(panel.submit("/external-clusters/", body))
+    created = panel.create(
+        "new",
+        "local",
+        size=1,
+        version=dependencies.etcd_dir(RELEASES[-1]).name,
+        bind_address=server.machine.address,
+        accept=["published_beyond_loopback"],
+    )
+    panel.succeeded(created)
+    path = "/clusters/old/migration/"
+    panel.succeeded(panel.submit(f"{path}rehearsal/", {"to": "new"}))
+
+    cut_over = panel.submit(f"{path}cut-over/", {"to": "new", "confirm": "new"})
+    until(lambda: panel.operation(cut_over)["steps_done"])
+    server.run(f"systemctl restart {' '.join(WORKERS)}")
+    panel.succeeded(cut_over)
+
+    read = (f"--endpoints={endpoints(panel, 'new')[0]}", "get", "moved")
+    assert execute(etcdctl, *read).stdout.split() == ["moved", "yes"]
+    execute(etcdctl, f"--endpoints={source[0]}", "put", "late", "yes")
+    until(lambda: [one["key"] for one in panel.get(path)["late_writes"]] == ["late"])
+    for name in ("new", "old"):
+        panel.succeeded(panel.delete(name))
 
 
 def start_upgrade(panel):

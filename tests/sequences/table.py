@@ -327,7 +327,9 @@ STEP_DEFINITIONS = (
         (*HEALTHY, lambda w: members.adjacent_release(w, +1)),
         weight=0,
     ),
-    StepDefinition(external.rehearse, "rehearse", HEALTHY, weight=0),
+    StepDefinition(
+        external.migrate, "rehearse restore", HEALTHY, weight=0, interruptions=WORKER
+    ),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}

@@ -52,6 +52,13 @@ def test_a_sequence_keeps_the_guarantees(name, tmp_path):
     assert acknowledged > 0
 
 
+@pytest.mark.extended
+@pytest.mark.parametrize("tls", [False, True])
+def test_a_cluster_with_a_history_is_migrated(tls, tmp_path):
+    sequence = "snapshot replace:2 restore:1 migrate+kill-worker@50"
+    assert execute(Run(host="processes", tls=tls, sequence=sequence), tmp_path, print)
+
+
 @pytest.mark.parametrize(
     "run",
     [

@@ -2,10 +2,11 @@
 
 from typing import Any
 
-from tests.sequences.etcd import PASSWORD, USER
+from tests.sequences.etcd import PASSWORD, USER, Connection, Endpoint, call
 from tests.sequences.failures import GuaranteeError, summarize_keys
 from tests.sequences.key_model import missing
 from tests.sequences.world import World
+from tests.tls_clients import issue
 from tests.up.panels import until
 
 
@@ -30,17 +31,36 @@ def connect(world: World, _: str) -> None:
     rest.run("DELETE", f"{path}?confirm={name}").require_success()
 
 
-def rehearse(world: World, _: str) -> None:
-    """Rehearse a migration from the cluster's second name to the cluster itself."""
-    name, rest = next(world.names), world.rest
-    body = {"name": name, "accept": ["unencrypted_destination"], **_settings(world)}
+def migrate(world: World, _: str) -> None:
+    """Move the cluster's data into a new cluster, compare that, and delete it."""
+    source, target, rest = next(world.names), next(world.names), world.rest
+    body = {"name": source, "accept": ["unencrypted_destination"], **_settings(world)}
     rest.run("POST", "/external-clusters/", body).require_success()
-    path = f"/clusters/{name}/migration/"
-    world.expect(world.request("POST", f"{path}rehearsal/", {"to": world.name}))
-    if not rest.get(path)["rehearsal"]["keys"]:
-        raise GuaranteeError(5, "the rehearsal copied no keys")
+    body = {
+        **world.host.placement(),
+        "name": target,
+        "size": 3,
+        "accept": world.host.warnings,
+        "version": world.version,
+        "tls": bool(world.files),
+        "options": {"quota_backend_bytes": world.quota},
+    }
+    rest.run("POST", "/clusters/", body).require_success()
+    files = issue(rest, target) if world.files else None
+    path = f"/clusters/{source}/migration/"
+    rest.run("POST", f"{path}rehearsal/", {"to": target}).require_success()
+    cut_over = ("POST", f"{path}cut-over/", {"to": target, "confirm": target})
+    if (code := rest.run(*cut_over).code) != "source_changing":
+        raise GuaranteeError(5, f"a cut-over under a writer ended with {code!r}")
+    with world.writer.paused:
+        world.expect(world.request(*cut_over))
+        keys = world.read().keys
+    for member in rest.members(target):
+        if call(Endpoint(member["endpoint"], files), Connection.read).keys != keys:
+            raise GuaranteeError(5, "the target differs from its source")
     rest.run("DELETE", path).require_success()
-    rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
+    for name in (source, target):
+        rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
 
 
 def _settings(world: World) -> dict[str, Any]:
