@@ -17,9 +17,8 @@ from clusters.core.migration.late_writes import (
     history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, LateCopy
-from clusters.core.plan import StepKind
 from clusters.core.text import say
-from clusters.models import ClusterMigration, Operation
+from clusters.models import ClusterMigration
 from clusters.models.key_rules import require_keys_writable
 from clusters.models.late_writes import (
     get_checked_revision,
@@ -27,8 +26,7 @@ from clusters.models.late_writes import (
     settle_writes,
     store_check,
 )
-from clusters.models.operation import OperationKind
-from clusters.models.step import StepState
+from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
@@ -72,14 +70,8 @@ def _check_source(name: str) -> ClusterMigration:
     if row.source is None:
         text = say("{name} has been disconnected.", name=row.source_name)
         raise ConflictError(text, code="source_disconnected")
-    restores = Operation.objects.filter(
-        cluster=row.target,
-        kind=OperationKind.RESTORE,
-        steps__kind=StepKind.COMMIT_DATA,
-        steps__state=StepState.SUCCEEDED,
-    )
     # A restore brings back older revisions of keys, which would count as unchanged.
-    if restores.filter(created_at__gt=row.switched_at).exists():
+    if committed_restores(row.target).filter(created_at__gt=row.switched_at).exists():
         raise history_replaced_error(row.target.name)
     after, known = get_checked_revision(row), tuple(row.late_writes)
     check = request_once(

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 
+from django.db.models import F, Q
 from django.utils import timezone
 
 from clusters.core.backups.revisions import revision_bump
@@ -10,6 +11,7 @@ from clusters.core.plan import StepKind
 from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
 from clusters.models import Cluster, ClusterMigration, Operation, StepRecord
 from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.restores import find_last_restore
 from clusters.models.step import StepState
 
 
@@ -23,7 +25,7 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind == StepKind.COMMIT_DATA and "migration" in operation.request:
         _store_switch(operation)
     elif record.kind == StepKind.COMMIT_DATA and operation.request.get("undo"):
-        _store_undo(operation)
+        _store_undo(Cluster.objects.get(name=operation.cluster_name))
 
 
 def requeue_source_check(operation: Operation) -> None:
@@ -55,18 +57,33 @@ def _store_switch(operation: Operation) -> None:
                 targets.update(sealed_login=encrypt_login(login))
 
 
-def _store_undo(operation: Operation) -> None:
-    """After the undo of a cut-over, the source has the current data again."""
-    earlier = Operation.objects.filter(
-        cluster=operation.cluster_id,
-        steps__kind=StepKind.COMMIT_DATA,
-        steps__state=StepState.SUCCEEDED,
-    ).exclude(pk=operation.pk)
-    if (undone := earlier.first()) and "migration" in undone.request:
-        ClusterMigration.objects.filter(target=operation.cluster_id).update(
+def _store_undo(target: Cluster) -> None:
+    """After the undo of a cut-over, the source has the current data again.
+
+    After a redo, the next check lists all of its writes since the cut-over.
+    """
+    last, is_undone = find_last_restore(target)
+    if last is None or not last.is_cut_over:
+        return
+    rows = ClusterMigration.objects.filter(target=target)
+    if is_undone:
+        rows.update(
             operation=None,
             switched_at=None,
             proof=None,
             late_writes={},
             has_unlisted_writes=False,
         )
+        return
+    proofs = StepRecord.objects.filter(
+        Q(operation=last) | Q(operation__request__proves=str(last.pk)),
+        kind=StepKind.PROVE_COPY,
+        state=StepState.SUCCEEDED,
+    )
+    # Without a revision, it is a new migration that was begun after the undo.
+    rows.filter(source_revision__gt=0, switched_at=None).update(
+        operation=last,
+        switched_at=last.finished_at,
+        proof=proofs.values_list("result", flat=True).first(),
+        checked_revision=F("source_revision"),
+    )

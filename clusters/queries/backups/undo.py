@@ -1,22 +1,19 @@
 """The pre-restore data that an undo returns to, and the undo's validation."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from itertools import takewhile
 from typing import Any
 
 from django.utils import timezone
 
 from clusters.core.auth.restore import unknown_users_warning
-from clusters.core.errors import Problem
-from clusters.core.plan import StepKind
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.models import Cluster, Operation, Snapshot
-from clusters.models.operation import OperationKind
-from clusters.models.step import StepState
+from clusters.models import Cluster, Snapshot
+from clusters.models.restores import find_last_restore
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     may_have_authentication,
@@ -77,41 +74,39 @@ def pre_restore_view(name: str) -> PreRestoreView | None:
         since=previous.since,
         kept_until=until,
         snapshot=snapshot,
-        is_undone=_is_undone(cluster),
+        is_undone=find_last_restore(cluster).is_undone,
     )
-
-
-def _restore_requests(cluster: Cluster) -> Iterable[dict[str, Any]]:
-    """Return those of the restores that replaced the data, the latest first."""
-    restores = Operation.objects.filter(
-        cluster=cluster,
-        kind=OperationKind.RESTORE,
-        steps__kind=StepKind.COMMIT_DATA,
-        steps__state=StepState.SUCCEEDED,
-    )
-    return restores.order_by("-created_at").values_list("request", flat=True)
-
-
-def _is_undone(cluster: Cluster) -> bool:
-    """Return whether an odd number of undos followed the last restore."""
-    undos = list(takewhile(lambda one: one.get("undo"), _restore_requests(cluster)))
-    return len(undos) % 2 == 1
 
 
 def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
-    requests: list[dict[str, Any]] = [*_restore_requests(cluster), {}, {}]
-    last, before = requests[:2]
-    if last.get("migration") and last.get("client_ports"):
+    last, is_undone = find_last_restore(cluster)
+    if last is None or not last.is_cut_over:
+        return
+    names = {"name": cluster.name, "source": last.request["migration"]}
+    if is_undone:
+        text = say(
+            "This redoes the cut-over from {source}. {name} returns to its data before "
+            "the undo, without what was written to {source} since the cut-over. To "
+            "copy the source's current data instead, cut over again.",
+            **names,
+        )
+        yield Problem(
+            field="accept", code="redoes_cut_over", text=text, can_accept=True
+        )
+    elif last.request.get("client_ports"):
         text = say(
             "{name} has taken the ports of {source}, whose clients would then use the "
             "wrong data. To go back, delete {name} and restart the source on them.",
-            name=cluster.name,
-            source=last["migration"],
+            **names,
         )
         yield Problem(field="name", code="undo_of_migration", text=text)
-    elif last.get("undo") and before.get("migration"):
-        text = say("The cut-over was undone, and its copy is outdated. Cut over again.")
-        yield Problem(field="name", code="undo_of_migration", text=text)
+    else:
+        text = say(
+            "This undoes the cut-over from {source}. {name} loses the source's data "
+            "and all later writes, so move its clients back to {source} first.",
+            **names,
+        )
+        yield advisory_problem("accept", "undoes_cut_over", text)
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:

@@ -309,9 +309,20 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
     assert (move.view.stage, move.view.target_writes) == ("finished", 1)
     assert move.keys()[b"/app/config"].value == b"2"
 
-    assert move.run(actions.undo_restore(ACTOR, "shop", confirm="shop")) == DONE
+    def undo(*accept):
+        return move.run(
+            actions.undo_restore(ACTOR, "shop", confirm="shop", accept=accept)
+        )
+
+    proof = move.view.proof
+    assert [problem.code for problem in undo_problems("shop")] == ["undoes_cut_over"]
+    assert undo() == DONE
     assert (move.view.stage, move.view.proof, move.keys()) == ("prepared", None, {})
-    assert [problem.code for problem in undo_problems("shop")] == ["undo_of_migration"]
+    assert refusal(undo) == "redoes_cut_over"
+    assert undo("redoes_cut_over") == DONE
+    assert (move.view.stage, move.view.proof) == ("finished", proof)
+    assert move.keys()[b"/app/config"].value == b"2"
+    assert refusal(move.request, accept=["target_has_keys"]) == "migration_finished"
 
 
 @pytest.mark.extended

@@ -1,0 +1,37 @@
+"""The restores that have replaced a cluster's data."""
+
+from typing import NamedTuple
+
+from django.db.models import QuerySet
+
+from clusters.core.plan import StepKind
+from clusters.models.cluster import Cluster
+from clusters.models.operation import Operation, OperationKind
+from clusters.models.step import StepState
+
+
+class LastRestore(NamedTuple):
+    """The last restore that is no undo; an odd number of later undos has undone it."""
+
+    operation: Operation | None
+    is_undone: bool
+
+
+def committed_restores(cluster: Cluster) -> QuerySet[Operation]:
+    """Return them with undos and cut-overs, the latest first."""
+    restores = Operation.objects.filter(
+        cluster=cluster,
+        kind=OperationKind.RESTORE,
+        steps__kind=StepKind.COMMIT_DATA,
+        steps__state=StepState.SUCCEEDED,
+    )
+    return restores.distinct().defer("plan", "evidence").order_by("-created_at")
+
+
+def find_last_restore(cluster: Cluster) -> LastRestore:
+    is_undone = False
+    for operation in committed_restores(cluster):
+        if not operation.request.get("undo"):
+            return LastRestore(operation, is_undone)
+        is_undone = not is_undone
+    return LastRestore(None, is_undone)
