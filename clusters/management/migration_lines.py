@@ -45,6 +45,11 @@ def _later_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
     yield template % {"source": view.source, "target": view.target}
     if view.target_writes is not None:
         yield _("Revisions written to the target so far: %s") % view.target_writes
+    yield from late_write_lines(command, view)
+
+
+def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
+    """Yield the source's writes that the target lacks."""
     if keys := ", ".join(each.key for each in view.skipped_writes):
         yield _("Late writes that were skipped, and are only on the source: %s") % keys
     if view.late_writes:
@@ -55,10 +60,17 @@ def _later_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
         ]
         yield from format_table([(_("REVISION"), _("CHANGE"), _("KEY")), *rows])
     if view.has_unlisted_writes:
-        yield _("The source has more late writes than the panel can list or copy.")
+        yield describe_unlisted_writes()
     if view.late_writes and view.is_source_connected:
         line = command.command_line("copy_late_writes", view.source, "--dry-run")
         yield _("To preview copying them: %s") % line
+
+
+def describe_unlisted_writes() -> str:
+    return _(
+        "Some writes are not listed, and cannot be copied: they were too many, or "
+        "compacted."
+    )
 
 
 def _next_step(command: PanelCommand, view: MigrationView) -> Iterator[str]:

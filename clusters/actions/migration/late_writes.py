@@ -16,7 +16,7 @@ from clusters.core.migration.late_writes import (
     SourceCheck,
     history_replaced_error,
 )
-from clusters.core.migration.results import CopiedKey, LateCopy
+from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
 from clusters.core.text import say
 from clusters.models import ClusterMigration
 from clusters.models.key_rules import require_keys_writable
@@ -30,6 +30,9 @@ from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
+# Keys that were written again, or that a higher max_request_bytes lets through.
+_STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
+
 
 @action("migration.preview_copy", Policy.CHANGE_PANEL, cluster="name")
 def preview_late_copy(actor: Actor, name: str) -> LateCopy:
@@ -37,7 +40,9 @@ def preview_late_copy(actor: Actor, name: str) -> LateCopy:
     row = _check_source(name)
     revision = get_checked_revision(row)
     keys = tuple(_copy(row, KeyRequest.PREVIEW_COPY, revision))
-    return LateCopy(revision=revision, keys=keys)
+    return LateCopy(
+        revision=revision, keys=keys, has_unlisted_writes=row.has_unlisted_writes
+    )
 
 
 @action("migration.copy_writes", Policy.CHANGE_PANEL, cluster="name")
@@ -58,7 +63,9 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
             )
             entry.new = {"revision": revision, **Counter(k.outcome.value for k in keys)}
             save_if_possible(entry)
-    return LateCopy(revision=revision, keys=tuple(keys))
+    return LateCopy(
+        revision=revision, keys=tuple(keys), has_unlisted_writes=row.has_unlisted_writes
+    )
 
 
 def _check_source(name: str) -> ClusterMigration:
@@ -97,5 +104,5 @@ def _copy(
             CopiedKey(key=h.write.key, outcome=h.outcome) for h in part if h.outcome
         )
         if kind.is_write:
-            settle_writes(row, (each for each in part if each.outcome))
+            settle_writes(row, (h for h in part if h.outcome not in _STAYS_OPEN))
         writes = writes[len(part) :]

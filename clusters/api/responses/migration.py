@@ -51,3 +51,4 @@ class LateCopyAnswer(Answer):
     """A preview or report of copying the source's writes up to its `revision`."""
 
     keys = LateKeyAnswer(many=True)
+    has_unlisted_writes = described("There are more, which cannot be copied.")

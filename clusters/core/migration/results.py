@@ -72,3 +72,4 @@ class LateCopy:
 
     revision: int
     keys: tuple[CopiedKey, ...]
+    has_unlisted_writes: bool = False

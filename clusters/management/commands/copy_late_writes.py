@@ -9,9 +9,14 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
+from clusters.actions.migration.requests import read_migration
 from clusters.actions.submission import AccessLevel
 from clusters.core.migration.results import CopyOutcome, LateCopy
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.migration_lines import (
+    describe_unlisted_writes,
+    late_write_lines,
+)
 from clusters.management.tables import format_table
 
 _COPIED = {CopyOutcome.PUT, CopyOutcome.DELETE}
@@ -49,9 +54,16 @@ class Command(PanelCommand):
             found = copy_late_writes(self.actor, args.name, revision=args.revision)
         if args.json:
             self.print_json(asdict(found))
-        for line in () if args.json else self._describe(args, found):
+            return ExitCode.DONE
+        for line in (*self._describe(args, found), *self._describe_rest(args, found)):
             self.print_line(line)
         return ExitCode.DONE
+
+    def _describe_rest(self, args: Namespace, found: LateCopy) -> Iterator[str]:
+        if not args.dry_run:
+            yield from late_write_lines(self, read_migration(self.actor, args.name))
+        elif found.has_unlisted_writes:
+            yield describe_unlisted_writes()
 
     def _describe(self, args: Namespace, found: LateCopy) -> Iterator[str]:
         if not found.keys:

@@ -34,8 +34,9 @@ class MigrationView:
     """A migration. `operation` is its last rehearsal or cut-over.
 
     `revision` is the source's at the cut-over. Going back to the source loses
-    `target_writes` revisions, as of the target's last health check. `late_writes` are
-    the source's that have not been copied; with `has_unlisted_writes`, there are more.
+    `target_writes` revisions, as of the target's last health check and without the
+    panel's copies. `late_writes` are the source's that have not been copied; with
+    `has_unlisted_writes`, there are more.
     """
 
     source: str
@@ -71,6 +72,8 @@ def migration_view(row: ClusterMigration) -> MigrationView:
     latest = RevisionWatermark.from_facts(observed_facts(row.target)).revision
     # A later restore of the target raises its revision by MARGIN.
     is_known = row.switched_at and 0 <= latest - row.target_revision < MARGIN
+    copies = {one.get("copied_revision", 0) for one in row.late_writes.values()}
+    own = sum(row.target_revision < revision <= latest for revision in copies)
     return MigrationView(
         source=row.source_name,
         target=row.target.name,
@@ -81,7 +84,7 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         proof=from_wire(Proof, row.proof) if row.proof else None,
         switched_at=row.switched_at,
         revision=row.source_revision if row.switched_at else None,
-        target_writes=latest - row.target_revision if is_known else None,
+        target_writes=latest - row.target_revision - own if is_known else None,
         late_writes=tuple(
             LateWrite(key=key, revision=one["revision"], is_delete=one["is_delete"])
             for key, one in sorted(row.late_writes.items())
@@ -106,8 +109,10 @@ def _get_stage(row: ClusterMigration) -> Stage:
 
 def uncopied_write_warnings(name: str) -> list[Problem]:
     """Warn before a migration or its source's connection ends."""
-    row = find_migration(name)
-    if not (row and (migration_view(row).late_writes or row.has_unlisted_writes)):
+    if (row := find_migration(name)) is None:
+        return []
+    view = migration_view(row)
+    if not (view.late_writes or view.skipped_writes or view.has_unlisted_writes):
         return []
     text = say(
         "{name} has writes that were not copied to {target}. Without its connection "

@@ -42,7 +42,8 @@ def render_steps(
     """Render the page of a source or target. `step` opens one that can be taken."""
     row = find_migration(name)
     source, target = (row.source, row.target) if row else (find_cluster(name), None)
-    context: Context = {"name": name, "source": name, "step": PREPARE, "copy": copy}
+    context: Context = {"name": name, "source": name, "step": PREPARE}
+    context["copy"] = copy or {"is_preview": False}
     if row:
         context |= _stored_context(request, name, row)
     if source and context["step"] != AFTERWARDS:
