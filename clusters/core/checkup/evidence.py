@@ -15,6 +15,8 @@ STORED_FLAGS = (
     "heartbeat-interval",
     "listen-client-urls",
     "listen-peer-urls",
+    "max-request-bytes",
+    "max-txn-ops",
     "quota-backend-bytes",
 )
 

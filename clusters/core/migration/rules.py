@@ -4,15 +4,18 @@ from collections.abc import Iterator
 
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
+from clusters.core.quantities import parse_integer
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
+# The options that limit a client's request, with etcd's defaults.
+REQUEST_LIMITS = {"max_request_bytes": 1536 * 1024, "max_txn_ops": 128}
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -62,6 +65,23 @@ def data_problems(
             name=target.name,
         )
         yield Problem(field="to", code=LOCKED_OUT, text=text)
+
+
+def request_limit_warnings(evidence: Evidence, target: ClusterSpec) -> list[Problem]:
+    """Warn if the source is known to accept requests that the target would refuse."""
+    lower = [
+        f"{name}={limit}"
+        for name, default in REQUEST_LIMITS.items()
+        if (limit := parse_integer(evidence.flags.get(name.replace("_", "-"), "")))
+        and limit > int(target.options.get(name) or default)
+    ]
+    text = say(
+        "The source accepts larger requests than {name}, so some writes may fail after "
+        "the cut-over. Set these options of {name}: {options}.",
+        name=target.name,
+        options=", ".join(lower),
+    )
+    return [advisory_problem("accept", "lower_request_limit", text)] if lower else []
 
 
 def needs_password(target: ClusterSpec) -> bool:

@@ -4,6 +4,7 @@ from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.etcd.options import OPTIONS, OptionKind, option_problems
 from clusters.core.etcd.topology import SIZES
+from clusters.core.migration.rules import REQUEST_LIMITS
 from clusters.core.quantities import parse_integer
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
@@ -16,6 +17,7 @@ from clusters.queries.cluster_rows import find_cluster
 _COPIED_OPTIONS = (
     ("heartbeat_interval", "election_timeout"),
     ("auto_compaction_mode", "auto_compaction_retention"),
+    *((name,) for name in REQUEST_LIMITS),
 )
 
 

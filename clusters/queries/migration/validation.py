@@ -41,6 +41,7 @@ def migration_problems(
     yield from restore_problems(spec, spec.version)
     yield from unreachable_host_problems(target)
     yield from _data_problems(source, target)
+    yield from rules.request_limit_warnings(CheckupEvidence.read(source), spec)
     if client_ports:
         yield from new_client_port_problems(spec, client_ports, host_candidates())
     if RevisionWatermark.from_facts(observed_facts(target)).revision > 1:

@@ -14,6 +14,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.text import say
 from clusters.models import CheckupEvidence, ClusterMigration, Observation, Operation
+from clusters.queries.migration.prepare import target_request
 from clusters.web.labels import COPY_OUTCOMES
 from tests import builders
 from tests.web.conftest import Page
@@ -80,6 +81,12 @@ def test_the_create_form_has_the_settings_of_the_source(visitor, target):
     created = visitor.post("/clusters/new/", answers)
     assert created.status == 302
     assert visitor.get(created.redirect_url).root.all("a", href=f"{PAGE}?to=old-1")
+
+
+def test_a_higher_request_limit_is_proposed_and_warned_of(visitor, row):
+    store_evidence(row.source, flags={"max-request-bytes": "5000000"})
+    assert "max_request_bytes=5000000" in visitor.get(PAGE).root.id("step-3").text
+    assert target_request(row.source, "new").options["max_request_bytes"] == 5_000_000
 
 
 def test_a_chosen_target_shows_what_clients_need(visitor, target):
