@@ -153,7 +153,10 @@ def _reading_source(job: Job) -> Iterator[Cluster]:
                 why=error.text,
             ),
             code="source_unavailable",
-            advice=say("Make sure that it has a quorum, then try again."),
+            advice=say(
+                "Make sure that it has a quorum. If you restarted it on other ports, "
+                "change its connection. Then try again."
+            ),
         ) from error
     except PanelError as error:
         advice = external_advice(error)

@@ -20,7 +20,7 @@ from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.text import say
 from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.queries.external.connection_choices import cluster_connection
-from clusters.queries.migration.views import uncopied_write_warnings
+from clusters.queries.migration.views import find_migration, uncopied_write_warnings
 from clusters.queries.texts import translate
 from clusters.web.parameters import parse_number, return_url, text_param
 from clusters.web.provisioning.forms import DeleteForm
@@ -188,5 +188,6 @@ def _render_confirmation(
         context["connection"] = connection
         context["notes"] = [translate(p.text) for p in uncopied_write_warnings(name)]
         return render(request, "external/disconnect.html", context, status=status)
+    context["migration"] = find_migration(name)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER
     return render(request, "clusters/delete.html", context, status=status)

@@ -23,6 +23,7 @@ from clusters.queries.external.connection_choices import (
     require_connection,
 )
 from clusters.queries.external.preview import ConnectionPreview
+from clusters.queries.migration.views import find_migration
 from clusters.web.external.connection_pages import ConnectionPage
 from clusters.web.external.draft import Draft, read_draft
 from clusters.web.parameters import text_param
@@ -81,7 +82,9 @@ def change(request: HttpRequest, name: str) -> HttpResponse:
         apply(_connection_change(page))
         message = _("The connection to {name} was changed.")
         messages.success(request, message.replace("{name}", name))
-        return redirect("cluster", name=name)
+        migration = find_migration(name)
+        is_moving = migration is not None and migration.switched_at is None
+        return redirect("cluster_migration" if is_moving else "cluster", name=name)
 
     return _respond(page, lambda: apply(_connection_change(page), dry_run=True), save)
 
