@@ -11,7 +11,7 @@ from clusters import actions, queries
 from clusters.models.operation import OperationState
 from clusters.queries.audit.entries import operation_entries
 from clusters.queries.operations.progress import EventLine
-from clusters.web.migration.links import migration_url
+from clusters.web.migration_links import migration_url
 from clusters.web.parameters import (
     choice_param,
     operation_cursor,

@@ -58,7 +58,11 @@ def test_late_writes_are_previewed_and_then_copied(api, monkeypatch):
     store_migration("external", "a", late_writes=late, checked_revision=9)
 
     preview = api.found(f"{PATH}late-writes/")
-    assert preview == {"revision": 9, "keys": [{"key": "/a", "outcome": "put"}]}
+    assert preview == {
+        "revision": 9,
+        "keys": [{"key": "/a", "outcome": "put"}],
+        "has_unlisted_writes": False,
+    }
     assert api.found(PATH)["late_writes"]
 
     assert api.post(f"{PATH}late-writes/", {"revision": 9}).json() == preview

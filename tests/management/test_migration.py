@@ -84,7 +84,7 @@ def test_a_finished_migration_shows_its_proof_and_late_writes(manage):
     assert "Equal at revision 7: keys 4, leases 3, users 2, roles 1." in shown
     assert "Going back to external loses all later writes to a." in shown
     assert ["9", "put", "/late"] in [line.split() for line in shown.splitlines()]
-    assert "more late writes" in shown
+    assert "Some writes are not listed" in shown
     assert "copy_late_writes external --dry-run" in shown
     assert "keeps the backups: manage.py disconnect_cluster external" in shown
     assert manage("show_migration", "a", "--json").json()["proof"] == PROOF
@@ -98,6 +98,15 @@ def test_copying_without_a_revision_takes_all_late_writes(manage, monkeypatch):
     assert "a --revision 9" in manage("copy_late_writes", "a", "--dry-run").out
     assert "Keys copied: 1. Left unchanged: 0." in manage("copy_late_writes", "a").out
     assert "no late writes" in manage("copy_late_writes", "a").out
+
+
+@pytest.mark.parametrize("flags", [["--dry-run"], []])
+def test_copying_says_that_some_writes_are_not_listed(manage, monkeypatch, flags):
+    given.answer_for_the_worker(monkeypatch)
+    late = {"late_writes": LATE, "has_unlisted_writes": True}
+    store_migration("external", "a", checked_revision=9, **late)
+
+    assert "Some writes are not listed" in manage("copy_late_writes", "a", *flags).out
 
 
 def test_an_unproven_cut_over_does_not_suggest_disconnecting(manage):

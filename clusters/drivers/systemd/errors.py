@@ -157,7 +157,7 @@ def _folder_hidden(error: ScriptError, machine: str) -> BackendError:
 def _no_data_folder(error: ScriptError, machine: str) -> BackendError:
     return Unavailable(
         say(
-            "The data folder {path} does not exist on {machine}.",
+            "The data folder {path} is missing on {machine}, or is not a folder.",
             path=error.detail,
             machine=machine,
         ),

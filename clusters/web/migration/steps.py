@@ -22,7 +22,7 @@ from clusters.queries.migration.validation import migration_problems, source_pro
 from clusters.queries.migration.views import find_migration
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import choices_context, form_error_context
-from clusters.web.migration.links import SOURCE
+from clusters.web.migration_links import SOURCE
 from clusters.web.parameters import choice_param
 from clusters.web.provisioning.prefill import create_form_url
 from clusters.web.responses import error_status, get_actor

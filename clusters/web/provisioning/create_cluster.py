@@ -36,7 +36,7 @@ from clusters.queries import CheckView
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import free_store_name
 from clusters.queries.texts import translate
-from clusters.web.migration.links import SOURCE, remember_new_target
+from clusters.web.migration_links import SOURCE, remember_new_target
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_section import non_empty_values
 from clusters.web.provisioning.forms import ClusterForm

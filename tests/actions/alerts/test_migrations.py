@@ -133,10 +133,16 @@ def test_nothing_is_copied_during_or_after_a_restore_of_the_target(row, state, c
     assert refused.value.code == code
 
 
+def test_copied_writes_are_not_warned_of(row):
+    store(row)
+    settle(row, WRITE)
+    assert views.uncopied_write_warnings("old") == []
+
+
 def test_open_writes_are_warned_of_and_skipped_ones_stay_listed(row):
     store(row)
     assert len(views.uncopied_write_warnings("old")) == 1
     settle(row, WRITE, CopyOutcome.CHANGED_ON_TARGET)
-    assert views.uncopied_write_warnings("old") == []
+    assert len(views.uncopied_write_warnings("old")) == 1
     (skipped,) = views.migration_view(views.get_migration("old")).skipped_writes
     assert (skipped.key, skipped.outcome) == (WRITE.key, "changed_on_target")

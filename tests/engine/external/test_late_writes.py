@@ -183,6 +183,24 @@ def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
 
 
 @pytest.mark.extended
+def test_a_large_value_is_copied_once_the_target_accepts_it(pair):
+    source, target = pair
+    (member,) = target.running.members
+
+    def restart(limit):
+        member.kill()
+        member.flags.append(f"--max-request-bytes={limit}")
+        member.start()
+        target.running.wait_healthy()
+
+    source.write({"large": b"x" * 5000})
+    restart(2000)
+    assert copy() == {"large": "too_large"}
+    restart(9000)
+    assert copy() == {"large": "put"}
+
+
+@pytest.mark.extended
 def test_a_lease_is_kept_if_the_target_has_it(pair):
     source, target = pair
     source.client.lease(600, 8)

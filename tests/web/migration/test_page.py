@@ -189,6 +189,15 @@ def test_afterwards_has_the_proof_and_the_cost_of_going_back(visitor, row, targe
     assert "/app/1.json deleted 92" in page.root.id("late-writes").text
     assert page.root.id("step-4").all("a", href="/clusters/old/delete/")
     assert not page.root.id("step-3").all("form")
+    change(
+        late_writes={
+            "/a": {"revision": 91, "is_delete": False, "copied_revision": 1003}
+        }
+    )
+    assert "lose 11 writes" in visitor.get(PAGE).root.id("going-back").text
+    assert visitor.get("/clusters/shop/delete/").root.all(
+        "a", href="/clusters/shop/migration/"
+    )
 
 
 def test_a_copy_without_a_proof_is_not_called_equal(visitor, row):
@@ -208,6 +217,7 @@ def test_late_writes_are_copied_up_to_the_previewed_revision(visitor, row):
         page = visitor.post(f"{PAGE}copy-writes/", revision=revision)
     assert action.call_args.kwargs == {"revision": 1200}
     assert "What copying did" in page.text
+    assert "/app/0.json" in page.root.id("late-writes").text  # what is still open
     assert set(COPY_OUTCOMES) == set(CopyOutcome)
 
 
