@@ -112,7 +112,7 @@ class EtcdSnapshots:
             return int(client.kvstub.Range(request, timeout=_CALL_SECONDS).count)
 
     def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
-        with self._client() as client:
+        with self._client(stop) as client:
             if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
             # The request message is empty.
@@ -128,13 +128,16 @@ class EtcdSnapshots:
         return open_member(host, int(port), seconds, self._login, self._trust)
 
     @contextmanager
-    def _client(self) -> Iterator[Any]:
+    def _client(self, stop: Callable[[], bool] = bool) -> Iterator[Any]:
         from clusters.etcd.compat import grpc
 
         client = self._open(_CALL_SECONDS)
         try:
             yield client
         except grpc.RpcError as error:
+            if stop():
+                text = say("The copy was stopped.")
+                raise Unavailable(text, code="member_silent") from error
             raise self._translate_error(error) from error
         finally:
             client.close()

@@ -10,7 +10,8 @@ from clusters.core.migration.results import Stage
 from clusters.management.base import PanelCommand
 from clusters.management.tables import format_table
 from clusters.queries.migration.summary import summarize_migration
-from clusters.queries.migration.views import MigrationView
+from clusters.queries.migration.views import MigrationView, describe_unreadable_source
+from clusters.queries.texts import translate
 
 
 def migration_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
@@ -61,6 +62,8 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
         yield from format_table([(_("REVISION"), _("CHANGE"), _("KEY")), *rows])
     if view.has_unlisted_writes:
         yield describe_unlisted_writes()
+    if view.is_source_unreadable:
+        yield translate(describe_unreadable_source(view))
     if view.late_writes and view.is_source_connected:
         line = command.command_line("copy_late_writes", view.source, "--dry-run")
         yield _("To preview copying them: %s") % line

@@ -209,6 +209,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "unsafe_defragmentation": _("defragmenting can corrupt a member of this release"),
     "members_skipped": _("some members are not defragmented"),
     "kubernetes_compacts": _("Kubernetes clients may have to list all objects again"),
+    "late_writes_uncopied": _("some writes may be only on the source"),
     "undoes_cut_over": _("clients must use the source again"),
     "redoes_cut_over": _("the source's later writes are missing"),
     "lower_request_limit": _("the target refuses larger requests"),

@@ -1,6 +1,9 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
+from collections.abc import Sequence
+
 from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.migration.late_writes import require_writes_copied
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
@@ -16,8 +19,6 @@ from clusters.core.text import say
 from clusters.models import ClusterMigration, ExternalCluster, Operation
 from clusters.models.operation import OperationKind
 from clusters.models.takeovers import find_new_manager, require_not_taken_over
-from clusters.queries.advisory import report_advisory
-from clusters.queries.migration.views import uncopied_write_warnings
 
 
 def is_disconnect(actor: Actor, name: str) -> bool:
@@ -37,11 +38,12 @@ def disconnect_cluster(
     confirm: str,
     generation: int | None = None,
     snapshot: bool = False,
+    accept: Sequence[str] = (),
 ) -> Operation:
     """Delete the endpoints and credentials, and keep the snapshots.
 
-    The cluster is only contacted with `snapshot`, for a final one. It may also be one
-    that another panel has taken over.
+    The cluster is only contacted with `snapshot`, for a final one, or as a migration's
+    source. It may also be one that another panel has taken over.
     """
     if confirm != name:
         text = say("Type {name} to confirm: it will be disconnected.", name=name[:60])
@@ -59,7 +61,7 @@ def disconnect_cluster(
             require_not_taken_over(name)
         for row in ClusterMigration.objects.filter(source=cluster):
             require_no_migration_running(row)  # it needs the source's credentials
-            report_advisory(uncopied_write_warnings(name))
+            require_writes_copied(actor, name, accept)
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

@@ -1,14 +1,16 @@
 """Copy the writes that a source has received since its cut-over."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from contextlib import suppress
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
 from clusters.actions.keyspace.client import request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, PanelError
 from clusters.core.keyspace.parameters import check_number
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
@@ -28,7 +30,7 @@ from clusters.models.late_writes import (
 )
 from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
-from clusters.queries.migration.views import get_migration
+from clusters.queries.migration.views import get_migration, uncopied_write_warnings
 
 # Keys that were written again, or that a higher max_request_bytes lets through.
 _STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
@@ -66,6 +68,13 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     return LateCopy(
         revision=revision, keys=tuple(keys), has_unlisted_writes=row.has_unlisted_writes
     )
+
+
+def require_writes_copied(actor: Actor, name: str, accept: Collection[str]) -> None:
+    """Read the source for a last time, and warn of writes that the target lacks."""
+    with suppress(PanelError):  # a source that stays unreadable gets a warning too
+        _check_source(name)
+    require_accepted(actor, uncopied_write_warnings(name), accept)
 
 
 def _check_source(name: str) -> ClusterMigration:

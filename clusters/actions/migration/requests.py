@@ -17,6 +17,7 @@ from clusters.actions.backups.restore import (
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.keyspace.client import find_authorized
 from clusters.actions.lookup import find_cluster
+from clusters.actions.migration.late_writes import require_writes_copied
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     AccessLevel,
@@ -36,13 +37,11 @@ from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration, Operation, PortLease
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
-from clusters.queries.advisory import report_advisory
 from clusters.queries.migration.validation import migration_problems, pairing_problems
 from clusters.queries.migration.views import (
     MigrationView,
     get_migration,
     migration_view,
-    uncopied_write_warnings,
 )
 
 
@@ -89,13 +88,13 @@ def migrate_cluster(
 
 
 @action("migration.end", Policy.CHANGE_PANEL, cluster="name")
-def end_migration(actor: Actor, name: str) -> None:
+def end_migration(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     """Forget the migration of a source or target. Neither cluster is changed."""
+    require_writes_copied(actor, name, accept)
     with transaction.atomic():
         found = ClusterMigration.objects.filter(pk=get_migration(name).pk)
         for row in found.select_for_update():
             require_no_migration_running(row)
-            report_advisory(uncopied_write_warnings(name))
             record(actor, cluster=row.target, target=row.source_name)
             row.delete()
 

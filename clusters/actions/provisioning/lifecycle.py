@@ -1,5 +1,6 @@
 """Create and delete clusters."""
 
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -126,6 +127,7 @@ def delete_cluster(
     generation: int | None = None,
     snapshot: bool = False,
     skip_unreachable: bool = False,
+    accept: Sequence[str] = (),
 ) -> Operation:
     """Delete a cluster and all its data. `confirm` must be its name.
 
@@ -136,7 +138,12 @@ def delete_cluster(
     """
     if is_disconnect(actor, name):
         return disconnect_cluster(
-            actor, name, confirm=confirm, generation=generation, snapshot=snapshot
+            actor,
+            name,
+            confirm=confirm,
+            generation=generation,
+            snapshot=snapshot,
+            accept=accept,
         )
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])

@@ -43,6 +43,7 @@ class MigrationAnswer(Answer):
     late_writes = LateWriteAnswer(many=True, help_text="Those not copied yet.")
     skipped_writes = LateKeyAnswer(many=True)
     has_unlisted_writes = described("There are more than `late_writes` lists.")
+    is_source_unreadable = described("The source may have writes that are not listed.")
     certificate_advice = CharField(help_text="Which clients need new certificates.")
 
 

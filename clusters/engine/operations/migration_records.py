@@ -20,6 +20,8 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
         ClusterMigration.objects.filter(operation=operation).update(
             rehearsal=record.result
         )
+    elif record.kind == StepKind.EXAMINE_CLUSTER:
+        _reattach_source(operation, record.result["cluster_id"])
     elif record.kind == StepKind.PROVE_COPY:
         ClusterMigration.objects.filter(operation=operation).update(proof=record.result)
     elif record.kind == StepKind.COMMIT_DATA and "migration" in operation.request:
@@ -35,6 +37,25 @@ def requeue_source_check(operation: Operation) -> None:
         done.filter(kind=StepKind.RECHECK_SOURCE).update(
             state=StepState.QUEUED, started_at=None, finished_at=None
         )
+
+
+def _reattach_source(connect: Operation, cluster_id: str) -> None:
+    """Watch a source again that was disconnected after its cut-over."""
+    rows = ClusterMigration.objects.filter(
+        source=None, source_name=connect.cluster_name, switched_at__isnull=False
+    )
+    row = rows.order_by("switched_at").last()
+    if row is None or row.operation is None:
+        return
+    cut_over = row.operation.request.get("proves", str(row.operation_id))
+    is_same = (
+        read_result(cut_over, StepKind.COPY_SOURCE).get("cluster_id") == cluster_id
+    )
+    if (
+        is_same
+        and not ClusterMigration.objects.filter(source=connect.cluster_id).exists()
+    ):
+        rows.filter(pk=row.pk).update(source=connect.cluster_id)
 
 
 def _store_switch(operation: Operation) -> None:

@@ -198,6 +198,7 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
     stored = read_last_revision(path)
     return {
         "key": taken.key,
+        "cluster_id": taken.cluster_id,
         "revision": max(taken.revision, stored),
         "reported": taken.revision,
         "stored": stored,

@@ -18,7 +18,7 @@ from clusters.core.migration.results import (
     Rehearsal,
     Stage,
 )
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import ClusterMigration
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 
@@ -52,6 +52,7 @@ class MigrationView:
     late_writes: tuple[LateWrite, ...]
     has_unlisted_writes: bool
     skipped_writes: tuple[CopiedKey, ...] = ()
+    is_source_unreadable: bool = False
 
 
 def find_migration(name: str) -> ClusterMigration | None:
@@ -91,12 +92,19 @@ def migration_view(row: ClusterMigration) -> MigrationView:
             if not one.get("is_settled")
         ),
         has_unlisted_writes=row.has_unlisted_writes,
+        is_source_unreadable=_is_source_unreadable(row),
         skipped_writes=tuple(
             CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
             for key, one in sorted(row.late_writes.items())
             if one.get("outcome") in _SKIPPED
         ),
     )
+
+
+def _is_source_unreadable(row: ClusterMigration) -> bool:
+    """Return whether a health check after the cut-over has found no revision."""
+    facts = observed_facts(row.source) if row.source and row.switched_at else {}
+    return facts.get("revision", 0) is None
 
 
 def _get_stage(row: ClusterMigration) -> Stage:
@@ -112,12 +120,22 @@ def uncopied_write_warnings(name: str) -> list[Problem]:
     if (row := find_migration(name)) is None:
         return []
     view = migration_view(row)
-    if not (view.late_writes or view.skipped_writes or view.has_unlisted_writes):
+    if view.late_writes or view.skipped_writes or view.has_unlisted_writes:
+        text = say(
+            "{name} has writes that were not copied to {target}. Without its "
+            "connection and the migration, the panel cannot copy them.",
+            name=view.source,
+            target=view.target,
+        )
+    elif view.is_source_unreadable:
+        text = describe_unreadable_source(view)
+    else:
         return []
-    text = say(
-        "{name} has writes that were not copied to {target}. Without its connection "
-        "and the migration, the panel cannot copy them.",
-        name=row.source_name,
-        target=row.target.name,
-    )
     return [advisory_problem("accept", "late_writes_uncopied", text)]
+
+
+def describe_unreadable_source(view: MigrationView) -> Text:
+    return say(
+        "The panel cannot read {name}, so it may have writes that are not listed.",
+        name=view.source,
+    )

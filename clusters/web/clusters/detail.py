@@ -21,7 +21,7 @@ from clusters.core.text import say
 from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.queries.external.connection_choices import cluster_connection
 from clusters.queries.migration.views import find_migration, uncopied_write_warnings
-from clusters.queries.texts import translate
+from clusters.web.backups.restore import choices_context
 from clusters.web.parameters import parse_number, return_url, text_param
 from clusters.web.provisioning.forms import DeleteForm
 from clusters.web.responses import (
@@ -130,9 +130,11 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             generation=cleaned.get("generation"),
             snapshot=cleaned.get("snapshot", False),
             skip_unreachable="skip_unreachable" in request.POST,
+            accept=request.POST.getlist("accept"),
         )
     except SpecError as error:
-        form.add_error("confirm", str(error_context(error)["what"]))
+        if not all(problem.can_accept for problem in error.problems):
+            form.add_error("confirm", str(error_context(error)["what"]))
         return _render_confirmation(request, name, form, status=error_status(error))
     except (ConflictError, IdempotencyError) as error:
         if error.code not in {"stale_form", "snapshot_during_create"}:
@@ -186,7 +188,7 @@ def _render_confirmation(
     }
     if (connection := cluster_connection(name)) or removal.is_taken_over:
         context["connection"] = connection
-        context["notes"] = [translate(p.text) for p in uncopied_write_warnings(name)]
+        context |= choices_context(request, uncopied_write_warnings(name))
         return render(request, "external/disconnect.html", context, status=status)
     context["migration"] = find_migration(name)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER

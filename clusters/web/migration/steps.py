@@ -19,7 +19,11 @@ from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.migration.links import list_targets
 from clusters.queries.migration.prepare import certificate_advice, target_request
 from clusters.queries.migration.validation import migration_problems, source_problems
-from clusters.queries.migration.views import find_migration
+from clusters.queries.migration.views import (
+    describe_unreadable_source,
+    find_migration,
+    uncopied_write_warnings,
+)
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import choices_context, form_error_context
 from clusters.web.migration_links import SOURCE
@@ -82,6 +86,10 @@ def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> C
         "source": view.source,
         "step": AFTERWARDS if view.switched_at else step,
         "operation": last and queries.operation_progress(last.pk),
+        "unreadable": translate(describe_unreadable_source(view)),
+        "end_warnings": [
+            (p.code, translate(p.text)) for p in uncopied_write_warnings(name)
+        ],
         "pause": format_duration(ceil(seconds)),
     }
 

@@ -74,7 +74,11 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @requires(requests.end_migration)
 def end(request: HttpRequest, name: str) -> HttpResponse:
-    requests.end_migration(get_actor(request), name)
+    try:
+        accept = request.POST.getlist("accept")
+        requests.end_migration(get_actor(request), name, accept=accept)
+    except SpecError as error:
+        return render_steps(request, name, error=error)
     messages.success(
         request, _("The migration has ended. Neither cluster was changed.")
     )

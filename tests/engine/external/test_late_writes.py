@@ -195,7 +195,8 @@ def test_a_large_value_is_copied_once_the_target_accepts_it(pair):
 
     source.write({"large": b"x" * 5000})
     restart(2000)
-    assert copy() == {"large": "too_large"}
+    report = copy_late_writes(ACTOR, "old", revision=source.revision)
+    assert outcomes(report) == {"large": "too_large"}
     restart(9000)
     assert copy() == {"large": "put"}
 

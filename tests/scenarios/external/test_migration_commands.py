@@ -104,7 +104,17 @@ def test_cluster_moves_in_and_its_late_writes_follow(panel, name, tmp_path):
 
         await_idle()
         backups = {row["id"] for row in read(f"list-snapshots --cluster {name}")}
-        run(f"disconnect-cluster {name} --confirm {name} --wait")
+        disconnect = f"disconnect-cluster {name} --confirm {name} --wait"
+        run(disconnect)
+
+        source.etcdctl("put", "/app/unseen", "late")
+        run(f"connect-cluster {name} --endpoints {source.urls[0]} --wait")
+        assert "/app/unseen" in run(f"copy-late-writes {name} --dry-run")
+        await_idle()
+        source.etcdctl("put", "/app/last", "late")
+        run(disconnect)
+        late = read(f"show-migration {target}")["late_writes"]
+        assert [each["key"] for each in late] == ["/app/last", "/app/unseen"]
 
     assert backups
     assert backups <= {row["id"] for row in read("list-snapshots")}

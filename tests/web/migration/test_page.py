@@ -11,6 +11,7 @@ from clusters.actions.accounts.users import set_viewer
 from clusters.actions.migration import late_writes, requests
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.text import say
 from clusters.models import CheckupEvidence, ClusterMigration, Observation, Operation
@@ -229,8 +230,25 @@ def test_a_migration_can_be_ended_without_its_source(visitor, row, source, is_fi
     assert "disconnected" in page.text
     forms = page.root.id("migration").all("form")
     assert [form["action"] for form in forms] == [f"{path}end/"]
-    assert visitor.post(f"{path}end/").redirect_url == "/clusters/shop/"
+    answers = {"accept": ["late_writes_uncopied"]} if is_finished else {}
+    assert visitor.post(f"{path}end/", answers).redirect_url == "/clusters/shop/"
     assert not ClusterMigration.objects.exists()
+
+
+@pytest.mark.parametrize("path", [f"{PAGE}end/", "/clusters/old/delete/"])
+def test_an_unreadable_source_is_given_up_only_after_acceptance(visitor, row, path):
+    change(**finished() | {"late_writes": {}})
+    assert "No write to the source" in visitor.get(PAGE).text
+    Observation.keep("down", {"revision": None}, cluster=row.source)
+    page = visitor.get(PAGE)
+    assert "cannot read old" in page.root.id("unreadable-source").text
+    assert "No write to the source" not in page.text
+
+    with patch.object(late_writes, "request_once", side_effect=no_quorum_error()):
+        refused = visitor.post(path, confirm="old")
+        assert refused.status == 422
+        accept = refused.root.one("input", name="accept")["value"]
+        assert visitor.post(path, confirm="old", accept=accept).status == 302
 
 
 def test_a_viewer_sees_each_stage_without_buttons(visitor, ann, source, target):
