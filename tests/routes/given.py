@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from clusters.actions import authentication, credentials
 from clusters.actions.discovery import tokens
-from clusters.actions.external import connect, connection, examination
+from clusters.actions.external import connect, connection, examination, migrated_source
 from clusters.actions.keyspace import export, imports, search, staging, writes
 from clusters.actions.members import takeover
 from clusters.actions.migration import late_writes
@@ -87,7 +87,8 @@ def answer_for_the_worker(monkeypatch):
     monkeypatch.setattr(authentication, "ask_worker", confirm_auth_request)
     for module in (export, search, writes):
         monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
-    monkeypatch.setattr(late_writes, "request_once", copy_every_late_write)
+    for module in (late_writes, migrated_source):
+        monkeypatch.setattr(module, "request_once", copy_every_late_write)
     monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
+from clusters.actions.external.migrated_source import require_writes_copied
 from clusters.actions.lookup import find_cluster, require_generation
-from clusters.actions.migration.late_writes import require_writes_copied
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (

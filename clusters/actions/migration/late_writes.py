@@ -1,36 +1,29 @@
 """Copy the writes that a source has received since its cut-over."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator
-from contextlib import suppress
+from collections.abc import Iterator
 
-from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.external.migrated_source import check_source
 from clusters.actions.keyspace.client import request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError, PanelError
 from clusters.core.keyspace.parameters import check_number
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     HandledWrite,
-    SourceCheck,
-    history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
-from clusters.core.text import say
 from clusters.models import ClusterMigration
 from clusters.models.key_rules import require_keys_writable
 from clusters.models.late_writes import (
     get_checked_revision,
     load_writes,
     settle_writes,
-    store_check,
 )
-from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
-from clusters.queries.migration.views import get_migration, uncopied_write_warnings
+from clusters.queries.migration.views import get_migration
 
 # Keys that were written again, or that a higher max_request_bytes lets through.
 _STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
@@ -39,7 +32,7 @@ _STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
 @action("migration.preview_copy", Policy.CHANGE_PANEL, cluster="name")
 def preview_late_copy(actor: Actor, name: str) -> LateCopy:
     """Return what copying would do. `name` is the source or the target."""
-    row = _check_source(name)
+    row = check_source(name)
     revision = get_checked_revision(row)
     keys = tuple(_copy(row, KeyRequest.PREVIEW_COPY, revision))
     return LateCopy(
@@ -53,7 +46,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     target = get_migration(name).target
     require_not_taken_over(target.name)
     require_keys_writable(target)
-    row = _check_source(name)
+    row = check_source(name)
     check_number(revision, "revision", low=1, high=get_checked_revision(row))
     keys: list[CopiedKey] = []
     try:
@@ -68,35 +61,6 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     return LateCopy(
         revision=revision, keys=tuple(keys), has_unlisted_writes=row.has_unlisted_writes
     )
-
-
-def require_writes_copied(actor: Actor, name: str, accept: Collection[str]) -> None:
-    """Read the source for a last time, and warn of writes that the target lacks."""
-    with suppress(PanelError):  # a source that stays unreadable gets a warning too
-        _check_source(name)
-    require_accepted(actor, uncopied_write_warnings(name), accept)
-
-
-def _check_source(name: str) -> ClusterMigration:
-    """Return the migration with the source's writes until now."""
-    row = get_migration(name)
-    if row.switched_at is None:
-        text = say("{name} has not been cut over yet.", name=row.source_name)
-        raise ConflictError(text, code="not_switched")
-    if row.source is None:
-        text = say("{name} has been disconnected.", name=row.source_name)
-        raise ConflictError(text, code="source_disconnected")
-    # A restore brings back older revisions of keys, which would count as unchanged.
-    if committed_restores(row.target).filter(created_at__gt=row.switched_at).exists():
-        raise history_replaced_error(row.target.name)
-    after, known = get_checked_revision(row), tuple(row.late_writes)
-    check = request_once(
-        row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known
-    )
-    if check.revision < after:
-        raise history_replaced_error(row.source_name)
-    store_check(row, check)
-    return get_migration(name)
 
 
 def _copy(

@@ -14,10 +14,10 @@ from clusters.actions.backups.restore import (
     require_not_restored_since,
     start_with_params,
 )
+from clusters.actions.external.migrated_source import require_writes_copied
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.keyspace.client import find_authorized
 from clusters.actions.lookup import find_cluster
-from clusters.actions.migration.late_writes import require_writes_copied
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     AccessLevel,

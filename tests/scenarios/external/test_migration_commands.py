@@ -55,6 +55,18 @@ def write_late_and_copy(commands, name, source, on_target):
     ]
 
 
+def reconnect_and_find_late_writes(commands, name, source):
+    run, read = commands.run, commands.read
+    source.etcdctl("put", "/app/unseen", "late")
+    run(f"connect-cluster {name} --endpoints {source.urls[0]} --wait")
+    assert "/app/unseen" in run(f"copy-late-writes {name} --dry-run")
+    until(lambda: all(row["is_over"] for row in read("list-operations")))
+    source.etcdctl("put", "/app/last", "late")
+    run(f"disconnect-cluster {name} --confirm {name} --wait")
+    late = read(f"show-migration {name}-new")["late_writes"]
+    assert [each["key"] for each in late] == ["/app/last", "/app/unseen"]
+
+
 def test_cluster_moves_in_and_its_late_writes_follow(panel, name, tmp_path):
     target = f"{name}-new"
     migrate = f"migrate-cluster {name} --to {target} --wait"
@@ -104,17 +116,8 @@ def test_cluster_moves_in_and_its_late_writes_follow(panel, name, tmp_path):
 
         await_idle()
         backups = {row["id"] for row in read(f"list-snapshots --cluster {name}")}
-        disconnect = f"disconnect-cluster {name} --confirm {name} --wait"
-        run(disconnect)
-
-        source.etcdctl("put", "/app/unseen", "late")
-        run(f"connect-cluster {name} --endpoints {source.urls[0]} --wait")
-        assert "/app/unseen" in run(f"copy-late-writes {name} --dry-run")
-        await_idle()
-        source.etcdctl("put", "/app/last", "late")
-        run(disconnect)
-        late = read(f"show-migration {target}")["late_writes"]
-        assert [each["key"] for each in late] == ["/app/last", "/app/unseen"]
+        run(f"disconnect-cluster {name} --confirm {name} --wait")
+        reconnect_and_find_late_writes(commands, name, source)
 
     assert backups
     assert backups <= {row["id"] for row in read("list-snapshots")}

@@ -8,6 +8,7 @@ import pytest
 from django.utils import timezone
 
 from clusters.actions.accounts.users import set_viewer
+from clusters.actions.external import migrated_source
 from clusters.actions.migration import late_writes, requests
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.health.watermark import RevisionWatermark
@@ -244,7 +245,7 @@ def test_an_unreadable_source_is_given_up_only_after_acceptance(visitor, row, pa
     assert "cannot read old" in page.root.id("unreadable-source").text
     assert "No write to the source" not in page.text
 
-    with patch.object(late_writes, "request_once", side_effect=no_quorum_error()):
+    with patch.object(migrated_source, "request_once", side_effect=no_quorum_error()):
         refused = visitor.post(path, confirm="old")
         assert refused.status == 422
         accept = refused.root.one("input", name="accept")["value"]

@@ -1,0 +1,51 @@
+"""Read the writes that a migration's source has received since its cut-over."""
+
+from collections.abc import Collection
+from contextlib import suppress
+
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.keyspace.client import request_once
+from clusters.actions.submission import Actor
+from clusters.core.errors import ConflictError, PanelError
+from clusters.core.keyspace.wire import KeyRequest
+from clusters.core.migration.late_writes import (
+    SourceCheck,
+    history_replaced_error,
+)
+from clusters.core.text import say
+from clusters.models import ClusterMigration
+from clusters.models.late_writes import (
+    get_checked_revision,
+    store_check,
+)
+from clusters.models.restores import committed_restores
+from clusters.queries.migration.views import get_migration, uncopied_write_warnings
+
+
+def require_writes_copied(actor: Actor, name: str, accept: Collection[str]) -> None:
+    """Read the source for a last time, and warn of writes that the target lacks."""
+    with suppress(PanelError):  # a source that stays unreadable gets a warning too
+        check_source(name)
+    require_accepted(actor, uncopied_write_warnings(name), accept)
+
+
+def check_source(name: str) -> ClusterMigration:
+    """Return the migration with the source's writes until now."""
+    row = get_migration(name)
+    if row.switched_at is None:
+        text = say("{name} has not been cut over yet.", name=row.source_name)
+        raise ConflictError(text, code="not_switched")
+    if row.source is None:
+        text = say("{name} has been disconnected.", name=row.source_name)
+        raise ConflictError(text, code="source_disconnected")
+    # A restore brings back older revisions of keys, which would count as unchanged.
+    if committed_restores(row.target).filter(created_at__gt=row.switched_at).exists():
+        raise history_replaced_error(row.target.name)
+    after, known = get_checked_revision(row), tuple(row.late_writes)
+    check = request_once(
+        row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known
+    )
+    if check.revision < after:
+        raise history_replaced_error(row.source_name)
+    store_check(row, check)
+    return get_migration(name)
