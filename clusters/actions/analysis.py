@@ -13,7 +13,7 @@ from django.utils import timezone
 from clusters.actions.backups.snapshots import take_analysis_snapshot
 from clusters.actions.enqueue import announce_request
 from clusters.actions.health.refresh import refresh_observation
-from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.key_requests import find_authorized
 from clusters.actions.submission import (
     AccessLevel,
     Actor,

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.keyspace.client import request_once
+from clusters.actions.key_requests import request_once
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, PanelError
 from clusters.core.keyspace.wire import KeyRequest

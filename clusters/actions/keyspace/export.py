@@ -7,7 +7,7 @@ from typing import NamedTuple
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit.entries import build_entry, save_if_possible
-from clusters.actions.keyspace.client import request_once
+from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor

@@ -5,7 +5,7 @@ A separator of None is detected.
 """
 
 from clusters.actions.audit import record
-from clusters.actions.keyspace.client import find_authorized, request_once
+from clusters.actions.key_requests import find_authorized, request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.cursor import PageCursor, invalid_cursor_error

@@ -3,7 +3,7 @@
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
-from clusters.actions.keyspace.client import find_authorized, request_once
+from clusters.actions.key_requests import find_authorized, request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor

@@ -3,7 +3,7 @@
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
-from clusters.actions.keyspace.client import (
+from clusters.actions.key_requests import (
     KeyspaceClient,
     request_once,
 )

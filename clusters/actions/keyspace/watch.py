@@ -4,7 +4,7 @@ import threading
 import time
 
 from clusters.actions.audit import record
-from clusters.actions.keyspace.client import KeyspaceClient, find_authorized
+from clusters.actions.key_requests import KeyspaceClient, find_authorized
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.encoding import key_to_text

@@ -9,7 +9,7 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
-from clusters.actions.keyspace.client import request_once
+from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
 from clusters.actions.external.migrated_source import check_source
-from clusters.actions.keyspace.client import request_once
+from clusters.actions.key_requests import request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.keyspace.parameters import check_number

@@ -16,7 +16,7 @@ from clusters.actions.backups.restore import (
 )
 from clusters.actions.external.migrated_source import require_writes_copied
 from clusters.actions.health.refresh import refresh_observation
-from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.key_requests import find_authorized
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (

@@ -10,7 +10,7 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
 from clusters import queries
-from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.key_requests import find_authorized
 from clusters.actions.submission import AccessLevel
 from clusters.core.backups.change_log import GapReason
 from clusters.core.clock import format_time

@@ -5,7 +5,7 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 
-from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.key_requests import find_authorized
 from clusters.actions.submission import AccessLevel
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.parameters import check_query_encoding

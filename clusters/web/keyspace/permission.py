@@ -6,7 +6,7 @@ from django.shortcuts import redirect
 from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
-from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.key_requests import find_authorized
 from clusters.actions.keyspace.writes import set_key_writes_allowed
 from clusters.actions.submission import AccessLevel
 from clusters.queries.key_access import key_writes_view
