@@ -1,6 +1,7 @@
 """Admin confirmation page for deleting clusters by typing each name."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from django import forms
@@ -24,6 +25,8 @@ from clusters.admin.links import operation_url
 from clusters.core.errors import PanelError
 from clusters.models import Cluster, Operation
 from clusters.queries import RemovalView, preview_removal
+from clusters.queries.advisory import collect_advisory
+from clusters.queries.texts import translate
 
 if TYPE_CHECKING:
     from django.forms.boundfield import BoundField
@@ -109,12 +112,14 @@ def confirm_many(
 def _request_deletion(
     admin: ModelAdmin, request: HttpRequest, form: DeletionForm, cluster: Cluster
 ) -> Operation:
-    operation = actions.delete_cluster(
-        get_actor(request),
-        cluster.name,
-        confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
-        generation=form.cleaned_data[f"generation_{cluster.pk}"],
-    )
+    # This form has no checkbox for a warning, so it is shown afterwards.
+    with collect_advisory(lambda one: messages.warning(request, translate(one.text))):
+        operation = actions.delete_cluster(
+            replace(get_actor(request), asks_acceptance=False),
+            cluster.name,
+            confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
+            generation=form.cleaned_data[f"generation_{cluster.pk}"],
+        )
     admin.log_deletions(request, Cluster.objects.filter(pk=cluster.pk))
     return operation
 

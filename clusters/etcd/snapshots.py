@@ -128,7 +128,7 @@ class EtcdSnapshots:
         return open_member(host, int(port), seconds, self._login, self._trust)
 
     @contextmanager
-    def _client(self, stop: Callable[[], bool] = bool) -> Iterator[Any]:
+    def _client(self, stop: Callable[[], bool] = lambda: False) -> Iterator[Any]:
         from clusters.etcd.compat import grpc
 
         client = self._open(_CALL_SECONDS)

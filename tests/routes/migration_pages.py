@@ -26,4 +26,6 @@ row("cut-over/",
     post(OPERATOR, "migration.cut_over", _CUT_OVER, prepare=_source))
 row("copy-writes/",
     post(OPERATOR, "migration.copy_writes", {"revision": 92}, prepare=_finished))
-row("end/", post(OPERATOR, "migration.end", prepare=_finished))
+row("end/",
+    post(OPERATOR, "migration.end", {"accept": "late_writes_uncopied"},
+         prepare=_finished))

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from clusters.actions.external.migrated_source import require_writes_copied
+from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
@@ -61,7 +61,7 @@ def disconnect_cluster(
             require_not_taken_over(name)
         for row in ClusterMigration.objects.filter(source=cluster):
             require_no_migration_running(row)  # it needs the source's credentials
-            require_writes_copied(actor, name, accept)
+            warn_of_uncopied_writes(actor, name, accept)
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

@@ -1,7 +1,6 @@
 """Read the writes that a migration's source has received since its cut-over."""
 
 from collections.abc import Collection
-from contextlib import suppress
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.key_requests import request_once
@@ -18,15 +17,18 @@ from clusters.models.late_writes import (
     get_checked_revision,
     store_check,
 )
-from clusters.models.restores import committed_restores
 from clusters.queries.migration.views import get_migration, uncopied_write_warnings
 
 
-def require_writes_copied(actor: Actor, name: str, accept: Collection[str]) -> None:
+def warn_of_uncopied_writes(actor: Actor, name: str, accept: Collection[str]) -> None:
     """Read the source for a last time, and warn of writes that the target lacks."""
-    with suppress(PanelError):  # a source that stays unreadable gets a warning too
-        check_source(name)
-    require_accepted(actor, uncopied_write_warnings(name), accept)
+    row, is_unread = get_migration(name), False
+    try:
+        if row.source and row.switched_at:
+            check_source(name)
+    except PanelError:
+        is_unread = True
+    require_accepted(actor, uncopied_write_warnings(name, is_unread=is_unread), accept)
 
 
 def check_source(name: str) -> ClusterMigration:
@@ -38,9 +40,6 @@ def check_source(name: str) -> ClusterMigration:
     if row.source is None:
         text = say("{name} has been disconnected.", name=row.source_name)
         raise ConflictError(text, code="source_disconnected")
-    # A restore brings back older revisions of keys, which would count as unchanged.
-    if committed_restores(row.target).filter(created_at__gt=row.switched_at).exists():
-        raise history_replaced_error(row.target.name)
     after, known = get_checked_revision(row), tuple(row.late_writes)
     check = request_once(
         row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known

@@ -13,6 +13,7 @@ from clusters.core.keyspace.parameters import check_number
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     HandledWrite,
+    history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
 from clusters.models import ClusterMigration
@@ -22,6 +23,7 @@ from clusters.models.late_writes import (
     load_writes,
     settle_writes,
 )
+from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
@@ -32,7 +34,7 @@ _STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
 @action("migration.preview_copy", Policy.CHANGE_PANEL, cluster="name")
 def preview_late_copy(actor: Actor, name: str) -> LateCopy:
     """Return what copying would do. `name` is the source or the target."""
-    row = check_source(name)
+    row = _prepare_copy(name)
     revision = get_checked_revision(row)
     keys = tuple(_copy(row, KeyRequest.PREVIEW_COPY, revision))
     return LateCopy(
@@ -46,7 +48,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     target = get_migration(name).target
     require_not_taken_over(target.name)
     require_keys_writable(target)
-    row = check_source(name)
+    row = _prepare_copy(name)
     check_number(revision, "revision", low=1, high=get_checked_revision(row))
     keys: list[CopiedKey] = []
     try:
@@ -61,6 +63,15 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     return LateCopy(
         revision=revision, keys=tuple(keys), has_unlisted_writes=row.has_unlisted_writes
     )
+
+
+def _prepare_copy(name: str) -> ClusterMigration:
+    row = get_migration(name)
+    restores = committed_restores(row.target)
+    # A restore brings back older revisions of keys, which would count as unchanged.
+    if row.switched_at and restores.filter(created_at__gt=row.switched_at).exists():
+        raise history_replaced_error(row.target.name)
+    return check_source(name)
 
 
 def _copy(

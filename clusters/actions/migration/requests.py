@@ -14,7 +14,7 @@ from clusters.actions.backups.restore import (
     require_not_restored_since,
     start_with_params,
 )
-from clusters.actions.external.migrated_source import require_writes_copied
+from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_requests import find_authorized
 from clusters.actions.lookup import find_cluster
@@ -90,7 +90,7 @@ def migrate_cluster(
 @action("migration.end", Policy.CHANGE_PANEL, cluster="name")
 def end_migration(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     """Forget the migration of a source or target. Neither cluster is changed."""
-    require_writes_copied(actor, name, accept)
+    warn_of_uncopied_writes(actor, name, accept)
     with transaction.atomic():
         found = ClusterMigration.objects.filter(pk=get_migration(name).pk)
         for row in found.select_for_update():

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.quantities import parse_integer
@@ -14,8 +15,9 @@ from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
+UNCOPIED = "late_writes_uncopied"
 # The options that limit a client's request, with etcd's defaults.
-REQUEST_LIMITS = {"max_request_bytes": 1536 * 1024, "max_txn_ops": 128}
+_REQUEST_LIMITS = {"max_request_bytes": 1536 * 1024, "max_txn_ops": 128}
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -67,13 +69,21 @@ def data_problems(
         yield Problem(field="to", code=LOCKED_OUT, text=text)
 
 
+def read_request_limits(evidence: Evidence) -> dict[str, int]:
+    """Return the limits that the source is known to set, up to the panel's maximum."""
+    return {
+        name: min(limit, OPTIONS[name].high or limit)
+        for name in _REQUEST_LIMITS
+        if (limit := parse_integer(evidence.flags.get(name.replace("_", "-"), "")))
+    }
+
+
 def request_limit_warnings(evidence: Evidence, target: ClusterSpec) -> list[Problem]:
     """Warn if the source is known to accept requests that the target would refuse."""
     lower = [
         f"{name}={limit}"
-        for name, default in REQUEST_LIMITS.items()
-        if (limit := parse_integer(evidence.flags.get(name.replace("_", "-"), "")))
-        and limit > int(target.options.get(name) or default)
+        for name, limit in read_request_limits(evidence).items()
+        if limit > int(target.options.get(name) or _REQUEST_LIMITS[name])
     ]
     text = say(
         "The source accepts larger requests than {name}, so some writes may fail after "

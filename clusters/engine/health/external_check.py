@@ -84,7 +84,7 @@ def _without_credentials(cluster: Cluster, start: CheckStart) -> CheckResult:
     observation = Observation(
         cluster_id=cluster.pk,
         status=LOST_CREDENTIALS.state.value,
-        facts=LOST_CREDENTIALS.as_json() | {"serving": None},
+        facts=LOST_CREDENTIALS.as_json() | {"serving": None, "revision": None},
     )
     return CheckResult(
         cluster=cluster,

@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 
-from django.db.models import F, Q
+from django.db.models import Q
 from django.utils import timezone
 
 from clusters.core.backups.revisions import revision_bump
@@ -70,6 +70,8 @@ def _store_switch(operation: Operation) -> None:
         source_revision=copy["revision"],
         checked_revision=copy["revision"],
         target_revision=copy["stored"] + bump,
+        late_writes={},
+        has_unlisted_writes=False,
     )
     if row.source and copy["authentication"] and needs_password(row.target.to_spec()):
         with suppress(LoginLostError):  # the health check then asks for credentials
@@ -81,20 +83,14 @@ def _store_switch(operation: Operation) -> None:
 def _store_undo(target: Cluster) -> None:
     """After the undo of a cut-over, the source has the current data again.
 
-    After a redo, the next check lists all of its writes since the cut-over.
+    After a redo, its writes are listed again from where that had stopped.
     """
     last, is_undone = find_last_restore(target)
     if last is None or not last.is_cut_over:
         return
     rows = ClusterMigration.objects.filter(target=target)
     if is_undone:
-        rows.update(
-            operation=None,
-            switched_at=None,
-            proof=None,
-            late_writes={},
-            has_unlisted_writes=False,
-        )
+        rows.update(operation=None, switched_at=None, proof=None)
         return
     proofs = StepRecord.objects.filter(
         Q(operation=last) | Q(operation__request__proves=str(last.pk)),
@@ -106,5 +102,4 @@ def _store_undo(target: Cluster) -> None:
         operation=last,
         switched_at=last.finished_at,
         proof=proofs.values_list("result", flat=True).first(),
-        checked_revision=F("source_revision"),
     )

@@ -86,8 +86,8 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
     if is_undone:
         text = say(
             "This redoes the cut-over from {source}. {name} returns to its data before "
-            "the undo, without what was written to {source} since the cut-over. To "
-            "copy the source's current data instead, cut over again.",
+            "the undo, and late writes to {source} can no longer be copied. To "
+            "use the source's current data instead, cut over again.",
             **names,
         )
         yield Problem(

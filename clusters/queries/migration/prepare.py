@@ -4,7 +4,7 @@ from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.etcd.options import OPTIONS, OptionKind, option_problems
 from clusters.core.etcd.topology import SIZES
-from clusters.core.migration.rules import REQUEST_LIMITS
+from clusters.core.migration.rules import read_request_limits
 from clusters.core.quantities import parse_integer
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
@@ -17,7 +17,6 @@ from clusters.queries.cluster_rows import find_cluster
 _COPIED_OPTIONS = (
     ("heartbeat_interval", "election_timeout"),
     ("auto_compaction_mode", "auto_compaction_retention"),
-    *((name,) for name in REQUEST_LIMITS),
 )
 
 
@@ -61,6 +60,7 @@ def _read_options(evidence: Evidence) -> dict[str, str | int | bool]:
         {name: value for name in names if (value := _read_flag(evidence, name))}
         for names in _COPIED_OPTIONS
     ]
+    groups += [{name: limit} for name, limit in read_request_limits(evidence).items()]
     if evidence.quota:
         groups.append({QUOTA: max(evidence.quota, -1)})
     valid = (group for group in groups if not any(option_problems(group, None)))

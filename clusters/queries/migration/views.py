@@ -18,6 +18,7 @@ from clusters.core.migration.results import (
     Rehearsal,
     Stage,
 )
+from clusters.core.migration.rules import UNCOPIED
 from clusters.core.text import Text, say
 from clusters.models import ClusterMigration
 from clusters.queries.cluster_rows import find_cluster, observed_facts
@@ -25,7 +26,7 @@ from clusters.queries.cluster_rows import find_cluster, observed_facts
 _SKIPPED = (
     CopyOutcome.CHANGED_ON_TARGET,
     CopyOutcome.LEASE_MISSING,
-    CopyOutcome.TOO_LARGE,
+    CopyOutcome.TOO_LARGE,  # only as stored by older releases
 )
 
 
@@ -73,7 +74,8 @@ def migration_view(row: ClusterMigration) -> MigrationView:
     latest = RevisionWatermark.from_facts(observed_facts(row.target)).revision
     # A later restore of the target raises its revision by MARGIN.
     is_known = row.switched_at and 0 <= latest - row.target_revision < MARGIN
-    copies = {one.get("copied_revision", 0) for one in row.late_writes.values()}
+    late = sorted(row.late_writes.items()) if row.switched_at else []  # kept for a redo
+    copies = {one.get("copied_revision", 0) for _, one in late}
     own = sum(row.target_revision < revision <= latest for revision in copies)
     return MigrationView(
         source=row.source_name,
@@ -88,14 +90,14 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         target_writes=latest - row.target_revision - own if is_known else None,
         late_writes=tuple(
             LateWrite(key=key, revision=one["revision"], is_delete=one["is_delete"])
-            for key, one in sorted(row.late_writes.items())
+            for key, one in late
             if not one.get("is_settled")
         ),
-        has_unlisted_writes=row.has_unlisted_writes,
+        has_unlisted_writes=bool(row.switched_at and row.has_unlisted_writes),
         is_source_unreadable=_is_source_unreadable(row),
         skipped_writes=tuple(
             CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
-            for key, one in sorted(row.late_writes.items())
+            for key, one in late
             if one.get("outcome") in _SKIPPED
         ),
     )
@@ -115,8 +117,11 @@ def _get_stage(row: ClusterMigration) -> Stage:
     return Stage.REHEARSED if row.rehearsal else Stage.PREPARED
 
 
-def uncopied_write_warnings(name: str) -> list[Problem]:
-    """Warn before a migration or its source's connection ends."""
+def uncopied_write_warnings(name: str, *, is_unread: bool = False) -> list[Problem]:
+    """Warn before a migration or its source's connection ends.
+
+    With `is_unread`, the last read of the source has failed.
+    """
     if (row := find_migration(name)) is None:
         return []
     view = migration_view(row)
@@ -127,11 +132,11 @@ def uncopied_write_warnings(name: str) -> list[Problem]:
             name=view.source,
             target=view.target,
         )
-    elif view.is_source_unreadable:
+    elif is_unread or view.is_source_unreadable:
         text = describe_unreadable_source(view)
     else:
         return []
-    return [advisory_problem("accept", "late_writes_uncopied", text)]
+    return [advisory_problem("accept", UNCOPIED, text)]
 
 
 def describe_unreadable_source(view: MigrationView) -> Text:

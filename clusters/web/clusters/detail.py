@@ -1,5 +1,6 @@
 """Views that change a cluster's automation settings, accept its ID or delete it."""
 
+from collections.abc import Sequence
 from uuid import uuid4
 
 from django.contrib import messages
@@ -16,7 +17,7 @@ from django.views.decorators.http import (
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
 from clusters.core.auth.state import PANEL_USER
-from clusters.core.errors import ConflictError, IdempotencyError, SpecError
+from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.text import say
 from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.queries.external.connection_choices import cluster_connection
@@ -133,9 +134,11 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             accept=request.POST.getlist("accept"),
         )
     except SpecError as error:
-        if not all(problem.can_accept for problem in error.problems):
+        if not (warnings := [one for one in error.problems if one.can_accept]):
             form.add_error("confirm", str(error_context(error)["what"]))
-        return _render_confirmation(request, name, form, status=error_status(error))
+        return _render_confirmation(
+            request, name, form, warnings=warnings, status=error_status(error)
+        )
     except (ConflictError, IdempotencyError) as error:
         if error.code not in {"stale_form", "snapshot_during_create"}:
             return render_error(request, error)
@@ -174,6 +177,7 @@ def _render_confirmation(
     form: DeleteForm,
     *,
     conflict: dict[str, object] | None = None,
+    warnings: Sequence[Problem] = (),
     status: int = 200,
 ) -> HttpResponse:
     removal = queries.preview_removal(name)
@@ -188,7 +192,7 @@ def _render_confirmation(
     }
     if (connection := cluster_connection(name)) or removal.is_taken_over:
         context["connection"] = connection
-        context |= choices_context(request, uncopied_write_warnings(name))
+        context |= choices_context(request, warnings or uncopied_write_warnings(name))
         return render(request, "external/disconnect.html", context, status=status)
     context["migration"] = find_migration(name)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER

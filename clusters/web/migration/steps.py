@@ -12,7 +12,7 @@ from clusters import queries
 from clusters.actions.migration.requests import read_migration
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.migration.results import Stage
-from clusters.core.migration.rules import LEASES_RENEWED
+from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED
 from clusters.models import Cluster, ClusterMigration
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
@@ -119,4 +119,7 @@ def _error_context(error: SpecError | ConflictError, shown: Context) -> Context:
     warnings = dict([*shown.get("warnings", ()), *context.get("warnings", ())])
     known = {*shown.get("blocks", ()), *shown.get("reasons", ())}
     others = [text for text in context.get("others", ()) if text not in known]
+    problems = error.problems if isinstance(error, SpecError) else ()
+    if ending := [(p.code, translate(p.text)) for p in problems if p.code == UNCOPIED]:
+        context["end_warnings"] = ending
     return context | {"warnings": list(warnings.items()), "others": others}

@@ -236,8 +236,7 @@ def test_a_migration_can_be_ended_without_its_source(visitor, row, source, is_fi
     assert not ClusterMigration.objects.exists()
 
 
-@pytest.mark.parametrize("path", [f"{PAGE}end/", "/clusters/old/delete/"])
-def test_an_unreadable_source_is_given_up_only_after_acceptance(visitor, row, path):
+def test_an_unreadable_source_is_not_said_to_have_no_writes(visitor, row):
     change(**finished() | {"late_writes": {}})
     assert "No write to the source" in visitor.get(PAGE).text
     Observation.keep("down", {"revision": None}, cluster=row.source)
@@ -245,6 +244,10 @@ def test_an_unreadable_source_is_given_up_only_after_acceptance(visitor, row, pa
     assert "cannot read old" in page.root.id("unreadable-source").text
     assert "No write to the source" not in page.text
 
+
+@pytest.mark.parametrize("path", [f"{PAGE}end/", "/clusters/old/delete/"])
+def test_a_failed_last_read_of_the_source_needs_acceptance(visitor, row, path):
+    change(**finished() | {"late_writes": {}})
     with patch.object(migrated_source, "request_once", side_effect=no_quorum_error()):
         refused = visitor.post(path, confirm="old")
         assert refused.status == 422
