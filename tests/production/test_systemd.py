@@ -157,27 +157,26 @@ def test_a_cut_over_survives_a_restart_of_the_worker(server, panel):
     body = {"name": "old", "endpoints": source}
     panel.succeeded(panel.submit("/external-clusters/", body))
     created = panel.create(
-        "new",
+        "target",
         "local",
-        size=1,
         version=dependencies.etcd_dir(RELEASES[-1]).name,
         bind_address=server.machine.address,
         accept=["published_beyond_loopback"],
     )
     panel.succeeded(created)
     path = "/clusters/old/migration/"
-    panel.succeeded(panel.submit(f"{path}rehearsal/", {"to": "new"}))
+    panel.succeeded(panel.submit(f"{path}rehearsal/", {"to": "target"}))
 
-    cut_over = panel.submit(f"{path}cut-over/", {"to": "new", "confirm": "new"})
+    cut_over = panel.submit(f"{path}cut-over/", {"to": "target", "confirm": "target"})
     until(lambda: panel.operation(cut_over)["steps_done"])
     server.run(f"systemctl restart {' '.join(WORKERS)}")
     panel.succeeded(cut_over)
 
-    read = (f"--endpoints={endpoints(panel, 'new')[0]}", "get", "moved")
+    read = (f"--endpoints={endpoints(panel, 'target')[0]}", "get", "moved")
     assert execute(etcdctl, *read).stdout.split() == ["moved", "yes"]
     execute(etcdctl, f"--endpoints={source[0]}", "put", "late", "yes")
     until(lambda: [one["key"] for one in panel.get(path)["late_writes"]] == ["late"])
-    for name in ("new", "old"):
+    for name in ("target", "old"):
         panel.succeeded(panel.delete(name))
 
 
