@@ -11,14 +11,14 @@ from clusters.models.step import StepState
 
 
 class LastRestore(NamedTuple):
-    """The last restore that is no undo; an odd number of later undos has undone it."""
+    """The last restore other than an undo. An odd number of undos leaves it undone."""
 
     operation: Operation | None
     is_undone: bool
 
 
 def committed_restores(cluster: Cluster) -> QuerySet[Operation]:
-    """Return them with undos and cut-overs, the latest first."""
+    """Return the restores, undos and cut-overs that replaced data, latest first."""
     restores = Operation.objects.filter(
         cluster=cluster,
         kind=OperationKind.RESTORE,
