@@ -24,6 +24,7 @@ from tests.member_logs import (
     use_broker,
 )
 from tests.ports import free_port
+from tests.scenarios.throttled_proxy import CHUNK_SIZE, run_throttled_proxy
 from tests.up.panels import until
 
 TIMEOUT = 60.0
@@ -138,6 +139,17 @@ def test_panels_that_share_a_redis_server_do_not_mix(add_worker, reader, broker)
 def test_stopped_broker_is_reported(reader):
     with use_broker(f"redis://127.0.0.1:{free_port()}/0"):
         assert ask(reader).error.code == "broker_unreachable"
+
+
+def test_a_large_result_may_arrive_with_pauses(add_worker, reader, broker):
+    add_worker()
+    value, rate = "x" * 4 * CHUNK_SIZE, 3 * CHUNK_SIZE
+    with (
+        run_throttled_proxy(f"127.0.0.1:{broker.port}", rate) as proxy,
+        use_broker(f"redis://127.0.0.1:{proxy.port}/0"),
+    ):
+        read = ask(reader, value=value)
+    assert (read.error, read.result) == (None, ["one", {"value": value}])
 
 
 def test_bug_in_a_read_is_reported_without_its_details(add_worker, reader):

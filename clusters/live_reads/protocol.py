@@ -96,8 +96,13 @@ class Connection:
         return self.send("workers", kind, **content)
 
     def receive(self, seconds: float) -> Message | None:
-        """Return the next message, or None if none arrives in time."""
-        received = self._pubsub.get_message(timeout=seconds)
+        """Return the next message, or None if none begins to arrive in time."""
+        # redis-py applies the timeout of `get_message` also to the rest of a message,
+        # so with a short one, any pause in a large message would fail the connection.
+        connection: Any = self._pubsub.connection
+        if connection is None or not connection.can_read(timeout=seconds):
+            return None
+        received = self._pubsub.get_message(timeout=TIMEOUT_SECONDS)
         if received is None or received["type"] != "message":
             return None
         return dict(json.loads(received["data"]))

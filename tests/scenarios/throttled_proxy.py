@@ -1,4 +1,4 @@
-"""Throttling TCP proxy to an image registry, which can also stall."""
+"""Throttling TCP proxy to a server such as an image registry; it can also stall."""
 
 import socket
 import threading
