@@ -6,6 +6,7 @@ from clusters.backups.staged_keys import StagedKeys
 from clusters.core.backups.key_import import ImportOptions
 from clusters.core.checkup.results import format_bytes
 from clusters.core.errors import Problem
+from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
 from clusters.core.keyspace.doubts import NO_FOLDERS, warning
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.import_formats import FileFormat, is_rounded
@@ -13,7 +14,6 @@ from clusters.core.text import Text, quote, say
 from clusters.models import Cluster
 
 _SEPARATORS = (b"/", b":", b".")
-_DEFAULT_REQUEST_BYTES = 1536 * 1024
 # About what a transaction with one put has besides its key and value
 _REQUEST_OVERHEAD = 32
 
@@ -46,7 +46,7 @@ def file_warnings(
             new=_quote_key(after),
         )
         yield warning("separator_differs", text)
-    limit = cluster.options.get("max_request_bytes") or _DEFAULT_REQUEST_BYTES
+    limit = cluster.options.get("max_request_bytes") or DEFAULT_MAX_REQUEST_BYTES
     count, first = keys.find_larger(limit - _REQUEST_OVERHEAD)
     if count:
         text = say(

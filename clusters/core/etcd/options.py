@@ -22,6 +22,7 @@ from clusters.core.quantities import MILLISECOND, format_size, parse_duration
 from clusters.core.text import NOTHING, Text, say
 
 GIB = 1024**3
+DEFAULT_MAX_REQUEST_BYTES = 1536 * 1024
 MAX_VALUE_LENGTH = 300
 # The code of the warning about `OTHER_OPTIONS`, and the field that they share in forms.
 OTHER_FLAG, OTHER_FIELD = "other_flag", "options.other"

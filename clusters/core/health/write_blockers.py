@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
 from clusters.core.health.space import find_fullest_member, get_quota
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed
@@ -13,8 +14,8 @@ from clusters.core.text import Text, say
 WRITES_BLOCKED = "writes_blocked"
 NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"
 # etcd raises NOSPACE when a request does not fit, so a full database is often just
-# below its quota. This is etcd's default --max-request-bytes.
-_HEADROOM = 1536 * 1024
+# below its quota.
+_HEADROOM = DEFAULT_MAX_REQUEST_BYTES
 # The limit of the headroom under very small quotas.
 _HEADROOM_SHARE = 0.1
 

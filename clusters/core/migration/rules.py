@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import Problem, advisory_problem
-from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES, OPTIONS
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.quantities import parse_integer
@@ -17,7 +17,7 @@ TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
 UNCOPIED = "late_writes_uncopied"
 # The options that limit a client's request, with etcd's defaults.
-_REQUEST_LIMITS = {"max_request_bytes": 1536 * 1024, "max_txn_ops": 128}
+_REQUEST_LIMITS = {"max_request_bytes": DEFAULT_MAX_REQUEST_BYTES, "max_txn_ops": 128}
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:
