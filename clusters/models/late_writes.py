@@ -10,6 +10,7 @@ from django.db.models import QuerySet
 from clusters.core.migration.late_writes import HandledWrite, RecordedWrite, SourceCheck
 from clusters.core.migration.results import MAX_LATE_WRITES
 from clusters.models.migration import ClusterMigration
+from clusters.models.restores import committed_restores
 
 
 def load_writes(row: ClusterMigration) -> dict[str, RecordedWrite]:
@@ -18,6 +19,18 @@ def load_writes(row: ClusterMigration) -> dict[str, RecordedWrite]:
 
 def get_checked_revision(row: ClusterMigration) -> int:
     return max(row.checked_revision, row.source_revision)
+
+
+def is_target_restored(row: ClusterMigration) -> bool:
+    """Return whether a restore since the cut-over rules out copying late writes.
+
+    It brings back older revisions of keys, which would count as unchanged.
+    """
+    if row.switched_at is None:
+        return False
+    return (
+        committed_restores(row.target).filter(created_at__gt=row.switched_at).exists()
+    )
 
 
 @transaction.atomic

@@ -20,10 +20,10 @@ from clusters.models import ClusterMigration
 from clusters.models.key_rules import require_keys_writable
 from clusters.models.late_writes import (
     get_checked_revision,
+    is_target_restored,
     load_writes,
     settle_writes,
 )
-from clusters.models.restores import committed_restores
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
@@ -67,9 +67,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
 
 def _prepare_copy(name: str) -> ClusterMigration:
     row = get_migration(name)
-    restores = committed_restores(row.target)
-    # A restore brings back older revisions of keys, which would count as unchanged.
-    if row.switched_at and restores.filter(created_at__gt=row.switched_at).exists():
+    if is_target_restored(row):
         raise history_replaced_error(row.target.name)
     return check_source(name)
 

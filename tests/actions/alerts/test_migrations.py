@@ -133,6 +133,19 @@ def test_nothing_is_copied_during_or_after_a_restore_of_the_target(row, state, c
     assert refused.value.code == code
 
 
+def test_the_alert_advises_no_copy_after_a_restore_of_the_target(alerts, row):
+    store(row)
+    assert alerts.after() == FIRING
+    assert "copy-late-writes" in shown().next_step
+    restore = Operation.objects.create(
+        cluster=row.target, cluster_name="new", kind="restore", state="succeeded"
+    )
+    restore.steps.create(seq=1, kind="keep_data", target="new", state="succeeded")
+    assert alerts.after() == []
+    assert "new has been reset or restored" in shown().cause
+    assert shown().next_step.startswith("Compare and copy the keys yourself")
+
+
 def test_copied_writes_are_not_warned_of(row):
     store(row)
     settle(row, WRITE)

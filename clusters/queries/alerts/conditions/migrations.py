@@ -6,9 +6,11 @@ from django.db.models import QuerySet
 
 from clusters.core.alerts.conditions import join_sentences, list_names
 from clusters.core.alerts.rules import RuleName
+from clusters.core.migration.late_writes import history_replaced_error
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import ClusterMigration
 from clusters.models.compiled import compiled_once
+from clusters.models.late_writes import is_target_restored
 from clusters.queries.alerts.conditions.context import Context, cluster_condition
 
 RULES = (RuleName.SOURCE_WRITTEN,)
@@ -41,6 +43,9 @@ def _describe(row: ClusterMigration, count: int) -> tuple[Text, Text]:
         target=row.target.name,
         count=count,
     )
+    if is_target_restored(row):
+        refusal = history_replaced_error(row.target.name)
+        return join_sentences(cause, refusal.text), refusal.advice
     advice = say(
         "Point the remaining clients at {target}, then copy their writes: {command}.",
         target=row.target.name,
