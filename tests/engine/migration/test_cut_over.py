@@ -246,6 +246,33 @@ def test_a_source_that_loses_its_quorum_leaves_the_target_as_it_was(move, monkey
 
 
 @pytest.mark.extended
+def test_a_source_whose_members_differ_leaves_the_target_as_it_was(move):
+    move.start_source(size=3)
+    move.connect()
+    before, member = move.target_state(), move.etcd.members[0]
+    move.client.put("/app/planted", "planted-one")
+    move.etcd.wait_healthy()
+    member.process.terminate()  # so that it commits, and replays nothing from its WAL
+    member.process.wait()
+    database = member.folder / "data/member/snap/db"
+    database.write_bytes(database.read_bytes().replace(b"planted-one", b"planted-two"))
+    member.start()
+    move.etcd.wait_healthy()
+    assert move.cut_over() == ("rejected", "source_diverged")
+    assert (move.target_state(), move.view.stage) == (before, "prepared")
+
+
+@pytest.mark.extended
+def test_a_source_that_is_disconnected_as_the_cut_over_begins_is_named(move):
+    move.start_source()
+    move.connect()
+    before, operation = move.target_state(), move.request()
+    Cluster.objects.get(name="old").delete()
+    assert move.run(operation) == ("rejected", "source_disconnected")
+    assert move.target_state() == before
+
+
+@pytest.mark.extended
 def test_unsuitable_sources_and_targets_are_refused(move):
     move.start_source(flags=["--enable-v2"])
     move.connect(options={"quota_backend_bytes": 16 << 20})
