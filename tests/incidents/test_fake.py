@@ -10,6 +10,7 @@ from django.utils.html import escape
 from clusters import actions, queries
 from clusters.core.plan import StepKind
 from clusters.engine import failpoints, sweep
+from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.models import Cluster, Observation, Operation, Snapshot
 from tests.api.conftest import ApiClient
@@ -118,6 +119,24 @@ def test_the_advice_is_the_mildest_cure(prepare, name):
     incident = INCIDENTS[name]
     incident.inflict(site)
     assert incident.is_cured_by(site.follow()), site.actions
+    assert_kept(site, revision)
+
+
+@pytest.mark.parametrize("name", ["dead machine", "dead majority"])
+def test_the_advice_waits_for_a_slow_host_check(prepare, monkeypatch, name):
+    site, revision = prepare(name)
+    incident = INCIDENTS[name]
+    slow = Cluster.objects.get().members.get(name=MEMBERS[0]).host
+    observe_host, checks = full_check.observe_host, itertools.count()
+
+    def observe_late(host):
+        if host != slow or next(checks) >= 4:
+            observe_host(host)
+
+    monkeypatch.setattr(full_check, "observe_host", observe_late)
+    incident.inflict(site)
+    assert incident.is_cured_by(site.follow()), site.actions
+    assert len(site.actions) == 1
     assert_kept(site, revision)
 
 
