@@ -143,7 +143,10 @@ def test_the_alert_advises_no_copy_after_a_restore_of_the_target(alerts, row):
     restore.steps.create(seq=1, kind="keep_data", target="new", state="succeeded")
     assert alerts.after() == []
     assert "new has been reset or restored" in shown().cause
-    assert shown().next_step.startswith("Compare and copy the keys yourself")
+    assert shown().next_step == (
+        "Point the remaining clients at new. "
+        "Compare and copy the keys yourself, then end the migration."
+    )
 
 
 def test_copied_writes_are_not_warned_of(row):

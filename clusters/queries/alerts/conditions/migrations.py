@@ -45,7 +45,8 @@ def _describe(row: ClusterMigration, count: int) -> tuple[Text, Text]:
     )
     if is_target_restored(row):
         refusal = history_replaced_error(row.target.name)
-        return join_sentences(cause, refusal.text), refusal.advice
+        move = say("Point the remaining clients at {target}.", target=row.target.name)
+        return join_sentences(cause, refusal.text), join_sentences(move, refusal.advice)
     advice = say(
         "Point the remaining clients at {target}, then copy their writes: {command}.",
         target=row.target.name,
