@@ -223,6 +223,19 @@ def test_late_writes_are_copied_up_to_the_previewed_revision(visitor, row):
     assert set(COPY_OUTCOMES) == set(CopyOutcome)
 
 
+def test_no_copy_is_offered_after_a_restore_of_the_target(visitor, row, target):
+    change(**finished())
+    assert "Preview the copy" in visitor.get(PAGE).text
+    restore = Operation.objects.create(
+        cluster=target, cluster_name="shop", kind="restore", state="succeeded"
+    )
+    restore.steps.create(seq=1, kind="keep_data", target="shop", state="succeeded")
+    page = visitor.get(PAGE)
+    assert "Preview the copy" not in page.text
+    assert "shop has been reset or restored since the cut-over. Compare" in page.text
+    assert "/app/1.json" in page.root.id("late-writes").text
+
+
 @pytest.mark.parametrize("is_finished", [False, True])
 def test_a_migration_can_be_ended_without_its_source(visitor, row, source, is_finished):
     change(**finished() if is_finished else REHEARSED)
