@@ -80,6 +80,13 @@ def test_slow_disk_names_the_member(alerts, cluster):
     assert "k8s/cp2" in str(alerts.events[0].cause)
 
 
+def test_slow_disk_explains_a_silent_member_that_has_peers(alerts, cluster):
+    store_recent(cluster, "cp2", fsync_p99=1.0)
+    silent = Diagnosis(MemberStatus.UNREACHABLE, "panel_cut_off")
+    check(cluster, "degraded", UP, silent, UP)
+    assert alerts.lasting(60) == [("firing", "slow_disk", "k8s")]
+
+
 @pytest.mark.parametrize(
     ("kind", "days", "severities"),
     [

@@ -17,7 +17,7 @@ from tests.scenarios.alerts.clusters import (
     leader_and_followers,
 )
 from tests.scenarios.alerts.injection import nearly_full_disk, slow_disk, slow_link
-from tests.scenarios.alerts.on_call import change_rule
+from tests.scenarios.alerts.on_call import change_rule, shorten_rules
 from tests.sequences.etcd import Connection, Endpoint, call
 from tests.tls_clients import issue
 
@@ -77,10 +77,16 @@ def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
     ):
         (leader, _), (follower, _), _ = leader_and_followers(etcd)
         writer.switch([leader.url])
+        # The member can stall before a scrape shows why. The default hold time of
+        # member_down covers that delay, and the shortened one does not.
+        change_rule(panel, "member_down", hold_seconds=60)
         with slow_disk(follower.process.pid, milliseconds=600):
             link = f"/clusters/{name}/keys/space/"
             cause = f"The disk of {name}/{follower.name} is slow: WAL fsync takes"
-            alert = on_call.await_firing("slow_disk", name, link, cause)
+            try:
+                alert = on_call.await_firing("slow_disk", name, link, cause)
+            finally:
+                shorten_rules(panel, ["member_down"])
             on_call.await_repeat(alert)
         on_call.await_resolved(alert)
     assert "what else uses the disk" in alert["next_step"]

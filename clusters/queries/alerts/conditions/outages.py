@@ -11,6 +11,7 @@ from clusters.core.alerts.conditions import (
 )
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.issue import IssueCode
+from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.queries.alerts.conditions.context import (
@@ -271,6 +272,8 @@ def _find_slow_disks(
         for voter in cluster.down
         if voter.answers
         or (voter.status == MemberStatus.UNREACHABLE and not voter.cause)
+        # An external member has this cause also if it is too slow to answer.
+        or (voter.cause == PANEL_CUT_OFF and not cluster.row.is_managed)
     ]
     if not (rule.is_enabled and running):
         return {}
