@@ -18,7 +18,8 @@ from clusters.queries.alerts.conditions.observed import ObservedCluster
 from clusters.queries.recommendations.next_steps import find_next_steps
 
 # Rules are evaluated every second, and a guard plans a whole operation. A step is
-# found again when the health summary changes, and otherwise after this time.
+# found again when the health summary or a host's status changes, and otherwise after
+# this time.
 _REUSE_SECONDS = 30
 # Further clusters get theirs in the following evaluations.
 _MAX_PER_EVALUATION = 25
@@ -63,7 +64,9 @@ def _find_steps(
 
 def _describe_state(cluster: ObservedCluster) -> str:
     summary = [cluster.facts.get(key) for key in ("code", "why", "do")]
-    return json.dumps([cluster.row.generation, cluster.change is None, summary])
+    hosts = {v.host_id: v.is_host_usable for v in cluster.voters}
+    state = [cluster.row.generation, cluster.change is None, summary, hosts]
+    return json.dumps(state, sort_keys=True)
 
 
 def add_command(cluster: ObservedCluster, advice: Text) -> Text:

@@ -42,6 +42,7 @@ class Voter:
     since: datetime
     host_id: int | None = None
     is_stopped: bool = False
+    is_host_usable: bool = True
 
     @property
     def cause(self) -> str:
@@ -165,7 +166,7 @@ def _hosts(ids: frozenset[int]) -> QuerySet[Host]:
 def _voter_columns(ids: frozenset[uuid.UUID]) -> QuerySet[Member, Any]:
     rows = Member.objects.filter(cluster__in=ids, counts=True)
     return rows.exclude(role=Role.PROXY).values_list(
-        *("cluster", "name", "host", "stopped_at"),
+        *("cluster", "name", "host", "host__observation__status", "stopped_at"),
         *("observation__status", "observation__facts", "observation__since"),
     )
 
@@ -192,7 +193,8 @@ def _load_voters(
 ) -> dict[uuid.UUID, list[Voter]]:
     columns = _voter_columns(frozenset(cluster_ids))
     voters = defaultdict(list)
-    for cluster_id, name, host_id, stopped_at, status, facts, since in columns:
+    for cluster_id, name, host_id, host_status, stopped_at, *observation in columns:
+        status, facts, since = observation
         voters[cluster_id].append(
             Voter(
                 name=name,
@@ -201,6 +203,7 @@ def _load_voters(
                 since=since or now,
                 host_id=host_id,
                 is_stopped=stopped_at is not None,
+                is_host_usable=host_status != UNUSABLE,
             )
         )
     return voters
