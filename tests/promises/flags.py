@@ -1,6 +1,7 @@
 """The command-line interface, read from the parsers, and its breaking changes."""
 
 import argparse
+import json
 from typing import Any
 
 from django.core.management import get_commands, load_command_class
@@ -48,7 +49,7 @@ def _describe_action(action: argparse.Action) -> Spec:
         "type": getattr(action.type, "__name__", "str"),
         "choices": None if action.choices is None else sorted(action.choices),
         "required": action.required,
-        "default": action.default,
+        "default": json.loads(json.dumps(action.default)),  # as a recording has it
     }
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
-from tests.promises.external import running_external
+from tests.promises.external import running_external, running_source
 from tests.promises.home import (
     DESTINATION,
     MOVED_PATH,
@@ -101,6 +101,8 @@ def open_home(
                 edit(panel.home.database)
             if "access" in recorded:
                 external.enter_context(running_external(MOVED_PATH / "external"))
+            if "migrations" in recorded:
+                external.enter_context(running_source(MOVED_PATH / "external"))
             yield OpenedHome(panel.start(), recorded, receiver)
         finally:
             panel.command("stop")

@@ -19,7 +19,7 @@ from typing import Any
 
 from etcdpanel.home import ROOT
 from tests.external_etcd import write_certificates
-from tests.promises.external import running_external
+from tests.promises.external import running_external, running_source
 from tests.promises.home import (
     BROKER_PORT,
     DESTINATION,
@@ -39,6 +39,7 @@ from tests.promises.long_lived import sitecustomize
 from tests.promises.record_access import record_access
 from tests.promises.record_change_log import describe_segments, record_change_log
 from tests.promises.record_epoch import record_epoch, restore_and_take_over
+from tests.promises.record_migrations import record_migrations
 from tests.promises.record_rollouts import finish_rollout, record_rollouts
 from tests.promises.stored import RECORDINGS_DIR, write_recording
 from tests.scenarios.panels import PanelClient
@@ -86,11 +87,17 @@ def _record(driven: PanelClient) -> dict[str, Any]:
     finish_rollout(driven)
     change_log = record_change_log(driven)
     write_certificates(EXTERNAL / "pki")
-    with running_external(EXTERNAL) as files, WebhookReceiver(port=WEBHOOK_PORT):
+    with (
+        running_external(EXTERNAL) as files,
+        running_source(EXTERNAL),
+        WebhookReceiver(port=WEBHOOK_PORT),
+    ):
         access = record_access(driven, files)
         backups = _back_up(driven)
+        migrations = record_migrations(driven)
         rollouts = record_rollouts(driven)
         return describe_home(driven) | {
+            **migrations,
             "api_token": driven.token,
             "keys": KEYS,
             "backups": backups,
