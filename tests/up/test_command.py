@@ -8,12 +8,14 @@ import sys
 import django
 import pytest
 from django.core.management import get_commands
+from packaging.version import Version
 
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel import __version__, help_page, suggestions
 from etcdpanel.home import ROOT
 from etcdpanel.suggestions import suggest_commands
 from tests.offline import OFFLINE
+from tests.promises.stored import recordings
 
 PANEL_COMMANDS = {name for name, app in get_commands().items() if app == "clusters"}
 PANEL_COMMANDS -= OLD_COMMANDS.keys()  # help lists only current names
@@ -157,13 +159,18 @@ def test_manage_py_is_the_same_command(etcdpanel):
     assert output.startswith("usage: manage.py create_cluster ")
 
 
-def test_version_matches_the_changelog_or_is_dev():
-    """With unreleased changes, the version must be a development version."""
-    released = re.findall(
-        r"^## \[?(\d[\w.]*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE
+def test_version_is_the_newest_release_or_a_development_version_after_it():
+    changelog = (ROOT / "CHANGELOG.md").read_text()
+    releases = re.findall(
+        r"^## (\d[\d.]*) \(.*, commit (\w+)\)", changelog, re.MULTILINE
     )
+    numbers = [Version(number) for number, _ in releases]
+    version = Version(__version__)
 
-    assert released[:1] == [__version__] or ".dev" in __version__
+    assert numbers == sorted(set(numbers), reverse=True)
+    assert version.is_devrelease == ("\n## Unreleased\n" in changelog)
+    assert version > numbers[0] if version.is_devrelease else version == numbers[0]
+    assert {f"openapi-{commit}" for _, commit in releases} == {*recordings("openapi")}
 
 
 def test_a_topic_of_help_may_be_singular(etcdpanel):
