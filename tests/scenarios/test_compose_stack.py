@@ -14,7 +14,7 @@ from tests.scenarios.panels import (
     remove_containers,
     unique,
 )
-from tests.scenarios.stack import BASE, Compose, Stack
+from tests.scenarios.stack import Compose, Stack
 from tests.up.panels import until
 
 LINE = "3.6"
@@ -23,9 +23,10 @@ LINE = "3.6"
 @pytest.fixture(scope="module")
 def compose(tmp_path_factory):
     client = engine_client()
-    based = client.images.list(BASE)
+    found = client.images.list("postgres:15")  # the last one that the part builds
     client.close()
-    dependencies.require(based or None, f"no image {BASE}", "tests/testbed/up base")
+    command = "tests/testbed/up stack-images"
+    dependencies.require(found or None, "no images for the Compose stack", command)
     compose = Compose(tmp_path_factory.mktemp("compose"))
     compose.build()
     try:
@@ -135,7 +136,6 @@ def test_etcdpanel_command_works_in_the_container(compose):
     assert "NAME" in compose(*inside, "list-stores")
 
 
-@pytest.mark.extended
 def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     wanted = {
         "cluster_token": "etcd-cluster",
@@ -164,7 +164,6 @@ def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     assert not on_network(stack.compose.container("worker"), f"{name}-net")
 
 
-@pytest.mark.extended
 def test_recreated_worker_rejoins_its_clusters(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     before = stack.compose.container("worker")
@@ -176,7 +175,6 @@ def test_recreated_worker_rejoins_its_clusters(stack, name):
     assert list_objects(name) == []
 
 
-@pytest.mark.extended
 def test_delete_works_with_a_second_worker_on_the_network(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     stack.compose.up("--scale", "worker=2", "--no-recreate", "--no-deps", "worker")
@@ -191,7 +189,6 @@ def test_delete_works_with_a_second_worker_on_the_network(stack, name):
     stack.compose.up("--scale", "worker=1", "--no-recreate", "--no-deps", "worker")
 
 
-@pytest.mark.extended
 def test_members_can_be_named_like_stack_services(stack, name):
     names = ["postgres", "redis", "web"]
     wanted = {"member_names": names, **ports()}
@@ -203,7 +200,6 @@ def test_members_can_be_named_like_stack_services(stack, name):
     assert list_objects(name) == []
 
 
-@pytest.mark.extended
 def test_a_create_that_fails_leaves_the_worker_off_the_network(stack, name):
     taken = stack.compose.port  # the panel's own
     wanted = ports()

@@ -1,10 +1,5 @@
 # Builds Go programs at the versions that a committed go.mod and go.sum pin.
 
-need_go() {
-  command -v go >/dev/null ||
-    die "the Go toolchain is missing: put \`go\` (>= 1.26) on PATH, $1 is built with it"
-}
-
 fingerprint() { # files and strings… -> one hash of the contents and the strings
   local item
   for item in "$@"; do
@@ -28,7 +23,6 @@ go_build() { # folder of go.mod, folder of the programs, NAME=PACKAGE…
   stamp=$(fingerprint "$module"/* "$*" \
     "${go_tags:-}" "${go_ldflags:-}" "${CGO_ENABLED:-0}")
   if fresh "$built" "$stamp"; then return; fi
-  need_go "${out##*/bin/}"
   say "building ${out##*/bin/}:" "${@%%=*}"
   mkdir -p "$out"
   for pair in "$@"; do

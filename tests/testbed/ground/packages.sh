@@ -4,8 +4,6 @@ need_packages() {
   local missing
   read -ra missing < <(missing_packages "$@")
   [ ${#missing[@]} -gt 0 ] || return 0
-  command -v apt-get >/dev/null || die "no apt-get: install by other means: ${missing[*]}"
-  [ "$(id -u)" = 0 ] || die "not root: apt-get install ${missing[*]}"
   mkdir -p "$bed/log"
   (
     flock 8
@@ -41,8 +39,6 @@ missing_packages() {
 conda_install() { # folder, NAME=VERSION, a program that it puts there
   local log=$bed/log/${2%%=*}.log
   [ -x "$1/$3" ] && return
-  command -v micromamba >/dev/null ||
-    die "micromamba is missing: put it on PATH; ${2%%=*} comes from conda-forge"
   say "installing $2"
   rm -rf "$1"
   micromamba create --yes --quiet --prefix "$1" --channel conda-forge --override-channels "$2" \

@@ -1,5 +1,5 @@
-# Base images of the Compose stack on the old engine: Debian with Python, and on it Redis
-# and PostgreSQL, used like the official images of these names.
+# Images on the old engine: Debian with Python, and on it Redis and PostgreSQL for the
+# Compose stack, used like the official images of these names.
 
 base_reference=etcdpanel/base:bookworm
 base_packages=ca-certificates,python3,python3-venv,python3-pip,python-is-python3
@@ -8,6 +8,10 @@ machine_authorities=/etc/ssl/certs/ca-certificates.crt
 up_base() {
   need engine-old
   import_base
+}
+
+up_stack_images() {
+  need base
   build_on_base redis:7 "$here/images/redis"
   build_on_base postgres:15 "$here/images/postgres"
 }

@@ -1,8 +1,9 @@
-# CoreDNS, and its image on both engines under the official one's reference and in its
+# CoreDNS, and its image on the old engine under the official one's reference and in its
 # shape: one program that is marked with the capability to listen on port 53, run by
 # another user than root, no shell.
 
 coredns_repository=coredns/coredns
+coredns_offline=127.0.0.1:1/$coredns_repository # as test panels name it
 
 up_coredns() {
   local source=$here/coredns module=github.com/coredns/coredns version
@@ -10,10 +11,7 @@ up_coredns() {
   go_gcflags=-l go_build "$source" "$bed/bin/coredns/$version" coredns=. # -l: no inlining
   need engine-old
   coredns_image "$coredns_repository:$version" "$bed/bin/coredns/$version/coredns"
-  local offline=127.0.0.1:1/$coredns_repository:$version # as test panels name it
-  old_docker tag "$coredns_repository:$version" "$offline"
-  need engine-new
-  copy_images "$coredns_repository:$version" "$offline"
+  old_docker tag "$coredns_repository:$version" "$coredns_offline:$version"
 }
 
 coredns_image() { # reference, program

@@ -1,4 +1,4 @@
-# Debian's dnsmasq, and an image of it on both engines: the name server that a person has
+# Debian's dnsmasq, and an image of it on the old engine: the name server that a person has
 # already, beside the panel's own.
 
 dnsmasq_reference=etcdpanel-test/dnsmasq:1
@@ -7,8 +7,6 @@ up_dnsmasq() {
   need_packages dnsmasq-base
   need engine-old
   dnsmasq_image "$dnsmasq_reference" /usr/sbin/dnsmasq
-  need engine-new
-  copy_images "$dnsmasq_reference"
 }
 
 dnsmasq_image() { # reference, program

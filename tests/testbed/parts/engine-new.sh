@@ -25,8 +25,12 @@ up_engine_new() {
   fi
   await 60 engine-new new_api /_ping
   need images
-  # shellcheck disable=SC2046 # one word an image
-  copy_images $(etcd_references)
+  need coredns
+  need dnsmasq
+  local references
+  mapfile -t references < <(references_of "$images_repository" "$images_offline" \
+    "$coredns_repository" "$coredns_offline" "$dnsmasq_reference")
+  copy_images "${references[@]}"
   publish engine-new "ETCDPANEL_TEST_ENGINE_NEW=$new_url" \
     "ETCDPANEL_TEST_ENGINE_NEW_NETNS=$new_netns"
 }

@@ -50,9 +50,8 @@ libraries_of() { # binaries… -> the files they load, the loader too
   done | sort -u
 }
 
-etcd_references() {
-  old_docker image ls --format '{{.Repository}}:{{.Tag}}' \
-    --filter "reference=$images_repository" --filter "reference=$images_offline"
+references_of() { # repositories… -> their images on the old engine
+  old_docker image ls --format '{{.Repository}}:{{.Tag}}' "${@/#/--filter=reference=}" | sort
 }
 
 image_stamp() { # reference

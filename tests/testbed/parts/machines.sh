@@ -30,8 +30,7 @@ up_machine_image() {
 # its layers, which takes milliseconds where loading takes seconds.
 build_image_store() {
   local store=$bed/machines/images url=unix://$run/image-store/docker.sock references stamp
-  mapfile -t references < <(old_docker image ls --format '{{.Repository}}:{{.Tag}}' \
-    --filter "reference=$images_offline" --filter "reference=127.0.0.1:1/$coredns_repository" | sort)
+  mapfile -t references < <(references_of "$images_offline" "$coredns_offline")
   stamp=$(fingerprint "$(old_docker image inspect --format '{{.Id}}' "${references[@]}")" "${references[*]}")
   if fresh "$store/.built" "$stamp"; then return; fi
   say "building the image store of the machines"

@@ -1,10 +1,12 @@
 # uv, by name through pip into an environment of its own, at $bed/bin/uv.
 
+uv_version=0.14.0
+
 up_uv() {
-  [ ! -x "$bed/bin/uv" ] || return 0
-  say "pip install uv"
+  [[ $("$bed/bin/uv" --version 2>/dev/null) != "uv $uv_version "* ]] || return 0
+  say "pip install uv $uv_version"
   mkdir -p "$bed/bin"
   python3 -m venv --clear "$bed/uv"
-  "$bed/uv/bin/pip" install --quiet --disable-pip-version-check uv
+  "$bed/uv/bin/pip" install --quiet --disable-pip-version-check "uv==$uv_version"
   ln -sf ../uv/bin/uv "$bed/bin/uv"
 }
