@@ -34,10 +34,10 @@ RUN_TIER = exec $(PYTHON) -m tests.run $(if $(filter yes Yes YES y true 1,$(RESU
 test: $(TOOLS) ## lint, the quick tests and one real cluster; needs only Python and make
 	@$(RUN_TIER) quick $(SUBJECT)
 
-test-ci: $(TOOLS) ## the other tests that decide a merge; needs the test bed
+test-ci: $(TOOLS) ## the other in-process tests and the real core tests; needs the test bed
 	@$(RUN_TIER) ci $(SUBJECT)
 
-test-all: $(TOOLS) ## every test, with all versions and hosts; all three take SUBJECT and RESUME
+test-all: $(TOOLS) ## every test; needs the test bed; all three take SUBJECT and RESUME
 	@$(RUN_TIER) all $(SUBJECT)
 
 # Cheapest first, so that a typo is reported within a second.

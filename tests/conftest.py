@@ -16,7 +16,6 @@ from tests import builders
 
 pytest_plugins = (
     "tests.tiers",
-    "tests.sampling",
     "tests.time_limits",
     "tests.database",
     "tests.interruption",
@@ -35,7 +34,7 @@ for package in (actions, queries):
         getattr(package, export)
 
 # No example database in the source tree, no deadline on a busy machine, and the same
-# examples in every run: they depend on the test's own code, not on the sampling seed.
+# examples in every run: they depend only on the test's own code.
 hypothesis_settings.register_profile(
     "etcdpanel",
     database=None,

@@ -18,15 +18,19 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.machines.bed import IMAGE, Bed
+from tests.tiers import require_real_mark
 
 Dependency = TypeVar("Dependency")
 
+UP = "tests/testbed/up"
 CLONE_NEWNET = 0x40000000
 COREDNS = "coredns/coredns:1.15.0"
 
 
 def require(part: Dependency | None, missing: str, install_command: str) -> Dependency:
     """Return the dependency, or skip or fail with how to install it."""
+    if install_command.startswith(UP):
+        require_real_mark()
     if part is not None:
         return part
     reason = f"{missing}; get it with: {install_command}"
@@ -248,9 +252,8 @@ def _testbed_file(name: str) -> Path | None:
 
 def _image(name: str, reference: str, part: str) -> str:
     found = reference if _has_image(engine(name), reference) else None
-    return require(
-        found, f"no image {reference} on the {name} engine", _install_command(part)
-    )
+    command = _install_command("engine-new" if name == "new" else part)
+    return require(found, f"no image {reference} on the {name} engine", command)
 
 
 def _has_image(url: str, reference: str) -> bool:
@@ -275,7 +278,7 @@ def _setting(name: str) -> str | None:
 
 
 def _install_command(parts: str) -> str:
-    return f"tests/testbed/up {parts}"
+    return f"{UP} {parts}"
 
 
 def _program(name: str) -> Path | None:

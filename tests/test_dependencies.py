@@ -17,6 +17,7 @@ from tests import dependencies
 def bed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """An empty test bed, outside CI."""
     monkeypatch.setenv("ETCDPANEL_TESTBED", str(tmp_path))
+    monkeypatch.setattr(dependencies, "require_real_mark", lambda: None)
     for name in ("CI", "ETCDPANEL_TEST_REDIS_URL", "ETCDPANEL_TEST_ENGINE_OLD"):
         monkeypatch.delenv(name, raising=False)
     return tmp_path

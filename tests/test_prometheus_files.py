@@ -466,6 +466,7 @@ def test_every_rule_has_a_case():
     assert {case.alert for case in CASES} == set(RULES)
 
 
+@pytest.mark.real
 def test_rules_fire_past_their_threshold_and_hold_time(tmp_path):
     """promtool evaluates every rule up to the last time in a file: hence two files."""
     files = {}
@@ -482,6 +483,7 @@ def test_rules_fire_past_their_threshold_and_hold_time(tmp_path):
     promtool("test", "rules", *files)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("edit", [str, with_tls_job])
 def test_example_configuration_is_valid(tmp_path, edit):
     folder = shutil.copytree(SHIPPED, tmp_path / "files")

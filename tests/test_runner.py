@@ -1,4 +1,4 @@
-"""Any failure or missing required test fails a run, which can be resumed."""
+"""Any failure or missing core test fails a run, which can be resumed."""
 
 import re
 from collections import Counter
@@ -8,12 +8,12 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from tests.run import __main__ as runner
-from tests.run import process, reports, required, suites
+from tests.run import process, reports, suites
 from tests.run.process import Result
 from tests.run.record import Record
 from tests.run.suites import Suite
 from tests.run.summary import is_green, lines, progress
-from tests.tiers import Tier
+from tests.tiers import CORE_FILE, Tier
 
 # It fails once, so it would pass if the runner retried it.
 FAILS_ONCE = """
@@ -52,17 +52,16 @@ def run(tmp_path, monkeypatch, pytestconfig):
     for name in ("PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED", "CI"):
         monkeypatch.setenv(name, "")  # so that the runner's changes are undone
         monkeypatch.delenv(name)
-    for module in (process, required, suites):
+    for module in (process, runner, suites):
         monkeypatch.setattr(module, "ROOT", tmp_path)
-    for name in ("SAFETY_TESTS", "FEATURE_TESTS"):
-        monkeypatch.setattr(required, name, tmp_path / "required.txt")
     monkeypatch.setattr(suites, "SUITES", [Suite("one", ("tests",))])
     monkeypatch.setattr(reports, "REPORTS", tmp_path / "reports")
     monkeypatch.setattr(runner, "prepare", lambda folder: None)
-    (tmp_path / "tests").mkdir()
+    (tmp_path / CORE_FILE).parent.mkdir(parents=True)
+    (tmp_path / "pytest.ini").touch()
 
-    def run(source, *arguments, pinned=""):
-        (tmp_path / "required.txt").write_text(pinned)
+    def run(source, *arguments, core=""):
+        (tmp_path / CORE_FILE).write_text(core)
         (tmp_path / "tests/test_one.py").write_text(source)
         code = runner.main(["ci", *arguments])
         folder = max(reports.REPORTS.iterdir())
@@ -96,13 +95,13 @@ def test_fixtures_of_an_interrupted_run_still_have_their_folders(
 
 
 def test_a_resumed_run_repeats_only_what_has_not_passed(run):
-    pinned = "tests/test_one.py\n  test_that_passes"
+    core = "tests/test_one.py::test_that_passes"
     assert run(FAILS_ONCE + PASSES)[0] == 1
     assert (
         run(PASSES, "one")[0] == 0
     )  # a run of other subjects is not the one to resume
     for count in (1, 0):
-        code, kept = run(FAILS_ONCE + PASSES, "--resume", pinned=pinned)
+        code, kept = run(FAILS_ONCE + PASSES, "--resume", core=core)
         assert code == 0
         assert f"\n{2 - count} more tests passed in " in kept["summary.txt"]
         assert f"\n{count} passed, 0 failed" in kept["summary.txt"]
@@ -119,17 +118,25 @@ def test_a_resumed_run_repeats_a_changed_file_and_ignores_an_empty_run(run):
 @pytest.mark.parametrize(
     "missing",
     [
-        "tests/test_one.py\n  test_that_was_renamed",
-        "tests/test_one.py\n  test_that_skips",
-        "tests/test_deleted.py\n  test_that_passes",
-        "tests/test_one.py\n  test_that_passes[docker]",
+        "tests/test_one.py::test_that_was_renamed",
+        "tests/test_one.py::test_that_skips",
+        "tests/test_deleted.py::test_that_passes",
+        "tests/test_one.py::test_that_passes[docker]",
     ],
     ids=["renamed", "skipped", "deleted", "no such case"],
 )
-def test_a_required_test_that_did_not_run_fails_the_run(run, missing):
-    code, kept = run(f"{SKIPS}\n{PASSES}", pinned=missing)
+def test_a_core_test_that_did_not_run_fails_the_run(run, missing):
+    code, kept = run(f"{SKIPS}\n{PASSES}", core=missing)
     assert code == 1
-    assert kept["summary.txt"].endswith(f"  {'::'.join(missing.split())}\n")
+    assert kept["summary.txt"].endswith(f"  {missing}\n")
+
+
+def test_a_run_ends_at_its_deadline_with_a_summary(run, monkeypatch, capsys):
+    monkeypatch.setitem(runner.DEADLINE_SECONDS, Tier.CI, 1)
+    code, kept = run("import threading\nthreading.Event().wait()")
+    assert code == 1
+    assert "0 passed, 1 failed" in kept["summary.txt"]
+    assert "=== one: INTERRUPTED at the deadline of the run" in capsys.readouterr().out
 
 
 def test_a_skip_fails_only_in_ci(run, monkeypatch):

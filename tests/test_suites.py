@@ -1,4 +1,4 @@
-"""Every test file is in one suite, and `make test` sees no test dependencies."""
+"""The files of each tier, the list of core tests, and what `make test` can see."""
 
 import re
 import shutil
@@ -6,13 +6,23 @@ from collections import Counter
 
 import pytest
 
+from clusters.core.spec import BootstrapMode, HostKind
 from tests import dependencies
-from tests.run import required
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, SUITES, Suite, choose_next, select_suites
-from tests.tiers import Tier, current_tier, function_id
+from tests.tiers import (
+    CORE_FILE,
+    Tier,
+    core_tests,
+    current_tier,
+    function_id,
+    is_real_file,
+)
 
 pytestmark = pytest.mark.quick
+
+MAX_CORE_TESTS = 40
+WITHOUT_REAL_DRIVER = {HostKind.MEMORY, HostKind.EXTERNAL}
 
 
 def files_of(tier, *subjects):
@@ -20,9 +30,11 @@ def files_of(tier, *subjects):
     return [file for suite in suites if not suite.on_postgres for file in suite.paths]
 
 
-def test_every_test_file_is_in_one_suite_of_make_test_or_of_make_test_ci():
+def test_every_test_file_is_in_one_suite_and_ci_leaves_out_only_real_files():
     files = Counter(str(f.relative_to(ROOT)) for f in ROOT.glob("tests/**/test_*.py"))
-    assert Counter(files_of(Tier.QUICK) + files_of(Tier.CI)) == files
+    core = {test.partition("::")[0] for test in core_tests(ROOT)}
+    left_out = Counter(f for f in files.keys() - core if is_real_file(ROOT, f))
+    assert Counter(files_of(Tier.QUICK) + files_of(Tier.CI)) + left_out == files
     assert Counter(files_of(Tier.ALL)) == files
 
 
@@ -47,22 +59,36 @@ def test_a_subject_is_a_suite_or_part_of_a_path():
     } <= set(files_of(Tier.ALL, "rollouts"))
 
 
-@pytest.mark.parametrize("path", [required.SAFETY_TESTS, required.FEATURE_TESTS])
-def test_required_tests_exist(path):
-    """A run notices this too, but only at its end."""
-    tests = [function_id(test).split("::") for test in required.read_list(path)]
-    sources = {file: (ROOT / file).read_text() for file, *_ in tests}
-    assert tests
-    assert [t for t in tests if f"def {t[-1]}(" not in sources[t[0]]] == []
+def test_the_core_is_short_and_each_case_has_a_reason():
+    tests, text = core_tests(ROOT), (ROOT / CORE_FILE).read_text()
+    assert len(tests) == len(set(tests)) <= MAX_CORE_TESTS
+    assert re.findall(r"^# .*\n(tests/.*)", text, re.MULTILINE) == tests
 
 
-def test_each_feature_in_the_readme_has_a_required_test():
-    features = (ROOT / "README.md").read_text().split("## Features")[1].split("## ")[0]
-    text = re.sub(r"\[|\]\(.*?\)", "", features)  # without links
-    beginnings = [" ".join(line.split()[:3]) for line in re.findall(r"\n- (.*)", text)]
-    listed = required.FEATURE_TESTS.read_text()
-    assert beginnings
-    assert [words for words in beginnings if f"\n# {words}" not in listed] == []
+def test_core_tests_exist():
+    """A run also checks the names of their cases, but only at its end."""
+    tests = [function_id(test).split("::") for test in core_tests(ROOT)]
+    assert [t for t in tests if f"def {t[-1]}(" not in (ROOT / t[0]).read_text()] == []
+
+
+def test_the_core_names_each_data_safety_guarantee():
+    page = (ROOT / "docs/reference/reliability.md").read_text()
+    reasons = re.findall(
+        r"\n# Guarantees? ([\d, and]+)", (ROOT / CORE_FILE).read_text()
+    )
+    named = set(re.findall(r"\d+", " ".join(reasons)))
+    assert named == set(re.findall(r"\n(\d+)\. \*\*", page)) != set()
+
+
+def test_the_core_has_each_bootstrap_mode_and_driver_and_the_newest_home():
+    newest = re.search(r"\n## \d.*commit (\w+)", (ROOT / "CHANGELOG.md").read_text())
+    wanted = {
+        *(f"[{mode}-" for mode in BootstrapMode),
+        *(f"[{kind}-" for kind in set(HostKind) - WITHOUT_REAL_DRIVER),
+        f"[home-{newest[1]}]",
+    }
+    listed = "".join(core_tests(ROOT))
+    assert {case for case in wanted if case not in listed} == set()
 
 
 def test_only_the_tests_of_make_test_have_a_short_timeout(request):

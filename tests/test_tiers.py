@@ -1,4 +1,4 @@
-"""Marks decide a test's tier, and a seed only decides its versions and hosts."""
+"""Marks and the list of core tests decide in which tier a test runs."""
 
 import os
 import re
@@ -7,15 +7,9 @@ import sys
 
 import pytest
 
-from tests import sampling, tiers
-from tests.sampling import SEED_FILE, chosen
-from tests.tiers import Tier
+from tests import tiers
+from tests.tiers import CORE_FILE, Tier
 
-GRID = {
-    f"test_one[{mode}-{line}]": [("mode", mode), ("line", line)]
-    for mode in "abcde"
-    for line in range(20)
-}
 FILE = """
 def test_unmarked(): pass
 
@@ -31,42 +25,33 @@ def test_listed(mode, size): pass
 @pytest.mark.parametrize("size", [1, 3])
 def test_computed(size): pass
 
-@pytest.mark.sampled(one_of=["line", "host"])
-@pytest.mark.parametrize("host", range(2))
-@pytest.mark.parametrize("line", range(4))
-@pytest.mark.parametrize("mode", "abc")
-def test_sampled(mode, line, host): pass
-
-@pytest.mark.sampled(one_of=["line", "host"], each=lambda case: case["host"])
-@pytest.mark.parametrize("line", range(4))
+@pytest.mark.real
 @pytest.mark.parametrize("host", "xy")
-def test_each(host, line): pass
-
-@pytest.mark.guarantee
-@pytest.mark.sampled(one_of=["line"])
-@pytest.mark.parametrize("line", range(4))
-def test_guarantee(line): pass
+def test_real(host): pass
 """
-ALL_CASES = 1 + 1 + 6 + 2 + 24 + 8 + 4
+ALL_CASES = 1 + 1 + 6 + 2 + 2
+CORE = """# A reason
+tests/test_file.py::test_real[y]
+tests/scenarios/test_file.py::test_core
+"""
 
 
 @pytest.fixture
-def collect(tmp_path, pytestconfig):
-    """Return a function that collects a file with the plugins, and its output."""
+def run(tmp_path, pytestconfig):
+    """Return a function that runs a file with the plugin, and returns the output."""
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = guarantee")
+    (tmp_path / CORE_FILE).parent.mkdir(parents=True)
+    (tmp_path / CORE_FILE).write_text(CORE)
 
-    def run(tier, source=FILE, seed=7):
-        (tmp_path / "test_file.py").write_text(f"import pytest\n{source}")
+    def run(tier, source=FILE, folder="tests"):
+        (tmp_path / folder).mkdir(exist_ok=True)
+        (tmp_path / folder / "test_file.py").write_text(f"import pytest\n{source}")
         return subprocess.run(
-            [
-                *(sys.executable, "-m", "pytest", "--collect-only", "-q"),
-                *("-p", "tests.tiers", "-p", "tests.sampling"),
-            ],
+            [sys.executable, "-m", "pytest", "-v", "-p", "tests.tiers"],
             env={
                 **os.environ,
                 "PYTHONPATH": str(pytestconfig.rootpath),
                 "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # they dominate the run time
-                "ETCDPANEL_SEED": str(seed),
                 tiers.VARIABLE: tier,
             },
             cwd=tmp_path,
@@ -80,34 +65,48 @@ def collect(tmp_path, pytestconfig):
 
 
 def cases(output, test=r"\w+"):
-    return re.findall(rf"::test_{test}\b\[?([^\]\n]*)", output)
+    return re.findall(rf"::test_{test}\b(?:\[(.*?)\])? PASSED", output)
 
 
-def test_ci_runs_unmarked_tests_and_the_named_cases_of_extended_ones(collect):
-    output = collect(Tier.CI)
+def test_ci_runs_unmarked_tests_and_the_named_cases_of_extended_ones(run):
+    output = run(Tier.CI)
     assert cases(output, "unmarked") == [""]
     assert cases(output, "extended") == []
     assert cases(output, "listed") == ["a-1", "a-3", "b-3"]
     assert cases(output, "computed") == ["3"]
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_no_seed_leaves_out_more_than_versions_and_hosts(collect, seed):
-    output = collect(Tier.CI, seed=seed)
-    assert sorted(case[0] for case in cases(output, "sampled")) == ["a", "b", "c"]
-    assert sorted(case[0] for case in cases(output, "each")) == ["x", "y"]
-    assert len(cases(output, "guarantee")) == 4
+def test_ci_runs_only_the_real_cases_that_are_listed(run):
+    assert cases(run(Tier.CI), "real") == ["y"]
+
+
+def test_a_test_in_a_real_folder_needs_no_mark(run):
+    source = "def test_core(): pass\ndef test_other(): pass"
+    output = run(Tier.CI, source, "tests/scenarios")
+    assert (cases(output, "core"), cases(output, "other")) == ([""], [])
+
+
+@pytest.mark.parametrize(
+    "call",
+    ["dependencies.require(1, '', 'tests/testbed/up etcd')", "Panel.start(None)"],
+)
+def test_an_unmarked_test_cannot_use_the_test_bed_or_a_panel(run, call):
+    imports = "from tests import dependencies\nfrom tests.up.panels import Panel\n"
+    output = run(Tier.CI, f"{imports}def test_unmarked(): {call}")
+    assert "mark it with `pytest.mark.real`" in output
+    assert "1 failed" in output
 
 
 @pytest.mark.parametrize("tier", [Tier.ALL, ""], ids=["test-all", "plain pytest"])
-def test_other_runs_leave_out_nothing(collect, tier):
-    assert len(cases(collect(tier))) == ALL_CASES
+def test_other_runs_leave_out_nothing(run, tier):
+    assert len(cases(run(tier))) == ALL_CASES
 
 
 @pytest.mark.parametrize(
     ("mark", "error"),
     [
-        ('sampled(one_of=["mode"])', "only versions and hosts are sampled"),
+        ("extended\n@pytest.mark.real", "a real test needs no `extended`"),
+        ("extended\n@pytest.mark.guarantee", "CI must run a `guarantee` test"),
         ('extended(unless=[{"mode": "a"}, {"mode": "renamed"}])', "no case matches"),
         ('extended(unless={"mdoe": "a"})', "the test has no parameter {'mdoe'}"),
         ('extended(unles={"mode": "a"})', "takes only `unless=`"),
@@ -115,9 +114,9 @@ def test_other_runs_leave_out_nothing(collect, tier):
         ("quick", "belongs in `pytestmark`"),
     ],
 )
-def test_a_mark_that_would_hide_a_feature_is_refused(collect, mark, error):
+def test_a_mistaken_mark_is_refused(run, mark, error):
     source = f"@pytest.mark.{mark}\n@pytest.mark.parametrize('mode', 'ab')\n"
-    assert error in collect(Tier.CI, source + "def test_modes(mode): pass")
+    assert error in run(Tier.CI, source + "def test_modes(mode): pass")
 
 
 @pytest.mark.parametrize(
@@ -133,33 +132,3 @@ def test_a_whole_file_is_quick_or_not(tmp_path, text, is_quick):
     file = tmp_path / "test_file.py"
     file.write_text(f"import pytest\n\n{text}\n")
     assert tiers.is_quick_file(file) is is_quick
-
-
-@pytest.mark.parametrize("seed", range(20))
-def test_every_row_comes_at_least_once(seed):
-    taken = chosen(GRID, seed)
-    assert {row for name in taken for row in GRID[name]} == {
-        row for rows in GRID.values() for row in rows
-    }
-    assert 20 <= len(taken) < 25
-
-
-def test_sample_depends_only_on_the_seed():
-    assert chosen(GRID, 1) == chosen(dict(reversed(GRID.items())), 1)
-    assert chosen(GRID, 1) != chosen(GRID, 2)
-
-
-@pytest.mark.parametrize("seed", range(20))
-def test_a_new_test_changes_nothing_outside_its_rows(seed):
-    new = {"test_one[f-0]": [("mode", "f"), ("line", 0)]}
-    before, after = chosen(GRID, seed), chosen(GRID | new, seed)
-    assert new.keys() <= after
-    assert all(("line", 0) in GRID[name] for name in before - after)
-    assert after - new.keys() <= before
-
-
-def test_the_seed_comes_from_its_file_unless_the_variable_is_set(monkeypatch):
-    monkeypatch.delenv("ETCDPANEL_SEED", raising=False)
-    assert sampling.seed() == int(SEED_FILE.read_text())
-    monkeypatch.setenv("ETCDPANEL_SEED", "0")
-    assert sampling.seed() == 0

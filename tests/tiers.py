@@ -1,29 +1,40 @@
-"""pytest plugin that selects the tests of a tier by their marks.
+"""pytest plugin that selects the tests of a tier.
 
-A file marked `quick` runs in `make test`, a test marked `extended` only in
-`make test-all`, and any other test in `make test-ci`. The runner names the tier in
-ETCDPANEL_TEST_TIER; plain pytest runs every test that it is given.
+`make test` runs the files marked `quick`. `make test-ci` runs the other in-process
+tests that are not `extended`, and the real cases of tests/data/core_tests.txt.
+`make test-all` runs everything. The runner names the tier in ETCDPANEL_TEST_TIER; plain
+pytest runs every test that it is given.
 """
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator, Mapping
 from enum import StrEnum
 from pathlib import Path
 
 import pytest
 
 VARIABLE = "ETCDPANEL_TEST_TIER"
+CORE_FILE = Path("tests/data/core_tests.txt")
+# All tests in these folders are real, and need no mark.
+REAL_FOLDERS = (
+    *("tests/browser/", "tests/clients/", "tests/faults/", "tests/machines/"),
+    *("tests/production/", "tests/scenarios/"),
+)
 QUICK_TIMEOUT_SECONDS = 60
 MARKERS = (
     "quick: this file runs in `make test`, with only Python and make",
+    "real: needs the test bed or starts a panel; runs in CI only if it is a core test",
     (
-        "extended(unless=None): runs only in `make test-all`. unless: the cases that "
-        "run in CI, as parameter values, a list of those, or a function of them"
+        "extended(unless=None): an in-process test that runs only in `make test-all`. "
+        "unless: the cases that run in CI, as parameter values, a list of those, or a "
+        "function of them"
     ),
 )
 Parameters = Mapping[str, object]
 Condition = Parameters | Callable[[Parameters], bool]
+
+_in_process_test = ""  # the node ID of the running test, if it is in-process
 
 
 class Tier(StrEnum):
@@ -49,9 +60,34 @@ def is_full_run() -> bool:
 
 
 def is_quick_file(file: Path) -> bool:
+    return _has_file_mark(file, "quick")
+
+
+def is_real_file(root: Path, file: str) -> bool:
+    return file.startswith(REAL_FOLDERS) or _has_file_mark(root / file, "real")
+
+
+def _has_file_mark(file: Path, name: str) -> bool:
     """Read the mark from the text, so that a tier imports only its own files."""
     _, _, marks = file.read_text().partition("\npytestmark = ")
-    return "pytest.mark.quick" in marks.partition("\n\n")[0]
+    return f"pytest.mark.{name}" in marks.partition("\n\n")[0]
+
+
+def core_tests(root: Path) -> list[str]:
+    """Return the node IDs of the real cases that `make test-ci` runs."""
+    lines = (root / CORE_FILE).read_text().splitlines()
+    return [line for line in lines if line and not line.startswith("#")]
+
+
+def require_real_mark() -> None:
+    """Fail the running test if CI would take it for an in-process one."""
+    if _in_process_test:
+        reason = "needs the test bed or a panel: mark it with `pytest.mark.real`"
+        pytest.fail(f"{_in_process_test} {reason}", pytrace=False)
+
+
+def parameters(case: pytest.Item) -> Parameters:
+    return case.callspec.params if hasattr(case, "callspec") else {}
 
 
 def function_id(node_id: str) -> str:
@@ -74,9 +110,10 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_itemcollected(item: pytest.Item) -> None:
     if current_tier() is Tier.QUICK and not item.get_closest_marker("timeout"):
         item.add_marker(pytest.mark.timeout(QUICK_TIMEOUT_SECONDS))
+    if item.nodeid.startswith(REAL_FOLDERS) and not item.get_closest_marker("quick"):
+        item.add_marker(pytest.mark.real)
 
 
-@pytest.hookimpl(tryfirst=True)  # before sampling
 def pytest_collection_modifyitems(
     config: pytest.Config, items: list[pytest.Item]
 ) -> None:
@@ -85,30 +122,41 @@ def pytest_collection_modifyitems(
         if any(mark.name == "quick" for mark in item.own_markers):
             raise pytest.UsageError(f"{item.nodeid}: `quick` belongs in `pytestmark`")
         if mark := item.get_closest_marker("extended"):
-            _check_arguments(item, mark)
+            _check_extended(item, mark)
             tests[function_id(item.nodeid)].append(item)
     if current_tier() not in {Tier.QUICK, Tier.CI}:
         return
-    extended = {item for cases in tests.values() for item in _extended(cases)}
-    deselect(config, items, extended)
+    left_out = {item for cases in tests.values() for item in _extended(cases)}
+    real = {item for item in items if item.get_closest_marker("real")}
+    core = core_tests(config.rootpath)
+    left_out |= {item for item in real if item.nodeid not in core}
+    deselect(config, items, left_out)
 
 
-def _check_arguments(case: pytest.Item, mark: pytest.Mark) -> None:
-    """Refuse a mistake that would leave all cases of a test out of CI."""
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    global _in_process_test  # noqa: PLW0603 (helpers of tests have no fixtures)
+    is_exempt = item.get_closest_marker("real") or item.get_closest_marker("quick")
+    _in_process_test = item.nodeid if current_tier() and not is_exempt else ""
+    return (yield)
+
+
+def _check_extended(case: pytest.Item, mark: pytest.Mark) -> None:
+    """Refuse a mark that decides nothing, or that leaves out more than was meant."""
+    if case.get_closest_marker("real"):
+        raise pytest.UsageError(f"{case.nodeid}: a real test needs no `extended`")
+    if case.get_closest_marker("guarantee"):
+        raise pytest.UsageError(f"{case.nodeid}: CI must run a `guarantee` test")
     if mark.args or mark.kwargs.keys() - {"unless"}:
         raise pytest.UsageError(f"{case.nodeid}: `extended` takes only `unless=`")
     named = (one for one in _conditions(mark) if not callable(one))
-    if unknown := {name for one in named for name in one} - _parameters(case).keys():
+    if unknown := {name for one in named for name in one} - parameters(case).keys():
         raise pytest.UsageError(f"{case.nodeid}: the test has no parameter {unknown}")
 
 
 def _conditions(mark: pytest.Mark | None) -> list[Condition]:
     unless = mark.kwargs.get("unless", []) if mark else []
     return unless if isinstance(unless, list) else [unless]
-
-
-def _parameters(case: pytest.Item) -> Parameters:
-    return case.callspec.params if hasattr(case, "callspec") else {}
 
 
 def _extended(cases: list[pytest.Item]) -> set[pytest.Item]:
@@ -123,7 +171,7 @@ def _extended(cases: list[pytest.Item]) -> set[pytest.Item]:
 
 
 def _matches(wanted: Condition, case: pytest.Item) -> bool:
-    parameters = _parameters(case)
+    values = parameters(case)
     if callable(wanted):
-        return wanted(parameters)
-    return all(parameters[name] == value for name, value in wanted.items())
+        return wanted(values)
+    return all(values[name] == value for name, value in wanted.items())

@@ -29,7 +29,7 @@ from tests.management.conftest import manage  # noqa: F401 (a fixture)
 from tests.member_logs import disconnect_subscribers, running_worker, use_broker
 from tests.up.panels import until
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.real]
 CANARY = "planted-value-<b>"
 
 

@@ -205,6 +205,7 @@ def test_metrics_are_compressed_on_request(api):
     assert line in gzip.decompress(response.content).decode()
 
 
+@pytest.mark.real
 def test_promtool_accepts_every_metric(api, everything):
     response = api.client.get("/metrics")
 

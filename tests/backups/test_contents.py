@@ -41,6 +41,7 @@ def test_enabled_authentication_is_detected(file):
     assert read(file, sample("3.6-login")).authentication
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", LINES)
 def test_keys_and_revision_match_etcdutl(line, file):
     found = read(file, sample(line))
@@ -117,6 +118,7 @@ def test_a_branch_that_leads_to_itself_is_refused(file):
         read(file, bytes(content))
 
 
+@pytest.mark.real
 def test_a_bumped_revision_is_read_and_counts_as_no_key(file, tmp_path):
     file.write_bytes(sample())
     tool = dependencies.etcd_dir("3.7") / "etcdutl"

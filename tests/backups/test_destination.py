@@ -35,7 +35,7 @@ def server(tmp_path_factory):
         yield url
 
 
-@pytest.fixture(params=["folder", "bucket"])
+@pytest.fixture(params=["folder", pytest.param("bucket", marks=pytest.mark.real)])
 def where(request, tmp_path):
     """An unused destination address and its secrets."""
     if request.param == "folder":
@@ -149,12 +149,14 @@ def test_unknown_destination_format_is_rejected(tmp_path):
     )
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("wrong", ["access_key", "secret_key"])
 def test_revoked_key_is_reported(server, wrong):
     where = bucket_at(server, "any"), replace(KEY, **{wrong: "ended"})
     assert open_error_code(where) == "place_refused"
 
 
+@pytest.mark.real
 def test_aws_environment_variables_are_ignored(server, monkeypatch):
     """They belong to other programs and would redirect the copies."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
@@ -170,11 +172,13 @@ def test_a_server_that_is_not_there():
         open_destination(where)
 
 
+@pytest.mark.real
 def test_tls_failure_is_reported(server):
     where = bucket_at(server.replace("http:", "https:"), "any"), KEY
     assert open_error_code(where) == "place_silent"
 
 
+@pytest.mark.real
 def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
     monkeypatch.setattr(object_stores, "READ_TIMEOUT", timedelta(seconds=3))
     sizes = []
@@ -191,6 +195,7 @@ def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
     assert sorted(sizes) == [1 << 20, 5 << 20]
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("status", [400, 501])
 def test_a_server_without_conditional_writes(server, status):
     def refuse(request):

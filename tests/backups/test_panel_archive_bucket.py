@@ -14,6 +14,8 @@ from tests.engine.backups.test_panel_archives import (
 from tests.engine.conftest import ACTOR
 from tests.panel_archives import passphrase_file, use_home  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.real
+
 
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("passphrase_file")

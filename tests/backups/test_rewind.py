@@ -125,6 +125,7 @@ def write_mixed(member, chance):
     return member.delete(b"\0", b"\0"), twice
 
 
+@pytest.mark.real
 @pytest.mark.guarantee
 @pytest.mark.parametrize("line", LINES)
 def test_keys_leases_and_hash_equal_the_original_at_fifty_revisions(line, tmp_path):
@@ -156,6 +157,7 @@ def test_keys_leases_and_hash_equal_the_original_at_fifty_revisions(line, tmp_pa
                 assert len(restored.read().kvs) == len(kvs) + 1
 
 
+@pytest.mark.real
 def test_the_compacted_revision_and_one_after_a_raise_are_rewound(tmp_path):
     with running(tmp_path / "first", "3.6") as first:
         first.put(b"a", b"1")
@@ -189,6 +191,7 @@ def test_a_truncated_source_is_refused(tmp_path):
         rewind(source, REVISION)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("page_size", [1024, 4096, 16384])
 @pytest.mark.parametrize("count", [0, 1, 3, 2001])
 def test_a_written_tree_reads_back_and_passes_the_check_of_bbolt(

@@ -168,7 +168,6 @@ def findings(tab, address):
                 yield f"{found['id']}: {node['html']}", address
 
 
-@pytest.mark.extended(unless={"routes": MAIN_PAGES, "display_options": LIGHT})
 @pytest.mark.parametrize("routes", [MAIN_PAGES, PAGES + ADMIN], ids=["main", "all"])
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
@@ -187,7 +186,6 @@ def test_no_page_has_serious_accessibility_violations(
     assert not found, "\n".join(f"{page} {finding}" for finding, page in found.items())
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )

@@ -27,7 +27,6 @@ def test_choosing_a_host_updates_the_plan_of_a_replacement(tab, cluster):
     assert requested("replace")["places"]["etcd2"]["host"] == "m4"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("action", ["recover", "delete"])
 def test_pages_with_unreachable_hosts_fit_a_phone(tab_with, lost, action):
     page = tab_with(**PHONE).open(f"/clusters/a/{action}/")

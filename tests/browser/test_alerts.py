@@ -29,7 +29,6 @@ def test_an_alert_appears_is_silenced_and_resolves(tab, docker):
     expect(count).to_be_hidden()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
 def test_the_header_fits_with_a_long_count(tab_with, locale):
     for number in range(100):

@@ -14,8 +14,6 @@ from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.test_accessibility import DARK, LIGHT, findings
 
-pytestmark = pytest.mark.extended
-
 LONG = "kube" * 25
 STATE = AuthState(
     users={"app": ("app",), LONG: ("app", "root"), "root": ("root",)},

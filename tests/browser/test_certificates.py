@@ -2,7 +2,6 @@
 
 import zipfile
 
-import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
@@ -12,7 +11,6 @@ from clusters.models.authorities import create_authority
 from tests import builders
 
 
-@pytest.mark.extended
 def test_a_downloaded_certificate_is_listed_and_can_be_revoked(tab):
     create_authority(builders.cluster_row(tls=INITIAL_TLS.as_json()), 1)
     page = tab.open("/clusters/a/security/")

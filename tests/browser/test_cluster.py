@@ -11,8 +11,6 @@ from clusters.models import Observation
 from tests import builders
 from tests.web.test_overview import record_summary
 
-pytestmark = pytest.mark.extended
-
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
 # Finds addresses whose port wraps onto a second line.
 WRAPPED_PORTS_JS = """() =>

@@ -1,14 +1,11 @@
 """The cluster page in a browser: tabs, the Connect drawer and live updates."""
 
-import pytest
 from playwright.sync_api import expect
 
 from clusters.models import Cluster
 from tests.browser.test_cluster import PHONE, WIDE
 from tests.web.backups.test_recovery import PATH, lost
 from tests.web.test_cluster_tabs import cluster
-
-pytestmark = pytest.mark.extended
 
 __all__ = ["cluster", "lost"]
 

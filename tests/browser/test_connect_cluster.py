@@ -28,7 +28,6 @@ def assert_accessible(page):
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("display", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
 def test_a_pasted_command_connects_a_cluster(tab_with, secured_etcd, display):  # noqa: F811
     etcd, folder = secured_etcd, secured_etcd.files.folder

@@ -97,7 +97,6 @@ def test_plan_updates_while_typing(page):
     assert not Cluster.objects.exists()
 
 
-@pytest.mark.extended
 def test_field_error_appears_while_typing(page):
     page.fill("#id_name", "Not Good")
     notes = page.locator("#notes-name")
@@ -110,7 +109,6 @@ def test_field_error_appears_while_typing(page):
     expect(page.locator("#id_name")).not_to_have_attribute("aria-invalid", "true")
 
 
-@pytest.mark.extended
 def test_updates_do_not_interrupt_typing(page):
     field = page.locator("#id_name")
     field.fill("")
@@ -134,7 +132,6 @@ def test_even_size_requires_accepting_the_warning(page):
     assert Cluster.objects.get().accepted == ["size_even"]
 
 
-@pytest.mark.extended
 def test_versions_follow_the_chosen_host(page):
     builders.host_row("local", "process", versions=("3.5.36",))
     page.reload(wait_until="domcontentloaded")
@@ -152,7 +149,6 @@ def test_versions_follow_the_chosen_host(page):
     expect(plan(page)).to_contain_text("http://127.0.0.1:23801")
 
 
-@pytest.mark.extended
 def test_hosts_are_checked_when_typing_stops(page):
     page.fill("#id_name", "orders")
     check = until(lambda: Check.objects.filter(spec__name="orders").first())
@@ -172,7 +168,6 @@ def test_hosts_are_checked_when_typing_stops(page):
     until(lambda: Check.objects.filter(spec__name="orders").exclude(pk__in=known))
 
 
-@pytest.mark.extended
 def test_host_check_survives_dropped_requests(page):
     dropper = CheckRequestDropper(page)
     dropper.left = 2
@@ -189,7 +184,6 @@ def test_host_check_survives_dropped_requests(page):
     assert begun.count() == 1
 
 
-@pytest.mark.extended
 def test_half_typed_plan_is_never_checked(paused_page):
     """Typing resumes before the check, then before the preview; the last preview is
     slow.
@@ -223,7 +217,6 @@ def test_double_click_creates_one_operation(page):
     assert Operation.objects.count() == 1
 
 
-@pytest.mark.extended
 def test_enter_submits_the_latest_input(page):
     page.fill("#id_name", "hasty")
     page.keyboard.press("Enter")
@@ -231,7 +224,6 @@ def test_enter_submits_the_latest_input(page):
     assert Cluster.objects.get().name == "hasty"
 
 
-@pytest.mark.extended
 def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     open_settings(page)
     page.fill("#id_cluster_token", "keep-me")
@@ -247,7 +239,6 @@ def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     page.wait_for_url("**/operations/**", wait_until="domcontentloaded")
 
 
-@pytest.mark.extended
 def test_hosts_that_appear_later_are_offered_without_a_reload(tab, web):
     from clusters.models import Host
 
@@ -259,7 +250,6 @@ def test_hosts_that_appear_later_are_offered_without_a_reload(tab, web):
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 
-@pytest.mark.extended
 def test_theme_change_keeps_the_input(page):
     page.fill("#id_name", "orders")
     with page.expect_response("**/theme/"):

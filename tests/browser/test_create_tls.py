@@ -1,6 +1,5 @@
 """The create form's TLS switch and CA fields, with the live plan."""
 
-import pytest
 from playwright.sync_api import expect
 
 from clusters.models import CertificateAuthority
@@ -8,7 +7,6 @@ from tests.browser.form_helpers import open_settings
 from tests.pki.authorities import intermediate
 
 
-@pytest.mark.extended
 def test_the_switch_follows_the_address_until_the_user_sets_it(tab, docker):
     page, ca = tab.open("/clusters/new/"), intermediate()
     switch, note = page.get_by_label("Mutual TLS"), page.locator("#plan-tls")

@@ -133,7 +133,6 @@ def fill_discovery_form(tab, name, network, url):
     return page
 
 
-@pytest.mark.extended
 def test_members_join_through_a_store_with_a_user_supplied_token(
     tab, names, network, tmp_path
 ):
@@ -182,7 +181,6 @@ def get_token(page):
             break
 
 
-@pytest.mark.extended
 def test_cluster_bootstraps_through_a_one_click_store(tab, names):
     cluster = names("clicked")
     page = tab.open("/clusters/new/")
@@ -214,7 +212,6 @@ def test_cluster_bootstraps_through_a_one_click_store(tab, names):
     delete_resource(tab, "stores", name, "Delete the store")
 
 
-@pytest.mark.extended
 def test_members_find_each_other_through_managed_dns(tab, names):
     dependencies.coredns_image("old")
     cluster = names("zoned")

@@ -127,7 +127,6 @@ def delete(page, name):
     page.get_by_role("button", name="Delete the cluster and its data").click()
 
 
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", ["local", "docker"])
 def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     log_in(tab)
@@ -151,7 +150,6 @@ def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     expect(page.locator("#log li").last).to_contain_text("succeeded")
 
 
-@pytest.mark.extended
 def test_rejected_create_shows_the_reason_and_leaves_nothing(tab, panel, name):
     """A foreign process takes the port after the plan was shown."""
     log_in(tab)

@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from tests import secrets
 
-pytestmark = [pytest.mark.usefixtures("docker"), pytest.mark.extended]
+pytestmark = pytest.mark.usefixtures("docker")
 
 
 @pytest.fixture

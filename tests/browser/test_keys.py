@@ -133,7 +133,6 @@ def test_a_watch_shows_changes_as_text_and_resumes_after_a_pause(shop):
     expect(page.locator("#value-text")).to_have_text(MARKUP)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(("width", "scheme"), [(360, "dark"), (768, "light")])
 def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
     """tests/browser/test_accessibility.py opens these pages without a cluster."""

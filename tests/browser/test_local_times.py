@@ -11,8 +11,6 @@ from clusters.models.audit import AuditEntry
 from tests.browser.fake_operation import FakeOperation
 from tests.web.test_cluster_tabs import cluster
 
-pytestmark = pytest.mark.extended
-
 __all__ = ["cluster"]
 
 

@@ -104,7 +104,6 @@ def test_charts_keep_gaps_and_share_a_cursor_and_a_lasting_zoom(tab_with, cluste
     assert Axe().run(page, context="main").response["violations"] == []
 
 
-@pytest.mark.extended
 def test_the_size_history_survives_live_updates(tab, sized):
     cluster = sized()
     page = tab.open("/clusters/demo/members/")
@@ -117,7 +116,6 @@ def test_the_size_history_survives_live_updates(tab, sized):
     assert canvas.evaluate("(canvas) => canvas.isConnected")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
 def test_the_tabs_fit_one_row(tab_with, docker, locale):
     builders.cluster_row("demo")

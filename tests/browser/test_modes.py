@@ -47,7 +47,6 @@ def test_each_mode_shows_only_its_own_fields(page):
     expect(page.locator("#id_discovery\\.domain")).to_be_hidden()
 
 
-@pytest.mark.extended
 def test_token_or_url_field_depends_on_the_mode(page):
     choose(page, "Own discovery store, v3")
     page.get_by_text("Use your own token or URL").click()
@@ -58,7 +57,6 @@ def test_token_or_url_field_depends_on_the_mode(page):
     expect(page.locator("#id_discovery\\.token")).to_be_hidden()
 
 
-@pytest.mark.extended
 def test_modes_can_be_chosen_with_the_keyboard_alone(page):
     page.locator("#mode-static").focus()
     page.keyboard.press("ArrowDown")
@@ -87,7 +85,6 @@ def test_v3_store_plan(page):
     )
 
 
-@pytest.mark.extended
 def test_public_service_plan(page):
     choose(page, "Public discovery service")
     expect(plan(page)).to_contain_text("https://discovery.etcd.io")
@@ -95,7 +92,6 @@ def test_public_service_plan(page):
     expect(plan(page)).to_contain_text("http://discovery.example.com")
 
 
-@pytest.mark.extended
 def test_zone_records_appear_once_a_domain_is_entered(page):
     choose(page, "DNS SRV records")
     expect(page.locator("#notes-discovery\\.domain")).to_contain_text(
@@ -114,7 +110,6 @@ def test_zone_records_appear_once_a_domain_is_entered(page):
     assert copied.splitlines()[0].startswith("_etcd-server._tcp.etcd.example.com.")
 
 
-@pytest.mark.extended
 def test_version_disables_unsupported_modes(page):
     page.select_option("#id_version", "3.5.36")
     v3 = page.locator("#mode-discovery_v3")
@@ -126,7 +121,6 @@ def test_version_disables_unsupported_modes(page):
     expect(v3).to_be_enabled()
 
 
-@pytest.mark.extended
 def test_input_is_kept_when_switching_modes(page):
     choose(page, "DNS SRV records")
     page.fill("#id_discovery\\.domain", "etcd.example.com")
@@ -136,7 +130,6 @@ def test_input_is_kept_when_switching_modes(page):
     expect(page.locator("#id_discovery\\.domain")).to_have_value("etcd.example.com")
 
 
-@pytest.mark.extended
 def test_one_click_creates_a_store_and_keeps_the_form(page):
     page.fill("#id_name", "orders")
     choose(page, "Own discovery store, v2")
@@ -166,7 +159,6 @@ def test_one_click_creates_a_store_and_keeps_the_form(page):
     assert Cluster.objects.get(name="orders-2").ticket["store"] == "etcd-discovery"
 
 
-@pytest.mark.extended
 def test_enter_never_creates_a_store(page):
     choose(page, "Own discovery store, v2")
     expect(page.get_by_role("button", name="Create one now")).to_be_visible()
@@ -176,7 +168,6 @@ def test_enter_never_creates_a_store(page):
     assert not Store.objects.exists()
 
 
-@pytest.mark.extended
 def test_modes_work_without_javascript(tab_with):
     page = tab_with(java_script_enabled=False).open("/clusters/new/")
     open_settings(page)
@@ -187,7 +178,6 @@ def test_modes_work_without_javascript(tab_with):
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 
-@pytest.mark.extended
 def test_store_form_updates_while_typing(tab):
     page = tab.open("/stores/new/")
     page.fill("#id_name", "meet")
@@ -204,7 +194,6 @@ def test_store_form_updates_while_typing(tab):
     assert Store.objects.get().member_url == "http://10.1.2.3:2379"
 
 
-@pytest.mark.extended
 def test_store_page_shows_registrations_live(tab):
     store = discovery_builders.managed()
     token = discovery_builders.token(store, "in_use", "etcd1")
@@ -231,7 +220,6 @@ def test_pasted_compose_file_is_parsed(tab):
     assert Cluster.objects.get().name == "orders"
 
 
-@pytest.mark.extended
 def test_uploaded_compose_file_is_parsed(tab, tmp_path):
     file = tmp_path / "compose.yml"
     file.write_text(compose())
@@ -244,7 +232,6 @@ def test_uploaded_compose_file_is_parsed(tab, tmp_path):
     assert Cluster.objects.get().version == "3.6.17"
 
 
-@pytest.mark.extended
 def test_export_can_be_viewed_and_downloaded(tab):
     builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
@@ -256,7 +243,6 @@ def test_export_can_be_viewed_and_downloaded(tab):
     assert waiting.value.suggested_filename == "compose.yml"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "path",
     [

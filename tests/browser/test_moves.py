@@ -6,8 +6,6 @@ from playwright.sync_api import expect
 from clusters.models import Host, Operation
 from tests import builders
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def shop(web, ann):

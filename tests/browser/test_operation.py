@@ -59,7 +59,6 @@ def test_the_end_is_shown_and_announced(tab, running):
     expect(page.get_by_text("Open the cluster")).to_be_visible()
 
 
-@pytest.mark.extended
 def test_progress_bar_updates(tab, running):
     page = open_with_log(tab, running)
     running.step("etcd1", "running", progress={"current": 1, "total": 4})
@@ -106,7 +105,6 @@ def test_page_polls_if_the_stream_fails(tab, running):
     expect(page.locator(".step.is-running")).to_contain_text("Create etcd1")
 
 
-@pytest.mark.extended
 def test_log_autoscrolls_until_the_user_scrolls_away(tab, running):
     running.say(*[f"early {n}" for n in range(200)])
     page = open_with_log(tab, running)

@@ -74,7 +74,6 @@ def bottom(locator):
     return box["y"] + box["height"]
 
 
-@pytest.mark.extended(unless={"language": "en", "scheme": "light"})
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize(
     ("locale", "language"), [("en-US", "en"), ("zh-CN", "zh-hans")]
@@ -107,20 +106,17 @@ FITS_CELL_JS = """(element) => {
 }"""
 
 
-@pytest.mark.extended
 def test_a_screen_holds_many_clusters(tab_with, thirty_clusters):
     page = tab_with(viewport=WIDE).open("/")
     lines = page.locator("tbody tr").all()
     assert sum(bottom(line) <= WIDE["height"] for line in lines) >= ROWS
 
 
-@pytest.mark.extended
 def test_the_list_uses_a_large_screen(tab_with, thirty_clusters):
     page = tab_with(viewport={"width": 1920, "height": 1080}).open("/")
     assert page.locator("#clusters").bounding_box()["width"] > 1800
 
 
-@pytest.mark.extended
 def test_page_title_counts_unhealthy_clusters_live(tab, thirty_clusters):
     page = tab.open("/")
     expect(page).to_have_title("(3) Clusters · etcdpanel")
@@ -129,7 +125,6 @@ def test_page_title_counts_unhealthy_clusters_live(tab, thirty_clusters):
     expect(page.locator("tbody tr").nth(1)).to_have_attribute("data-key", "payments")
 
 
-@pytest.mark.extended
 def test_failures_banner_expands_stays_open_and_can_be_dismissed(
     tab_with, thirty_clusters
 ):
@@ -146,7 +141,6 @@ def test_failures_banner_expands_stays_open_and_can_be_dismissed(
     expect(line).to_be_empty()
 
 
-@pytest.mark.extended
 def test_filter_search_and_sort_can_be_combined(tab, thirty_clusters):
     page = tab.open("/")
     page.get_by_role("link", name="27 healthy").click()

@@ -60,7 +60,6 @@ TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) =>
 }).map((element) => element.outerHTML.slice(0, 200))"""
 
 
-@pytest.mark.extended(unless={"width": 360})
 @pytest.mark.parametrize("width", [360, 768, 1024, 1280])
 def test_nothing_overflows_at_any_width(tab_with, paths, width):
     tab = tab_with(viewport={"width": width, "height": 800})
@@ -115,7 +114,6 @@ def worst_contrast(page):
     )
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_all_text_has_sufficient_contrast(tab_with, paths, scheme):
     tab = tab_with(color_scheme=scheme)
@@ -158,7 +156,6 @@ def test_escape_closes_a_menu_and_restores_focus(tab, web):
     page.wait_for_url("**/accounts/login/**", wait_until="domcontentloaded")
 
 
-@pytest.mark.extended
 def test_cluster_list_updates_live(tab, web, docker):
     page = tab.open("/")
     expect(page.get_by_text("No clusters yet")).to_be_visible()
@@ -181,7 +178,6 @@ def test_cluster_page_updates_live(tab, web, docker):
     expect(page.locator("h1 + span")).to_contain_text("healthy")
 
 
-@pytest.mark.extended
 def test_deleted_cluster_is_reported_live(tab, web, docker):
     cluster = builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
@@ -189,7 +185,6 @@ def test_deleted_cluster_is_reported_live(tab, web, docker):
     expect(page.get_by_text("There is no cluster named demo.")).to_be_visible()
 
 
-@pytest.mark.extended
 def test_ages_advance_without_server_updates(tab, web, docker):
     record_degraded(builders.cluster_row("demo"))
     page = tab.open("/clusters/demo/")
@@ -229,7 +224,6 @@ def test_create_and_cancel_work_without_javascript(tab_with, web, docker):
     expect(page.locator("#log-search")).to_be_hidden()
 
 
-@pytest.mark.extended
 def test_the_api_page_is_filtered_and_its_links_still_work(tab):
     page = tab.open("/api/v1/docs/")
     calls = page.locator(".call:visible > summary")
@@ -244,7 +238,6 @@ def test_the_api_page_is_filtered_and_its_links_still_work(tab):
     expect(page.locator("#shape-ProblemAnswer")).to_be_in_viewport()
 
 
-@pytest.mark.extended
 def test_the_manual_is_searched_and_its_pictures_follow_the_theme(tab_with):
     page = tab_with(color_scheme="dark", viewport={"width": 360, "height": 800}).open(
         "/"

@@ -7,11 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-import pytest
-
 from tests import dependencies
-
-pytestmark = pytest.mark.extended
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -34,7 +34,6 @@ def named(page, name):
     return page.get_by_role("button", name=name, exact=True)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("screen", [PHONE, LAPTOP])
 @pytest.mark.parametrize("has_script", [True, False])
 def test_name_size_host_and_create_are_on_the_first_screen(
@@ -55,14 +54,12 @@ def test_name_size_host_and_create_are_on_the_first_screen(
         expect(page.locator(closed)).to_be_hidden()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("path", ["/clusters/import/", "/stores/new/"])
 def test_the_button_of_the_other_forms_is_on_the_first_screen_too(tab_with, path):
     page = tab_with(viewport=PHONE).open(path)
     assert is_in_view(page, button(page))
 
 
-@pytest.mark.extended
 def test_blocked_button_focuses_the_problem_instead_of_submitting(page):
     page.fill("#id_name", "Bad")
     expect(named(page, "Fix 1 problem to create")).to_be_visible()
@@ -75,7 +72,6 @@ def test_blocked_button_focuses_the_problem_instead_of_submitting(page):
     assert Cluster.objects.get().name == "shop"
 
 
-@pytest.mark.extended
 def test_blocked_button_focuses_the_warning_checkbox(page):
     page.get_by_text("Even sizes").click()
     page.get_by_text("4 members").click()
@@ -86,7 +82,6 @@ def test_blocked_button_focuses_the_warning_checkbox(page):
     expect(named(page, "Create cluster-1")).to_be_visible()
 
 
-@pytest.mark.extended
 def test_button_reflects_failed_host_checks(page):
     check = until(lambda: page.evaluate("true") and Check.objects.first())
     full = Finding(code="disk_low", level=FindingLevel.BLOCK, text=say("Disk full."))
@@ -101,7 +96,6 @@ def test_button_reflects_failed_host_checks(page):
     expect(named(page, "Create cluster-1")).to_be_visible()
 
 
-@pytest.mark.extended
 def test_settings_open_for_a_new_problem_and_stay_closed_after(page):
     open_settings(page)
     page.fill("#id_member_names", "a, b, c")
@@ -120,7 +114,6 @@ def test_settings_open_for_a_new_problem_and_stay_closed_after(page):
     expect(page.locator("#id_member_names")).to_be_focused()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("has_script", [True, False])
 def test_a_cluster_is_created_by_keyboard_alone(tab_with, has_script):
     page = tab_with(java_script_enabled=has_script).open("/clusters/new/")

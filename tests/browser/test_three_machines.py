@@ -148,7 +148,6 @@ def wait_for_writes(writer):
     until(lambda: len(writer.kept) > before + 1, explain=lambda: "writes fail")
 
 
-@pytest.mark.extended
 def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(
     tab, machines, tmp_path
 ):

@@ -12,8 +12,6 @@ from tests.scenarios.analyses import analyze
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.external.round_trip import connect, first_verified_snapshot
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def driven(tmp_path):

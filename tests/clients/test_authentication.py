@@ -22,8 +22,6 @@ from tests.tls_clients import COMMAND_SECONDS, etcdctl
 from tests.tls_snippets import examples, issue_by_command
 from tests.web.markup import parse
 
-pytestmark = pytest.mark.extended
-
 NAME = "shared"
 SECRET = secrets.token_hex(16)
 

@@ -19,8 +19,6 @@ from tests.tls_clients import etcdctl
 from tests.tls_snippets import examples, issue_by_command
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 NAME = "shared"
 AGE = "from tests.aged_certificates import *; age({0!r}, 30); make_due({0!r})"
 

@@ -9,8 +9,6 @@ from tests.scenarios.conftest import driven_panel
 from tests.scenarios.external.round_trip import connect, first_verified_snapshot
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def driven(tmp_path):

@@ -468,6 +468,7 @@ def coredns(tmp_path, zone, text):
         program.stop()
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     "zone",
     [
@@ -485,6 +486,7 @@ def test_coredns_serves_the_zone_from_the_panels_files(tmp_path, zone):
         ]
 
 
+@pytest.mark.real
 def test_aliases_are_followed_to_their_address(tmp_path):
     lines = [
         line
@@ -502,6 +504,7 @@ def test_aliases_are_followed_to_their_address(tmp_path):
     assert seen[server].addresses["n1.ex.test"] == ("10.213.7.11",)
 
 
+@pytest.mark.real
 def test_name_servers_own_record_resolves(tmp_path):
     zone = replace(
         ZONE,

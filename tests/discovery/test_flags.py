@@ -100,6 +100,7 @@ def accepts_flags(flags, line):
     return done.returncode == 0
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     ("flags", "lines"),
     [
@@ -119,7 +120,7 @@ def test_flags_are_accepted_only_by_supported_versions(flags, lines, line):
     assert accepts_flags(flags, line) is (line in lines)
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_cluster_forms_with_v2_flags(line):
     with v2_store() as store, manual_cluster(line) as members:
@@ -129,7 +130,7 @@ def test_cluster_forms_with_v2_flags(line):
         members.await_healthy()
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5"])
 @pytest.mark.parametrize("by_url", [True, False])
 def test_proxy_stores_no_member_data(line, by_url):
@@ -149,7 +150,7 @@ def test_proxy_stores_no_member_data(line, by_url):
         extra.program.kill()
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 @pytest.mark.parametrize(
     "asks",
@@ -176,6 +177,7 @@ def test_cluster_forms_with_v3_flags(line, asks, tmp_path):
         members.await_healthy()
 
 
+@pytest.mark.real
 def test_cluster_forms_with_tls_verification_skipped(tmp_path):
     with v3_store("3.6", tls=True) as store, manual_cluster("3.6") as members:
         discovery_config = DiscoveryConfig(

@@ -60,10 +60,12 @@ def test_tokens_live_for_twelve_hours():
     assert timedelta(hours=12) == LIFETIME
 
 
+@pytest.mark.real
 def test_probe_reports_the_clock_offset(panel):
     assert abs(panel.probe().clock_ahead) <= 1.0
 
 
+@pytest.mark.real
 def test_each_token_is_new_and_has_its_size(real, panel):
     urls = {panel.create_token(3) for _ in range(5)}
     assert len(urls) == 5
@@ -72,19 +74,23 @@ def test_each_token_is_new_and_has_its_size(real, panel):
         assert panel.inspect(path_of(url)) == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_manually_created_token_is_found(real, panel):
     assert panel.inspect(path_of(real.new(5))) == ObservedToken(size="5")
 
 
+@pytest.mark.real
 def test_unknown_token_returns_none(panel):
     assert panel.inspect(f"/{TOKEN}") is None
 
 
+@pytest.mark.real
 def test_an_address_may_end_with_a_slash(real):
     with PublicService(f"{real.url}/", TIMEOUT) as panel:
         assert panel.inspect(path_of(panel.create_token(1))) == ObservedToken(size="1")
 
 
+@pytest.mark.real
 def test_members_are_seen_as_they_register(real, panel):
     with manual_cluster("3.6") as members:
         url = panel.create_token(2)
@@ -102,6 +108,7 @@ def test_members_are_seen_as_they_register(real, panel):
     ]
 
 
+@pytest.mark.real
 def test_many_threads_use_one_service(panel):
     urls = []
     threads = [
@@ -117,6 +124,7 @@ def test_many_threads_use_one_service(panel):
     assert len(set(urls)) == 30
 
 
+@pytest.mark.real
 def test_service_is_unavailable_if_its_store_is_down():
     with (
         v2_store() as store,

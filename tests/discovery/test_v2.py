@@ -24,8 +24,6 @@ from tests.discovery_services.stores import v2_store, v3_store
 from tests.ports import free_port
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["store"])
-
 UNKNOWN = http_response('{"errorCode":100,"message":"Key not found"}', "404 Not Found")
 
 
@@ -45,28 +43,33 @@ def panel(store):
         yield panel
 
 
+@pytest.mark.real
 def test_probe_reports_version_and_clock_offset(store, panel):
     seen = panel.probe()
     assert seen.version == store.version
     assert abs(seen.clock_ahead) <= 1.0
 
 
+@pytest.mark.real
 def test_unknown_token_returns_none(panel):
     assert panel.inspect(path_of("never-made")) is None
 
 
+@pytest.mark.real
 def test_written_size_is_stored(store, panel):
     panel.write_size(path_of("sized"), 3)
     assert store.size("sized") == "3"
     assert panel.inspect(path_of("sized")) == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_the_same_size_may_be_written_again(store, panel):
     for _ in range(2):
         panel.write_size(path_of("again"), 5)
     assert store.size("again") == "5"
 
 
+@pytest.mark.real
 def test_another_size_is_never_overwritten(store, panel):
     panel.write_size(path_of("kept"), 3)
     with pytest.raises(BackendError) as failure:
@@ -76,6 +79,7 @@ def test_another_size_is_never_overwritten(store, panel):
     assert store.size("kept") == "3"
 
 
+@pytest.mark.real
 def test_only_one_concurrent_size_write_wins(store, panel):
     outcomes = []
 
@@ -95,12 +99,14 @@ def test_only_one_concurrent_size_write_wins(store, panel):
     assert sorted(outcomes) == ["token_has_other_size"] * 7 + ["written"]
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("size", ["0", "abc", "-1", " "])
 def test_invalid_size_is_returned_verbatim(store, panel, size):
     token = store.new_token(size)
     assert panel.inspect(path_of(token)) == ObservedToken(size=size)
 
 
+@pytest.mark.real
 def test_registrations_are_in_registration_order(store, panel):
     token = store.new_token(3)
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
@@ -117,6 +123,7 @@ def test_registrations_are_in_registration_order(store, panel):
     assert not seen.is_fresh
 
 
+@pytest.mark.real
 def test_members_without_a_size_are_seen(store, panel):
     token = store.new_token(None)
     store.register(token, "1", "a=http://10.0.0.1:2380")
@@ -124,6 +131,7 @@ def test_members_without_a_size_are_seen(store, panel):
     assert (seen.size, len(seen.registrations)) == (None, 1)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     "value", ["", "a", "=,=", "a\n\x1b[31m", "<script>", "x" * 5000]
 )
@@ -135,6 +143,7 @@ def test_malformed_value_still_counts_as_registered(store, panel, value):
     assert found.name == ""
 
 
+@pytest.mark.real
 def test_any_prefix_of_a_token_will_do(store, panel):
     path = f"{V2_KEYS}/discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83"
     panel.write_size(path, 3)
@@ -143,6 +152,7 @@ def test_any_prefix_of_a_token_will_do(store, panel):
     assert panel.inspect(path) is None
 
 
+@pytest.mark.real
 def test_deleting_a_token_removes_members_and_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1", "a=http://10.0.0.1:2380")
@@ -152,6 +162,7 @@ def test_deleting_a_token_removes_members_and_is_idempotent(store, panel):
     assert store.registrations(token) == {}
 
 
+@pytest.mark.real
 def test_removing_a_registration_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1a", "a=http://10.0.0.1:2380")
@@ -161,6 +172,7 @@ def test_removing_a_registration_is_idempotent(store, panel):
     assert list(store.registrations(token)) == ["1b"]
 
 
+@pytest.mark.real
 def test_a_real_member_is_seen_as_it_registers(store, panel):
     with manual_cluster(store.version) as members:
         path = path_of("live")
@@ -179,6 +191,7 @@ def test_a_real_member_is_seen_as_it_registers(store, panel):
     ]
 
 
+@pytest.mark.real
 def test_many_threads_use_one_store(store, panel):
     token = store.new_token(3)
     seen = []
@@ -195,6 +208,7 @@ def test_many_threads_use_one_store(store, panel):
     assert seen == [ObservedToken(size="3")] * 160
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_etcd_without_v2_api_is_reported_with_its_version(line):
     with v3_store(line) as store, V2Store(store.url, TIMEOUT) as panel:
@@ -210,6 +224,7 @@ def test_etcd_without_v2_api_is_reported_with_its_version(line):
         assert failure.value.code == "store_without_v2"
 
 
+@pytest.mark.real
 def test_client_reconnects_after_a_store_restart():
     with v2_store() as store, V2Store(store.url, TIMEOUT) as panel:
         panel.write_size(path_of("lasting"), 3)
@@ -223,6 +238,7 @@ def test_client_reconnects_after_a_store_restart():
         assert panel.inspect(path_of("lasting")) == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_a_frozen_store_is_unavailable():
     with (
         v2_store() as store,

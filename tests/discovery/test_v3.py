@@ -30,8 +30,6 @@ from tests.discovery_services.stores import v3_store
 from tests.ports import free_port
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["store"])
-
 LINES = ("3.4", "3.5", "3.6", "3.7")
 
 
@@ -78,16 +76,19 @@ def error_of(store, access=None, url=""):
     return failure.value
 
 
+@pytest.mark.real
 def test_probe_reports_the_version_and_leaves_no_keys(store, panel):
     before = store.keys()
     assert panel.probe().version == store.version
     assert store.keys() == before
 
 
+@pytest.mark.real
 def test_unknown_token_returns_none(panel):
     assert panel.inspect("never-made") is None
 
 
+@pytest.mark.real
 def test_written_size_is_stored(store, panel):
     for _ in range(2):
         panel.write_size("sized", 3)
@@ -95,6 +96,7 @@ def test_written_size_is_stored(store, panel):
     assert panel.inspect("sized") == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_another_size_is_never_overwritten(store, panel):
     token = store.new_token(3)
     with pytest.raises(BackendError, match="3 instead of 5") as failure:
@@ -103,6 +105,7 @@ def test_another_size_is_never_overwritten(store, panel):
     assert store.size(token) == "3"
 
 
+@pytest.mark.real
 def test_only_one_concurrent_size_write_wins(store, panel):
     outcomes = []
 
@@ -122,6 +125,7 @@ def test_only_one_concurrent_size_write_wins(store, panel):
     assert sorted(outcomes) == ["token_has_other_size"] * 7 + ["written"]
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("size", ["0", "abc", "-1", ""])
 def test_invalid_size_is_returned_verbatim(store, panel, size):
     token = store.new_token("0")
@@ -129,6 +133,7 @@ def test_invalid_size_is_returned_verbatim(store, panel, size):
     assert panel.inspect(token) == ObservedToken(size=size)
 
 
+@pytest.mark.real
 def test_registrations_are_in_registration_order(store, panel):
     token = store.new_token(3)
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
@@ -144,6 +149,7 @@ def test_registrations_are_in_registration_order(store, panel):
     )
 
 
+@pytest.mark.real
 def test_members_without_a_size_are_seen(store, panel):
     token = store.new_token(None)
     store.register(token, "1", "a=http://10.0.0.1:2380")
@@ -151,6 +157,7 @@ def test_members_without_a_size_are_seen(store, panel):
     assert not panel.inspect(token).is_fresh
 
 
+@pytest.mark.real
 def test_non_registration_value_is_ignored(store, panel):
     token = store.new_token(3)
     store.register(token, "0", "made by the night job")
@@ -162,6 +169,7 @@ def test_non_registration_value_is_ignored(store, panel):
     assert panel.inspect(unsized) is None
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_real_members_ignore_a_non_registration_value(store, panel, line):
     with manual_cluster(line) as members:
@@ -172,6 +180,7 @@ def test_real_members_ignore_a_non_registration_value(store, panel, line):
         members.await_healthy()
 
 
+@pytest.mark.real
 def test_deleting_a_token_spares_similar_ones_and_is_idempotent(store, panel):
     for token in ("near", "near-by", "nearer"):
         panel.write_size(token, 3)
@@ -183,6 +192,7 @@ def test_deleting_a_token_spares_similar_ones_and_is_idempotent(store, panel):
     assert len(panel.inspect("nearer").registrations) == 1
 
 
+@pytest.mark.real
 def test_removing_a_registration_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1a", "a=http://10.0.0.1:2380")
@@ -192,6 +202,7 @@ def test_removing_a_registration_is_idempotent(store, panel):
     assert list(store.registrations(token)) == ["1a0"]
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_real_members_are_seen_as_they_register(store, panel, line):
     with manual_cluster(line) as members:
@@ -210,6 +221,7 @@ def test_real_members_are_seen_as_they_register(store, panel, line):
     ]
 
 
+@pytest.mark.real
 def test_many_threads_use_one_store(store, panel):
     token = store.new_token(3)
     seen = []
@@ -226,6 +238,7 @@ def test_many_threads_use_one_store(store, panel):
     assert seen == [ObservedToken(size="3")] * 160
 
 
+@pytest.mark.real
 def test_unreachable_endpoint_is_skipped(store):
     nobody = f"http://127.0.0.1:{free_port()}"
     with V3Store((nobody, store.url), timeout=TIMEOUT) as panel:
@@ -233,7 +246,7 @@ def test_unreachable_endpoint_is_skipped(store):
         assert panel.inspect("passed-over") is None
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", LINES)
 def test_a_user_of_the_registry_may_do_everything(line):
     with (
@@ -252,6 +265,7 @@ def test_a_user_of_the_registry_may_do_everything(line):
         assert panel.inspect("t") is None
 
 
+@pytest.mark.real
 def test_probe_succeeds_if_the_version_is_admin_only(locked, monkeypatch):
     """etcd 3.4.45, 3.5.28 and 3.6.11 do this to a user with all needed rights."""
 
@@ -265,12 +279,14 @@ def test_probe_succeeds_if_the_version_is_admin_only(locked, monkeypatch):
     assert failure.code == "store_permission"
 
 
+@pytest.mark.real
 def test_wrong_password_is_reported(locked):
     failure = error_of(locked, replace(locked.access, password="wrong"))
     assert failure.code == "store_login_refused"
     assert "wrong" not in str(failure)
 
 
+@pytest.mark.real
 def test_missing_credentials_are_reported(locked):
     failure = error_of(locked, StoreAccess())
     assert (failure.code, "requires a user name" in str(failure)) == (
@@ -279,12 +295,14 @@ def test_missing_credentials_are_reported(locked):
     )
 
 
+@pytest.mark.real
 def test_permission_error_names_the_required_rights(locked):
     failure = error_of(locked, StoreAccess(user="poor", password="poor"))
     assert failure.code == "store_permission"
     assert f"readwrite {REGISTRY}" in str(failure.advice)
 
 
+@pytest.mark.real
 def test_read_only_user_fails_the_probe(locked):
     locked.etcdctl("role", "add", "reader")
     grant = ("role", "grant-permission", "reader", "--prefix=true", "read", REGISTRY)
@@ -299,13 +317,14 @@ def test_read_only_user_fails_the_probe(locked):
         assert failure.value.code == "store_permission"
 
 
+@pytest.mark.real
 def test_store_without_auth_accepts_any_credentials(store):
     access = StoreAccess(user="anyone", password="anything")
     with V3Store((store.url,), access, TIMEOUT) as panel:
         assert panel.probe().version == store.version
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", LINES)
 def test_tls_store_works_with_its_ca_or_skip_verify(line):
     with v3_store(line, tls=True) as store:
@@ -315,6 +334,7 @@ def test_tls_store_works_with_its_ca_or_skip_verify(line):
                 assert panel.inspect("t") == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_system_roots_are_used_without_a_ca(secure, monkeypatch):
     failure = error_of(secure, StoreAccess())
     assert failure.code == "store_certificate"
@@ -324,12 +344,14 @@ def test_system_roots_are_used_without_a_ca(secure, monkeypatch):
         assert panel.probe().version == secure.version
 
 
+@pytest.mark.real
 def test_wrong_ca_is_rejected(secure, tmp_path):
     other = make_certificates(tmp_path, "127.0.0.1")
     failure = error_of(secure, StoreAccess(ca=other.ca.read_text()))
     assert failure.code == "store_certificate"
 
 
+@pytest.mark.real
 def test_certificate_for_another_name_is_rejected():
     with v3_store("3.6", tls=True) as store:
         # etcd rereads its certificate for each connection.
@@ -341,6 +363,7 @@ def test_certificate_for_another_name_is_rejected():
             assert panel.probe().version == store.version
 
 
+@pytest.mark.real
 def test_store_that_requires_client_certificates(mutual):
     with V3Store((mutual.url,), mutual.access, TIMEOUT) as panel:
         panel.write_size("t", 3)
@@ -352,6 +375,7 @@ def test_store_that_requires_client_certificates(mutual):
     assert "require a client certificate" in str(failure)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("name", ["ca", "cert", "key"])
 def test_invalid_pem_is_reported_without_its_content(mutual, name):
     failure = error_of(mutual, replace(mutual.access, **{name: "garbage"}))
@@ -365,6 +389,7 @@ def test_certificate_without_key_is_rejected_before_connecting():
     assert failure.value.code == "store_certificate"
 
 
+@pytest.mark.real
 def test_http_url_for_an_https_store_gets_a_hint(secure):
     url = secure.url.replace("https", "http")
     failure = error_of(secure, url=url)
@@ -372,6 +397,7 @@ def test_http_url_for_an_https_store_gets_a_hint(secure):
     assert "https" in str(failure.advice)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("access", [StoreAccess(), StoreAccess(skip_verify=True)])
 def test_https_url_for_an_http_store_gets_a_hint(store, access):
     failure = error_of(store, access, store.url.replace("http", "https"))
@@ -385,6 +411,7 @@ def is_connection_refused(panel):
     return "no program is listening" in str(outage.value)
 
 
+@pytest.mark.real
 def test_a_store_that_was_started_again_answers_at_once():
     with v3_store("3.6") as store, V3Store((store.url,), timeout=TIMEOUT) as panel:
         panel.write_size("lasting", 3)
@@ -399,6 +426,7 @@ def test_a_store_that_was_started_again_answers_at_once():
         assert panel.inspect("lasting") == ObservedToken(size="3")
 
 
+@pytest.mark.real
 def test_a_frozen_store_is_unavailable():
     with (
         v3_store("3.6") as store,
@@ -435,6 +463,7 @@ def test_unresponsive_store_is_unavailable():
     assert outage.value.code == "store_unreachable"
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     "token", ["", "a/b", "../x", ".", "a b", "a\n", "é", "a" * 256]
 )
@@ -444,6 +473,7 @@ def test_unsafe_token_is_never_requested(store, panel, token):
             call(token)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("member_id", ["", "..", "a/b", "xyz", "1" * 17])
 def test_invalid_member_id_is_never_requested(panel, member_id):
     with pytest.raises(ValueError, match="not a member ID"):

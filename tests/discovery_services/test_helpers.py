@@ -1,8 +1,4 @@
-"""The discovery test helpers behave as other tests expect.
-
-The `extended` tests form clusters by hand. In CI, the scenarios of the bootstrap modes
-use the same helpers.
-"""
+"""The discovery test helpers behave as other tests expect."""
 
 import json
 import urllib.error
@@ -73,7 +69,7 @@ def names_of(members):
     return sorted(value.partition("=")[0] for value in members.values())
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_members_form_a_cluster_through_a_v2_store(line):
     with v2_store() as store:
@@ -84,7 +80,7 @@ def test_members_form_a_cluster_through_a_v2_store(line):
             members.await_listed(3)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_a_v2_store_of_3_4_serves_as_well():
     with v2_store("3.4") as store:
         url = f"--discovery={store.discovery_url(store.new_token(2))}"
@@ -92,7 +88,7 @@ def test_a_v2_store_of_3_4_serves_as_well():
             members.await_listed(2)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_members_form_a_cluster_through_the_public_service():
     with v2_store() as store, public_service(store) as service:
         url = service.new(3)
@@ -102,7 +98,7 @@ def test_members_form_a_cluster_through_the_public_service():
             assert names_of(registered) == ["hand1", "hand2", "hand3"]
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_members_form_a_cluster_through_a_v3_store_with_tls_and_users(line):
     with v3_store(tls=True, auth=("ann", "secret of ann")) as store:
@@ -119,6 +115,7 @@ def test_members_form_a_cluster_through_a_v3_store_with_tls_and_users(line):
             assert names_of(store.registrations(token)) == ["hand1", "hand2", "hand3"]
 
 
+@pytest.mark.real
 def test_mutual_tls_store_rejects_plain_clients():
     with v3_store(client_certs=True) as store:
         assert store.size(store.new_token(5)) == "5"
@@ -126,7 +123,7 @@ def test_mutual_tls_store_rejects_plain_clients():
             urllib.request.urlopen(f"{store.url}/health", timeout=60)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize(("make", "line"), [(v2_store, "3.5"), (v3_store, "3.6")])
 def test_a_store_keeps_its_tokens_when_it_starts_again(make, line):
     with make(line) as store:
@@ -139,6 +136,7 @@ def test_a_store_keeps_its_tokens_when_it_starts_again(make, line):
         assert store.registrations(token) == {"abc": "m1=http://m1:2380"}
 
 
+@pytest.mark.real
 def test_a_frozen_store_accepts_and_does_not_answer_until_it_thaws():
     with v2_store() as store:
         store.freeze()
@@ -149,6 +147,7 @@ def test_a_frozen_store_accepts_and_does_not_answer_until_it_thaws():
             assert json.load(answer)["health"] == "true"
 
 
+@pytest.mark.real
 def test_manual_member_is_killed_and_its_data_removed():
     with manual_cluster("3.5") as members:
         first = members.add("one")
@@ -202,7 +201,7 @@ def test_name_server_fails_as_configured():
             query_dns(server, DOMAIN, seconds=0.3)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_processes_form_a_cluster_with_a_private_resolver():
     before = Path("/etc/resolv.conf").read_text()
     with (
@@ -229,7 +228,7 @@ def test_processes_form_a_cluster_with_a_private_resolver():
     assert Path("tests/discovery_services").is_dir()
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("which", ENGINES)
 def test_containers_reach_services_at_the_network_gateway(
     which,
@@ -249,7 +248,7 @@ def test_containers_reach_services_at_the_network_gateway(
         assert names_of(store.registrations(url.rpartition("/")[2])) == ["alone"]
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize(("which", "server"), [("old", "own"), ("new", "dnsmasq")])
 def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server):
     with bridge(which) as network:
@@ -277,7 +276,7 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
             network.clear()
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("which", ENGINES)
 def test_the_image_of_coredns_is_shaped_like_the_official_one(which):
     """Its binary does not run without the capability set on the file."""
@@ -298,6 +297,7 @@ def test_the_image_of_coredns_is_shaped_like_the_official_one(which):
             assert network.client.wait(name)["StatusCode"] in code
 
 
+@pytest.mark.real
 def test_nothing_stays_on_the_engine():
     with bridge() as network:
         container = network.run_etcd("3.5", "alone")

@@ -29,6 +29,7 @@ from tests.drivers.world import World
 from tests.machines.machine import Machine
 from tests.machines.private import start_machines
 from tests.offline import REPOSITORY
+from tests.tiers import parameters
 
 HOST_IDS = (
     "memory",
@@ -42,6 +43,12 @@ HOST_IDS = (
 NEWEST = "3.7"
 OFFICIAL = "quay.io/coreos/etcd"
 COREDNS = "coredns/coredns:1.15.0"
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark the cases of contract tests that do not run on the fake."""
+    if parameters(item).get("host_setup", "memory") != "memory":
+        item.add_marker(pytest.mark.real)
 
 
 @pytest.fixture(scope="session")

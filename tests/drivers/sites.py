@@ -3,7 +3,7 @@
 import json
 import secrets
 import subprocess
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from ipaddress import ip_network
@@ -34,18 +34,6 @@ RESOLVE_SECONDS = 2.0
 INSTALLATION = "0d5b8a52-contract"
 # Faster elections than by default, but slow enough for a busy machine.
 FAST_ELECTIONS = {"heartbeat_interval": 50, "election_timeout": 500}
-
-
-def by_host_kind(test: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Return the sampling key that runs each test on each kind of host, old or new."""
-    others = [value for name, value in test.items() if name != "host_setup"]
-    return test["host_setup"].partition("-")[0], *others
-
-
-def by_fake_or_real(test: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Return the sampling key that runs each test on the fake and on one real host."""
-    kind, *others = by_host_kind(test)
-    return kind == "memory", *others
 
 
 @dataclass

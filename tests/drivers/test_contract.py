@@ -17,13 +17,9 @@ from clusters.drivers.base import (
     ServiceDriver,
     networks_of,
 )
-from tests.drivers.sites import INSTALLATION, by_address, by_fake_or_real, by_host_kind
+from tests.drivers.sites import INSTALLATION, by_address
 from tests.ports import free_port
 from tests.up.panels import until
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_fake_or_real)
-# For the tests that concern a member's data or identity.
-on_each_kind = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 UNKNOWN_ID = "f" * 64
 
@@ -93,7 +89,6 @@ def test_duplicate_instance_name_is_rejected(site, member):
     assert "whose" not in seen.labels
 
 
-@on_each_kind
 def test_creating_a_volume_twice_keeps_the_first(site, member):
     name = site.spec.volume(member)
     site.driver.create_volume(name, site.labels)
@@ -196,7 +191,6 @@ def test_exited_member_reports_exit_code_and_log(site, member):
     assert found.code == "name_not_in_initial_cluster"
 
 
-@on_each_kind
 def test_cluster_forms_with_the_predicted_ids(make_site):
     site = make_site(3)
     reports = site.build()
@@ -213,7 +207,6 @@ def test_cluster_forms_with_the_predicted_ids(make_site):
     assert peers == {predicted[m.name]: (spec.peer_url(m),) for m in spec.members}
 
 
-@on_each_kind
 def test_recreated_member_keeps_its_data(site, member):
     site.make(member)
     site.start(member)
@@ -230,7 +223,6 @@ def test_recreated_member_keeps_its_data(site, member):
     assert after.revision == revision
 
 
-@on_each_kind
 def test_volume_in_use_cannot_be_removed(site, member):
     site.make(member)
     with pytest.raises(BackendError) as refusal:
@@ -239,7 +231,6 @@ def test_volume_in_use_cannot_be_removed(site, member):
     assert site.driver.find_volume(site.spec.volume(member)) is not None
 
 
-@on_each_kind
 def test_labels_of_other_installations_are_visible(site, member):
     theirs = site.labels | {f"{LABEL}.installation": "another-panel"}
     site.driver.create_volume(site.spec.volume(member), theirs)
@@ -273,7 +264,6 @@ def test_all_instances_of_an_installation_are_listed(make_site):
     assert seen[site.spec.instance(site.spec.members[0])] == RunState.RUNNING
 
 
-@on_each_kind
 def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
     site = make_site(3)
     site.make_network()
@@ -299,7 +289,6 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
     assert networks == ({network.name} if network else set())
 
 
-@on_each_kind
 def test_holds_data_works_for_a_stopped_member(site, member):
     site.make(member)
     assert not site.driver.holds_data(site.id_of(member))

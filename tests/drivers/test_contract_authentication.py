@@ -13,12 +13,11 @@ from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from clusters.etcd.compat import etcdrpc, open_client
 from tests.drivers.conftest import HOST_IDS
-from tests.drivers.sites import by_host_kind
 from tests.drivers.test_contract_restore import build_restore_request, never
 
 pytestmark = [
-    pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind),
     pytest.mark.parametrize("host_setup", HOST_IDS[1:], indirect=True),
+    pytest.mark.real,
 ]
 # Special characters that neither a shell nor etcdctl may interpret.
 ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
@@ -45,7 +44,6 @@ def locked(site, member):
     return revision
 
 
-@pytest.mark.extended
 def test_verification_needs_no_credentials(site, member, locked, tmp_path):
     access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
     etcd = site.host_setup.connect(lambda _: access)

@@ -8,10 +8,8 @@ import pytest
 from clusters.core.errors import BackendError
 from clusters.drivers.base import networks_of
 from clusters.etcd.peers import probe_proxy
-from tests.drivers.sites import address_in, by_address, by_host_kind
+from tests.drivers.sites import address_in, by_address
 from tests.ports import free_port
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 UNKNOWN_ID = "f" * 64
 
@@ -210,7 +208,6 @@ def test_put_files_rejects_names_outside_its_folder(site, member, name):
     assert get_error_code(site.driver.put_files, known, {name: "x"}) == "name_invalid"
 
 
-@pytest.mark.extended
 def test_probe_proxy_tells_a_member_from_a_closed_port(site, member):
     silent = f"127.0.0.1:{free_port()}"
     assert site.host_setup.connect(by_address).probe_proxy(silent, 0.5) is None

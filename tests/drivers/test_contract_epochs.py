@@ -2,14 +2,9 @@
 
 import uuid
 
-import pytest
-
 from clusters.core.epochs import PanelState, epoch_in, record_name
 from clusters.engine.epochs import record_on_host
 from clusters.engine.hosts.listings import list_host
-from tests.drivers.sites import by_host_kind
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 def test_a_recorded_epoch_only_rises(host_setup):

@@ -16,14 +16,13 @@ from clusters.etcd.compat import open_client
 from clusters.models import Cluster, Member
 from tests import builders
 from tests.drivers.conftest import connect_to
-from tests.drivers.sites import by_host_kind
 from tests.member_logs import recreating_job
 from tests.up.panels import until
 
 REAL_HOSTS = (
     *("process-3.4", "process-newest", "docker-old", "docker-new", "systemd-newest"),
 )
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
+pytestmark = pytest.mark.real
 
 
 class Follower:
@@ -84,7 +83,6 @@ def test_log_is_followed_through_restart_stop_and_replacement(site, member):
     assert log.count("starting an etcd server") == 2
 
 
-@pytest.mark.extended
 @pytest.mark.django_db
 @pytest.mark.parametrize("host_setup", REAL_HOSTS, indirect=True)
 def test_log_outlives_its_instance(site, member, monkeypatch):
@@ -140,7 +138,6 @@ def test_long_line_stays_one_line_at_its_beginning(site, member):
     assert log.count("xxxxxxxx") == 1
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("host_setup", REAL_HOSTS[1:4], indirect=True)
 def test_each_line_is_read_once_while_the_log_rotates(site, member):
     """At the debug level, etcd logs keys; these fill more than a file of 10 MB.

@@ -11,9 +11,7 @@ from clusters.core.hosts.flags import member_flags, start_flags
 from clusters.core.spec import HostKind
 from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
-from tests.drivers.sites import INSTALLATION, by_host_kind
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
+from tests.drivers.sites import INSTALLATION
 
 
 def ignore(_):

@@ -17,11 +17,9 @@ from clusters.core.errors import BackendError
 from clusters.core.observed import RunState
 from clusters.drivers.base import ServiceSpec, services_of
 from tests import dependencies
-from tests.drivers.sites import address_in, by_host_kind
+from tests.drivers.sites import address_in
 from tests.drivers.test_contract_discovery import get_error_code
 from tests.up.panels import until
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 
 @pytest.fixture

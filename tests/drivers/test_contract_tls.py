@@ -14,11 +14,9 @@ from clusters.engine.member_access import member_access
 from clusters.pki.certificates import sign_crl
 from clusters.pki.inspection import describe
 from tests.drivers.conftest import HOST_IDS
-from tests.drivers.sites import Site, by_host_kind
+from tests.drivers.sites import Site
 from tests.drivers.test_contract_restore import build_restore_request, never
 from tests.drivers.tls_sites import new_ca, now, trust_of, with_tls
-
-pytestmark = pytest.mark.sampled(one_of=["host_setup"], each=by_host_kind)
 
 TIMEOUT = 20.0
 REAL_HOSTS = (
@@ -68,7 +66,6 @@ def test_a_running_member_serves_the_files_put_last(site, member):
     assert served() == renewed
 
 
-@pytest.mark.extended
 def test_trusted_cas_are_read_at_the_start(site, member):
     site = with_tls(site)
     known, other = start(site, member), new_ca()
@@ -81,7 +78,6 @@ def test_trusted_cas_are_read_at_the_start(site, member):
     site.await_service(member)
 
 
-@pytest.mark.extended
 def test_a_member_may_serve_both_schemes_on_one_port(site, member):
     mixed = with_tls(site, replace(INITIAL_TLS, mode=TlsMode.MIXED))
     config = site.driver.instance_config(start(mixed, member))
@@ -93,7 +89,6 @@ def test_a_member_may_serve_both_schemes_on_one_port(site, member):
     )
 
 
-@pytest.mark.extended
 def test_a_member_without_its_files_exits(site, member):
     site = with_tls(site)
     known = Site.make(site, member)

@@ -12,8 +12,6 @@ from clusters.drivers.process import ProcessDriver
 from tests.drivers.conftest import docker_host
 from tests.drivers.sites import Site, build_cluster_spec
 
-pytestmark = pytest.mark.sampled(one_of=["contained"])
-
 VOLUME = "a-etcd1-data"
 NOBODY = 65_534
 
@@ -95,6 +93,7 @@ def contained(request):
         site.clear()
 
 
+@pytest.mark.real
 def test_emptied_or_removed_docker_volume_holds_no_data(contained):
     site, known, folder = contained
     assert not site.driver.holds_data(known)

@@ -20,8 +20,6 @@ from tests.etcd.test_snapshots import put
 from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["line"])
-
 ROOT = EtcdLogin(user="root", password="x")
 WRONG = EtcdLogin(user="root", password="y")
 LINES = ["3.4", "3.5", "3.6", "3.7"]
@@ -42,6 +40,7 @@ def start_with_auth(site):
     return endpoint
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", LINES)
 def test_all_calls_work_with_credentials(site_with, line):
     site = site_with(line, 1)
@@ -79,6 +78,7 @@ def test_all_calls_work_with_credentials(site_with, line):
     space.test_write()
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", LINES)
 def test_wrong_password_is_reported_and_member_stays_healthy(site_with, line):
     endpoint = start_with_auth(site_with(line, 1))
@@ -104,6 +104,7 @@ def test_wrong_password_is_reported_and_member_stays_healthy(site_with, line):
         assert "set-credentials" in str(error.value.advice)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_only_credentials_with_full_rights_are_accepted(site_with, line):
     site = site_with(line, 1)
@@ -129,6 +130,7 @@ def auth_error_code(endpoint, credentials):
     return error.value.code
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_auth_token_is_cached_and_renewed_when_invalid(site_with, line):
     endpoint = start_with_auth(site_with(line, 1))
@@ -141,6 +143,7 @@ def test_auth_token_is_cached_and_renewed_when_invalid(site_with, line):
     assert auth._tokens[key] not in {token, "nobody.1"}
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     """etcd waits for the log entry that issued the token, which never arrives."""
@@ -159,6 +162,7 @@ def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     assert seconds == 0.5, "the stale token does not get half of the call's 30 s"
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_without_quorum_only_a_cached_token_works(site_with, line):
     site = site_with(line, 3)

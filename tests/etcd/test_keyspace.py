@@ -74,6 +74,7 @@ def list_all(session, prefix, separator, limit):
             return found, page.total
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("narrow_above", [0, 20_000])
 def test_pages_hold_each_key_and_folder_once(etcd, monkeypatch, narrow_above):
     monkeypatch.setattr(tree, "NARROW_ABOVE_KEYS", narrow_above)
@@ -99,6 +100,7 @@ def test_pages_hold_each_key_and_folder_once(etcd, monkeypatch, narrow_above):
         assert call(etcd, list_all, prefix, separator, limit) == (expected, len(rests))
 
 
+@pytest.mark.real
 def test_pages_keep_their_revision_until_it_is_compacted(etcd):
     put(etcd, {b"page/a": b"", b"page/c": b""})
     first = call(etcd, tree.list_keys, b"page/", b"/", 1, "")
@@ -113,6 +115,7 @@ def test_pages_keep_their_revision_until_it_is_compacted(etcd):
     assert names() == ["c", "d"]
 
 
+@pytest.mark.real
 def test_pages_have_the_leases_of_their_revision(etcd):
     lease = etcd.etcdctl("lease", "grant", "9000").split()[1]
     put(etcd, {b"svc/a": b"9", b"svc/c/1": b"", b"svc/c/2": b""})
@@ -126,6 +129,7 @@ def test_pages_have_the_leases_of_their_revision(etcd):
         assert [(e.name, e.lease, e.version) for e in entries] == expected
 
 
+@pytest.mark.real
 def test_only_etcd_3_7_is_read_again_for_leases(etcd, request):
     put(etcd, {b"once/a": b""})
     with connect(etcd) as session:
@@ -135,6 +139,7 @@ def test_only_etcd_3_7_is_read_again_for_leases(etcd, request):
     assert session.range.call_count == (2 if line == "3.7" else 1)
 
 
+@pytest.mark.real
 def test_history_ends_at_the_compaction(etcd):
     revisions = [put(etcd, {b"history": value}) for value in (b"1", b"2")]
     compacted = put(etcd, {b"other": b""})
@@ -157,6 +162,7 @@ def test_history_ends_at_the_compaction(etcd):
         call(etcd, values.read_value, b"history", 2**40)
 
 
+@pytest.mark.real
 def test_an_edit_keeps_the_lease_and_is_applied_once(etcd):
     lease = etcd.etcdctl("lease", "grant", "9000").split()[1]
     before = put(etcd, {b"leased": b"1"}, int(lease, 16))
@@ -174,6 +180,7 @@ def test_an_edit_keeps_the_lease_and_is_applied_once(etcd):
         call(etcd, writes.put_key, b"leased", b"3", after)
 
 
+@pytest.mark.real
 def test_a_prefix_is_deleted_only_as_it_was_counted(etcd):
     put(etcd, {b"gone/a": b"", b"gone/b": b"", b"gone0": b""})
     for change in (("put", "gone/a", "new"), ("put", "gone/c", ""), ("del", "gone/c")):
@@ -187,6 +194,7 @@ def test_a_prefix_is_deleted_only_as_it_was_counted(etcd):
     assert call(etcd, writes.count_prefix, b"gone").keys == ("gone0",)
 
 
+@pytest.mark.real
 def test_values_up_to_the_request_limit_are_written(etcd):
     call(etcd, writes.put_key, b"large", b"x" * 1_500_000, 0)
     assert call(etcd, values.read_value, b"large", 0).size == 1_500_000
@@ -195,6 +203,7 @@ def test_values_up_to_the_request_limit_are_written(etcd):
             call(etcd, writes.put_key, b"larger", b"x" * size, 0)
 
 
+@pytest.mark.real
 def test_space_is_exact_for_small_folders_and_estimated_for_large(etcd, monkeypatch):
     monkeypatch.setattr(space, "MAX_SAMPLE_KEYS", 50)
     monkeypatch.setattr(space, "MAX_CHILDREN", 3)
@@ -210,6 +219,7 @@ def test_space_is_exact_for_small_folders_and_estimated_for_large(etcd, monkeypa
     assert (usage.count, usage.size) == (204, 20_117)
 
 
+@pytest.mark.real
 def test_a_watch_misses_nothing_and_reports_what_it_leaves_out(etcd):
     start = poll(etcd, b"w/", 0).revision
     put(etcd, {b"w/%d" % n: b"x" * 4000 for n in range(300)})
@@ -231,7 +241,7 @@ def test_a_watch_misses_nothing_and_reports_what_it_leaves_out(etcd):
     assert poll(etcd, b"w/", 2**40).has_gap
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_a_watch_passes_a_delete_of_100_000_keys(tmp_path):
     with running_etcd(tmp_path, line=LINES[-1], flags=FLAGS) as etcd:
         for group in range(100):
@@ -246,6 +256,7 @@ def test_a_watch_passes_a_delete_of_100_000_keys(tmp_path):
         assert later.key == "many/later"
 
 
+@pytest.mark.real
 def test_a_watch_skips_changes_above_the_message_limit(etcd, monkeypatch):
     limit = {"grpc.max_receive_message_length": 100_000}
     options = dict(compat._CHANNEL_OPTIONS) | limit
@@ -278,6 +289,7 @@ def test_a_write_without_a_result_is_not_reported_as_refused(status, message):
         writes.put_key(KeySession(client, access), b"a", b"", 0)
 
 
+@pytest.mark.real
 def test_a_full_database_refuses_puts_and_accepts_deletes(tmp_path):
     with running_etcd(tmp_path, flags=["--quota-backend-bytes=1000000"]) as etcd:
         revision = put(etcd, {b"a/1": b"", b"b": b""})
@@ -288,7 +300,7 @@ def test_a_full_database_refuses_puts_and_accepts_deletes(tmp_path):
         assert call(etcd, writes.delete_key, b"b", revision).count == 1
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_another_member_answers_until_the_quorum_is_lost(tmp_path):
     def outcome():
         try:

@@ -24,8 +24,8 @@ from tests.drivers.tls_sites import leaf_file, new_ca, now, trust_of, with_tls
 from tests.up.panels import until
 
 pytestmark = [
-    pytest.mark.sampled(one_of=["line"]),
     pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"]),
+    pytest.mark.real,
 ]
 
 NAME, TIMEOUT = "etcd1", 20.0

@@ -22,6 +22,8 @@ from tests import dependencies
 from tests.external_etcd import running_etcd
 from tests.option_samples import sample_options
 
+pytestmark = pytest.mark.real
+
 LINES = ["3.4", "3.5.1", "3.5", "3.6", "3.7"]
 # The first two set many gates at once, and the panel chooses the addresses.
 GATES_WITHOUT_OPTION = {"AllAlpha", "AllBeta", "SetMemberLocalAddr"}
@@ -55,7 +57,6 @@ def test_etcd_parses_the_flags_of_all_its_options(line):
     assert run_etcd(line, *flags, "--version").startswith(f"etcd Version: {release}")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_etcd_lacks_the_options_that_the_table_denies_it(line):
     release = dependencies.etcd_dir(line).name
@@ -78,7 +79,6 @@ def assert_clients_connect(folder, line, options):
         assert b"etcd_server_has_leader" in http_get(url, "/metrics", 30, trust).body
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_clients_connect_to_a_member_with_every_option(line, tmp_path):
     options = sample_options(dependencies.etcd_dir(line).name)
@@ -90,7 +90,6 @@ def test_clients_connect_to_a_member_with_every_option(line, tmp_path):
         assert_clients_connect(tmp_path, line, options)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_clients_connect_with_the_strictest_tls_of_a_release(line, tmp_path):
     suites = ",".join(STRONG).replace("POLY1305", "POLY1305_SHA256")

@@ -14,8 +14,6 @@ from tests.discovery_services.stores import v2_store
 from tests.ports import free_port
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["formed"])
-
 
 @pytest.fixture(params=["3.4", "3.5"])
 def formed(request):
@@ -57,6 +55,7 @@ def request_json_with_retries(member, path, *how):
     return until(read_report)
 
 
+@pytest.mark.real
 def test_probe_distinguishes_proxies_from_members(formed):
     manual_cluster, _, url = formed
     first = manual_cluster.members[0]
@@ -69,6 +68,7 @@ def test_probe_distinguishes_proxies_from_members(formed):
     )  # forwarded from a member
 
 
+@pytest.mark.real
 def test_proxy_forwards_requests_and_has_no_member_folder(formed):
     manual_cluster, store, url = formed
     proxy = start_proxy(manual_cluster, url)
@@ -88,6 +88,7 @@ def test_proxy_forwards_requests_and_has_no_member_folder(formed):
     assert not [name for name in names if name.startswith("extra=")]
 
 
+@pytest.mark.real
 def test_a_proxy_starts_again_when_the_store_is_gone(formed):
     manual_cluster, store, url = formed
     proxy = start_proxy(manual_cluster, url)
@@ -100,6 +101,7 @@ def test_a_proxy_starts_again_when_the_store_is_gone(formed):
     assert request_json_with_retries(proxy, "/health")["health"] == "true"
 
 
+@pytest.mark.real
 def test_proxy_is_detected_while_its_members_are_down(formed):
     manual_cluster, _, url = formed
     proxy = start_proxy(manual_cluster, url)
@@ -118,7 +120,7 @@ def test_proxy_is_detected_while_its_members_are_down(formed):
     until(fails)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_a_proxy_that_waits_for_its_store_answers_nothing(formed):
     manual_cluster, store, url = formed
     store.kill()

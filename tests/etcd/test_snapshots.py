@@ -19,6 +19,8 @@ from tests import dependencies
 from tests.etcd.test_status import pid_of
 from tests.manifests import manifest
 
+pytestmark = pytest.mark.real
+
 MIB = 1024**2
 MAX_MIB = 64
 

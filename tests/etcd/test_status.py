@@ -45,6 +45,7 @@ def pid_of(site, member):
     return found
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_healthy_member_reports_everything_quickly(site_with, line, time_limits):
     site = site_with(line, 1)
@@ -127,6 +128,7 @@ def test_another_program_at_the_port_is_not_a_member():
     assert report.error
 
 
+@pytest.mark.real
 def test_probe_waits_for_a_bootstrapping_member(
     time_limits,
     site_with,
@@ -150,6 +152,7 @@ def test_probe_waits_for_a_bootstrapping_member(
     assert report.reachable
 
 
+@pytest.mark.real
 def test_without_a_quorum_a_member_is_reachable_and_does_not_serve(site_with):
     site = site_with("3.6", 3)
     site.build()
@@ -167,6 +170,7 @@ def test_without_a_quorum_a_member_is_reachable_and_does_not_serve(site_with):
     assert sorted(m.name for m in report.members) == ["etcd1", "etcd2", "etcd3"]
 
 
+@pytest.mark.real
 def test_lagging_member_reports_the_cluster_revision(site_with):
     site = site_with("3.7", 3)
     site.build()
@@ -186,6 +190,7 @@ def test_lagging_member_reports_the_cluster_revision(site_with):
     assert report.revision == 201
 
 
+@pytest.mark.real
 def test_frozen_member_times_out_at_the_deadline(site_with, time_limits):
     site = site_with("3.5", 1)
     site.build()
@@ -201,6 +206,7 @@ def test_frozen_member_times_out_at_the_deadline(site_with, time_limits):
     until(lambda: probe(site.spec.endpoint(member), 5.0), holds=lambda r: r.serves)
 
 
+@pytest.mark.real
 def test_learner_is_reachable_and_reported_as_a_learner(site_with):
     site = site_with("3.6", 2)
     spec, (voter, learner) = site.spec, site.spec.members
@@ -243,6 +249,7 @@ def rpc_error_of(call, request):
     return ""
 
 
+@pytest.mark.real
 def test_a_full_database_shows_its_alarm(site_with):
     site = site_with("3.7", 1)
     member = site.spec.members[0]
@@ -277,7 +284,7 @@ def enable_auth(member):
         auth.AuthEnable(etcdrpc.AuthEnableRequest())
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_member_with_auth_reports_status_without_credentials(site_with, line):
     site = site_with(line, 1)
@@ -297,6 +304,7 @@ def test_member_with_auth_reports_status_without_credentials(site_with, line):
     assert (cluster, members) == (before.cluster_id, before.members)
 
 
+@pytest.mark.real
 def test_members_with_auth_serve_despite_several_alarms(site_with):
     site = site_with("3.5.1", 3)
     members = site.spec.members
@@ -368,6 +376,7 @@ def test_slow_response_does_not_extend_the_timeout(time_limits):
             http_get(f"127.0.0.1:{server.getsockname()[1]}", "/health", 0.4)
 
 
+@pytest.mark.real
 def test_proxy_variables_are_ignored(site_with, monkeypatch):
     site = site_with("3.5", 1)
     site.build()
@@ -379,6 +388,7 @@ def test_proxy_variables_are_ignored(site_with, monkeypatch):
     assert probe(site.spec.endpoint(site.spec.members[0]), TIMEOUT).serves
 
 
+@pytest.mark.real
 def test_twenty_threads_probe_at_once(site_with):
     site = site_with("3.7", 1)
     site.build()
@@ -395,6 +405,7 @@ def test_twenty_threads_probe_at_once(site_with):
     assert found == [True] * 20
 
 
+@pytest.mark.real
 def test_grpc_is_loaded_only_in_forked_children(site_with):
     """A process that has used gRPC can hang after a fork."""
     site = site_with("3.7", 1)

@@ -82,6 +82,7 @@ def access(request, tmp_path):
             process.kill()
 
 
+@pytest.mark.real
 def test_a_tls_member_is_probed_and_snapshotted_without_a_host(access, tmp_path):
     etcd = connect(access)
     report = etcd.probe_all([NAME], TIMEOUT)[NAME]
@@ -102,6 +103,7 @@ def test_a_tls_member_is_probed_and_snapshotted_without_a_host(access, tmp_path)
     assert etcd.probe_proxy(NAME, TIMEOUT) is False
 
 
+@pytest.mark.real
 def test_both_certificates_are_verified(access, tmp_path):
     trust = access.credentials.trust
     other_ca = make_certificates(tmp_path / "other", "127.0.0.1").ca.read_text()
@@ -131,6 +133,7 @@ def enable_auth(access, *users):
         auth.AuthEnable(etcdrpc.AuthEnableRequest())
 
 
+@pytest.mark.real
 def test_the_login_is_used_if_the_common_name_is_no_etcd_user(access):
     enable_auth(access, "root")
     etcd = connect(access, login=ROOT)
@@ -138,6 +141,7 @@ def test_the_login_is_used_if_the_common_name_is_no_etcd_user(access):
     assert b"".join(etcd.snapshots(NAME).copy(lambda: False))
 
 
+@pytest.mark.real
 def test_the_common_name_of_the_certificate_is_the_etcd_user(access):
     enable_auth(access, "root", "client")
     etcd = connect(access)

@@ -20,7 +20,11 @@ from tests.etcd.test_snapshots import put
 from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.guarantee, pytest.mark.parametrize("line", LINES)]
+pytestmark = [
+    pytest.mark.guarantee,
+    pytest.mark.parametrize("line", LINES),
+    pytest.mark.real,
+]
 
 FORMER_MEMBER = 0xABC
 

@@ -34,7 +34,6 @@ OPERATIONS = {
 }
 # An incident strikes when the first of these steps is done.
 MIDWAY = {StepKind.AWAIT_MEMBER, StepKind.AWAIT_HEALTH}
-# Every incident is in one of these pairs.
 HALF = len(INCIDENTS) // 2
 PAIRS_FOR_CI = list(zip(INCIDENTS, list(INCIDENTS)[HALF:], strict=False))[::4]
 DURING_OPERATIONS_FOR_CI = [

@@ -11,7 +11,7 @@ from tests.sequences.backdating import REPAIRS, backdate
 from tests.sequences.key_model import missing
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 # After these, the next incident meets the same cluster, and so a longer history.
 KEEPS_MACHINES = {

@@ -12,8 +12,6 @@ from tests.machines.private import start_machines
 from tests.offline import REPOSITORY
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 OWNER = """
 import os
 from tests.machines.private import start_machines

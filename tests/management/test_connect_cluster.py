@@ -48,6 +48,7 @@ def stored_settings():
     return ExternalCluster.objects.get().to_settings()
 
 
+@pytest.mark.real
 def test_etcdctl_flags_connect_a_cluster_once_warnings_are_accepted(manage, etcd):
     Place.objects.create(name="nas", where={"address": "/mnt/nas"})
     ignored = ("--dial-timeout=5s", "-w", "table", "--insecure-transport=false")
@@ -65,6 +66,7 @@ def test_etcdctl_flags_connect_a_cluster_once_warnings_are_accepted(manage, etcd
     assert stored_settings().password == ROOT_PASSWORD
 
 
+@pytest.mark.real
 def test_variables_fill_in_for_flags_and_the_password_is_asked_for(
     manage, etcd, monkeypatch
 ):
@@ -104,6 +106,7 @@ def test_what_cannot_work_is_refused_with_its_cause(manage, argument, code):
     assert "secret" not in refused.out
 
 
+@pytest.mark.real
 def test_a_new_endpoint_needs_the_credentials_again(manage, etcd):
     store_external("prod", etcd.settings)
     command = ("change_connection", "prod")
@@ -119,6 +122,7 @@ def test_a_new_endpoint_needs_the_credentials_again(manage, etcd):
     assert stored_settings().endpoints == (etcd.urls[0],)
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("command", ["disconnect_cluster", "delete_cluster"])
 def test_an_external_cluster_is_only_disconnected(manage, etcd, command):
     store_external("prod", etcd.settings)

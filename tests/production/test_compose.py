@@ -112,7 +112,6 @@ def assert_apply_and_import(panel, name):
     assert len(panel.get(f"/clusters/{name}/keys/")["results"]) == 1
 
 
-@pytest.mark.extended
 def test_the_stack_serves_tls_and_runs_a_cluster(
     compose, shell, cluster_name, tmp_path
 ):

@@ -117,7 +117,6 @@ def test_no_log_has_a_password_link(server):
     assert link.split("/")[-2] not in logs
 
 
-@pytest.mark.extended
 def test_remote_files_and_prompts_work_in_round_robin(server, panel, tmp_path):
     remote = panel.command_line(tmp_path)
     etcdctl = dependencies.etcd_dir(RELEASES[0]) / "etcdctl"
@@ -148,7 +147,6 @@ def test_remote_files_and_prompts_work_in_round_robin(server, panel, tmp_path):
     assert set(await_upstreams(server, "/input/", 4)) == BOTH_WEBS
 
 
-@pytest.mark.extended
 def test_a_cut_over_survives_a_restart_of_the_worker(server, panel):
     """The source is the managed cluster, connected under a second name."""
     etcdctl = dependencies.etcd_dir(RELEASES[0]) / "etcdctl"
@@ -232,7 +230,6 @@ def parse(time):
     return datetime.fromisoformat(time.strip())
 
 
-@pytest.mark.extended
 def test_killed_processes_come_back_and_members_keep_running(server, panel):
     members = server.member_pids()
     assert len(members) == 3
@@ -257,7 +254,6 @@ def test_killed_processes_come_back_and_members_keep_running(server, panel):
     assert server.member_pids() == members
 
 
-@pytest.mark.extended
 def test_the_upgrade_of_the_panel_restarts_no_member(server, panel):
     members = server.member_pids()
     before = {server.show(unit, "MainPID") for unit in PROCESSES}

@@ -8,6 +8,8 @@ from tests.scenarios.data_loss import lose_process, may_be_replaced
 from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 HOMES = homes_with("clusters")
 
 

@@ -14,6 +14,8 @@ from tests.second_factors import totp_code
 from tests.tls_clients import ClientFiles, issue
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 HOMES = homes_with("access")
 
 

@@ -10,7 +10,7 @@ from tests.promises.opening import homes_with
 from tests.scenarios.panels import is_healthy
 from tests.up.panels import TIMEOUT_SECONDS, until
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.real]
 
 HOMES = homes_with("backups")
 

@@ -10,6 +10,8 @@ from tests.promises.test_home_backups import operate
 from tests.scenarios.panels import is_healthy, ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 HOMES = homes_with("change_log")
 SNAPSHOTS = "/clusters/ledger/snapshots/"
 

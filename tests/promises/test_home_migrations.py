@@ -1,9 +1,13 @@
 """The migrations, branches, analysis and other flag of a recorded home still work."""
 
+import pytest
+
 from tests.promises.home import change, etcdctl, read_keys
 from tests.promises.opening import homes_with
 from tests.promises.test_home_backups import download
 from tests.scenarios.panels import find_member_processes, is_healthy
+
+pytestmark = pytest.mark.real
 
 HOMES = homes_with("migrations")
 

@@ -10,6 +10,8 @@ from tests.promises.opening import homes_with
 from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 HOMES = homes_with("rollouts")
 
 

@@ -92,7 +92,7 @@ def test_earlier_archive_is_restored_and_migrated(restored):
     assert restored.query("PRAGMA foreign_key_check") == []
 
 
-@pytest.mark.extended(unless={"restored": ARCHIVES[-1]})
+@pytest.mark.real
 def test_panel_moves_to_postgresql_and_back_with_every_table_equal(
     restored, empty_postgres, tmp_path
 ):

@@ -13,8 +13,7 @@ from tests.promises.home import DESTINATION, etcdctl
 from tests.scenarios.panels import is_healthy
 from tests.up.panels import until
 
-# It starts one more panel, and waits for the leases.
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 # On another machine, so that only the expiry frees its leases.
 OWNER = "another-machine|1|2|3"

@@ -29,8 +29,7 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import FOREVER, is_monitor, until
 
-# It runs two releases, and waits for the rollout's lease.
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 # The last release in which each job had a lease of its own kind.
 RELEASE = "de512ed0"

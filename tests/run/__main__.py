@@ -15,9 +15,7 @@ from collections.abc import Iterable
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from tests import sampling
 from tests.prepared import prepare
-from tests.run import required
 from tests.run.process import Result, run_suite
 from tests.run.record import PASSED, read_record
 from tests.run.reports import (
@@ -29,12 +27,15 @@ from tests.run.reports import (
 )
 from tests.run.suites import ROOT, STATIC, Suite, choose_next, select_suites
 from tests.run.summary import is_green, lines, progress
-from tests.tiers import Tier
+from tests.seed import seed
+from tests.tiers import Tier, core_tests
 
 # Tuned for two cores. Panels and members use CPU time even while their tests wait, so
 # more suites at once make a run slower.
 MAX_PARALLEL = 3
 PROGRESS_SECONDS = {Tier.QUICK: 10, Tier.CI: 60, Tier.ALL: 60}
+# Ends a run that hangs outside a test, so that its summary is still printed.
+DEADLINE_SECONDS = {Tier.QUICK: 1800, Tier.CI: 3600, Tier.ALL: 12 * 3600}
 
 
 def main(arguments: list[str]) -> int:
@@ -45,8 +46,11 @@ def main(arguments: list[str]) -> int:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     if not (hash_seed := os.environ.get("PYTHONHASHSEED", "")).isdecimal():
         hash_seed = os.environ["PYTHONHASHSEED"] = str(random.randrange(2**32))
-    seeds = f"ETCDPANEL_SEED={sampling.seed()} PYTHONHASHSEED={hash_seed}"
+    seeds = f"ETCDPANEL_SEED={seed()} PYTHONHASHSEED={hash_seed}"
     print(f"To repeat this run, set {seeds}")
+    if tier is not Tier.QUICK and os.environ.get("CI") != "true":
+        command = "tests/testbed/up" + (" ci" if tier is Tier.CI else "")
+        print(f"Real tests are skipped unless `{command}` has started the test bed.")
     kind = "-".join([tier, *sorted(options.subjects)])
     previous = latest_report_folder(kind) if options.resume else None
     reports = create_report_folder(kind)
@@ -62,7 +66,8 @@ def main(arguments: list[str]) -> int:
     records = (read_record(record_file(reports, suite)) for suite in suites)
     passed = [test for record in records for test in record.tests(PASSED)]
     notes = [] if passed else [f"`{tier.command}` has passed no test."]
-    missing = [] if options.subjects else required.find_missing(tier, passed)
+    required = [] if options.subjects or tier is Tier.QUICK else core_tests(ROOT)
+    missing = [test for test in required if test not in passed]
     notes += lines(tier, results, time.monotonic() - began, missing)
     if previous:
         notes.append(
@@ -110,13 +115,13 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
 def _run(suites: list[Suite], tier: Tier, folder: Path, reports: Path) -> list[Result]:
     """Run the suites, and print their progress until all have ended."""
     began, waiting = time.monotonic(), list(suites)
-    interval = PROGRESS_SECONDS[tier]
+    interval, deadline = PROGRESS_SECONDS[tier], began + DEADLINE_SECONDS[tier]
     runs: dict[Suite, Future[Result]] = {}
 
     def start(suite: Suite) -> None:
         waiting.remove(suite)
         runs[suite] = workers.submit(
-            run_suite, suite, tier, folder / suite.name, reports
+            run_suite, suite, tier, folder / suite.name, reports, deadline
         )
 
     def print_progress(running: Iterable[Suite]) -> None:

@@ -17,15 +17,13 @@ from xml.etree import ElementTree as ET
 import psutil
 import pytest
 
-from tests import dependencies, prepared, sampling, tiers
+from tests import dependencies, prepared, tiers
 from tests.run import record
 from tests.run.bare import bare_environment
 from tests.run.reports import record_file
 from tests.run.suites import ROOT, Suite
 from tests.tiers import Tier
 
-# For a hang outside a test, where the timeout of each test does not apply.
-SUITE_TIMEOUT = {Tier.QUICK: 1800, Tier.CI: 3600, Tier.ALL: 6 * 3600}
 # Only these tests need schemathesis, whose import would cost every other suite a
 # second.
 SCHEMATHESIS_TESTS = "tests/api/test_conformance.py"
@@ -54,8 +52,13 @@ class Result:
         return self.code == 0 and (self.may_skip or not self.counts["skipped"])
 
 
-def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
-    """Run the suite in a new `folder`; keep its JUnit file and record in `reports`."""
+def run_suite(
+    suite: Suite, tier: Tier, folder: Path, reports: Path, deadline: float
+) -> Result:
+    """Run the suite in a new `folder`; keep its JUnit file and record in `reports`.
+
+    At the `deadline`, a monotonic time, the suite is interrupted.
+    """
     may_skip = tier is not Tier.QUICK and os.environ.get("CI") != "true"
     result = Result(suite=suite, code=0, may_skip=may_skip)
     if suite.on_postgres and dependencies.postgres_address() is None:
@@ -70,7 +73,7 @@ def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
     environment = _environment(suite, tier, folder)
     environment[record.VARIABLE] = str(record_file(reports, suite))
     idle = psutil.cpu_times().idle
-    code, result.busy = _run(command, environment, output_file, SUITE_TIMEOUT[tier])
+    code, result.busy = _run(command, environment, output_file, deadline - began)
     # All of its tests may be in another tier, or have passed before an interruption.
     result.code = 0 if code == pytest.ExitCode.NO_TESTS_COLLECTED else code
     result.seconds = time.monotonic() - began
@@ -84,10 +87,13 @@ def run_suite(suite: Suite, tier: Tier, folder: Path, reports: Path) -> Result:
     failed = folder / "cache/v/cache/lastfailed"
     result.failed = tuple(json.loads(failed.read_text())) if failed.exists() else ()
     status = "passed" if result.is_good else "FAILED"
-    if code == pytest.ExitCode.INTERRUPTED and not result.failed:
+    if code and began + result.seconds >= deadline:
+        status = "INTERRUPTED at the deadline of the run"
+    elif code == pytest.ExitCode.INTERRUPTED and not result.failed:
         status = "INTERRUPTED"
-    print(f"\n=== {suite.name}: {status} in {result.seconds:.0f} s")
-    print(output_file.read_text(errors="replace"), flush=True)
+    times = f"{result.seconds:.0f} s, with {result.busy:.0f} s of CPU time"
+    output = output_file.read_text(errors="replace")
+    print(f"\n=== {suite.name}: {status} in {times}\n{output}", flush=True)
     return result
 
 
@@ -122,7 +128,6 @@ def _environment(suite: Suite, tier: Tier, folder: Path) -> dict[str, str]:
     is_bare = tier is Tier.QUICK
     environment = bare_environment(folder / "machine") if is_bare else dict(os.environ)
     environment["ETCDPANEL_HOME"] = str(folder / "home")
-    environment["ETCDPANEL_SEED"] = str(sampling.seed())
     environment[tiers.VARIABLE] = tier
     for name in (prepared.VARIABLE, "PYTHONHASHSEED"):
         environment[name] = os.environ.get(name, "")

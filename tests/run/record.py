@@ -1,7 +1,7 @@
 """pytest plugin that records a suite's progress, and the reader of its file.
 
 The file has the number of selected tests, and then a line for each test that has ended.
-The runner shows its progress from it, checks that the required tests ran, and resumes
+The runner shows its progress from it, checks that the core tests ran, and resumes
 an interrupted run.
 """
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from tests.tiers import Tier, is_quick_file
+from tests.tiers import Tier, core_tests, is_quick_file, is_real_file
 
 ROOT = Path(__file__).resolve().parents[2]
 DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
@@ -118,4 +118,7 @@ def _is_in_tier(suite: Suite, file: str, tier: Tier) -> bool:
     if tier is Tier.ALL or suite.only_in_test_all:
         return tier is Tier.ALL
     is_quick = is_quick_file(ROOT / file) and not suite.on_postgres
-    return is_quick == (tier is Tier.QUICK)
+    if tier is Tier.QUICK or is_quick:
+        return tier is Tier.QUICK and is_quick
+    has_core_test = any(test.startswith(f"{file}::") for test in core_tests(ROOT))
+    return has_core_test or not is_real_file(ROOT, file)

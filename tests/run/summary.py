@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from tests.run.process import Result
 from tests.run.record import FAILED, Record
-from tests.tiers import Tier
+from tests.tiers import CORE_FILE, Tier
 
 INSTALL_HINT = "; get it with: "
 SLOWEST_COUNT = 25
@@ -34,7 +34,7 @@ def progress(running: Mapping[str, Record], waiting: int, seconds: float) -> str
 def lines(
     tier: Tier, results: list[Result], seconds: float, missing: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield the summary; `missing` are the pinned tests that did not pass."""
+    """Yield the summary; `missing` are the core tests that did not pass."""
     yield from _slowest(results)
     busy = sum(result.busy for result in results)
     yield f"`{tier.command}` took {_minutes(seconds)}, and {busy:.0f} s of CPU time"
@@ -50,7 +50,7 @@ def lines(
         yield "\n`make test` and CI=true allow no skip or expected failure:"
         yield from (f"  {test}" for test in skipped)
     if missing:
-        yield f"\n{len(missing)} tests listed in tests/data/*_tests.txt did not pass:"
+        yield f"\n{len(missing)} tests in {CORE_FILE} do not exist or did not pass:"
         yield from (f"  {test}" for test in missing)
     if failed := sum(len(result.failed) for result in results):
         yield f"\n{failed} failed:"

@@ -64,7 +64,6 @@ def test_a_hot_key_ranks_first_and_nothing_is_written(embedded, name):
     assert VALUE_MARK not in json.dumps([found, by_rest])
 
 
-@pytest.mark.extended
 def test_the_advice_keeps_a_full_cluster_writable_ten_times_as_long(embedded, name):
     (member,) = create(embedded, name, options=SMALLEST_QUOTA)
     began = time.monotonic()
@@ -100,7 +99,6 @@ def test_the_advice_keeps_a_full_cluster_writable_ten_times_as_long(embedded, na
     assert cured["seconds_until_full"] is None, cured["finding"]
 
 
-@pytest.mark.extended
 def test_many_small_keys_are_named_by_their_prefix(embedded, name, etcd):
     put_all(etcd, (f"/jobs/done/{number:06}" for number in range(200_000)))
     found = analyze(embedded, name)
@@ -109,7 +107,6 @@ def test_many_small_keys_are_named_by_their_prefix(embedded, name, etcd):
     assert (finding["code"], finding["prefix"]) == ("current_keys", "/jobs/done/")
 
 
-@pytest.mark.extended
 def test_long_leases_are_named_with_their_keys(embedded, name, etcd):
     leases, year = etcdrpc.LeaseStub(etcd.channel), 365 * 24 * 3600
     for number in range(150):
@@ -121,7 +118,6 @@ def test_long_leases_are_named_with_their_keys(embedded, name, etcd):
     assert (finding["code"], finding["prefix"]) == ("many_leases", "/sessions/")
 
 
-@pytest.mark.extended
 def test_two_analyses_at_once_are_one_that_finds_a_watcher_leak(embedded, name, etcd):
     with watching(etcd, 500), ThreadPoolExecutor() as pool:
         first, second = pool.map(
@@ -134,7 +130,6 @@ def test_two_analyses_at_once_are_one_that_finds_a_watcher_leak(embedded, name, 
     assert (found["watchers"], found["finding"]["code"]) == (500, "many_watchers")
 
 
-@pytest.mark.extended
 def test_a_user_limited_to_a_prefix_is_told_what_is_covered(embedded, name, tmp_path):
     with running_etcd(tmp_path) as etcd:
         etcd.etcdctl("user", "add", "app:secret")
@@ -152,7 +147,6 @@ def test_a_user_limited_to_a_prefix_is_told_what_is_covered(embedded, name, tmp_
     assert "/private" not in json.dumps(found)
 
 
-@pytest.mark.extended
 def test_a_cluster_without_a_quorum_gets_a_result_with_gaps(embedded, name):
     _, second = create(embedded, name, size=2, accept=["size_even"])
     with frozen(embedded, name, second["name"]):

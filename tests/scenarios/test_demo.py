@@ -47,7 +47,6 @@ def has_expected_warning(demo_host, panel, printed):
     return ("release_corrupting" in marks) == demo_host.corrupts == warned
 
 
-@pytest.mark.sampled(one_of=["demo_host"])
 def test_demo_starts_three_members_and_cleans_up(demo_host, panel, record_property):
     began = time.monotonic()
     printed = run_command(panel, "demo")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.sequences.runner import Run, execute
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.real]
 
 RUNS = {
     "undo after resize and upgrade": Run(
@@ -52,7 +52,6 @@ def test_a_sequence_keeps_the_guarantees(name, tmp_path):
     assert acknowledged > 0
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("tls", [False, True])
 def test_a_cluster_with_a_history_is_migrated(tls, tmp_path):
     sequence = "snapshot replace:2 restore:1 migrate+kill-worker@50"

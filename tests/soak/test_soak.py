@@ -9,12 +9,13 @@ import os
 
 import pytest
 
-from tests.sampling import seed
+from tests.seed import seed
 from tests.soak import rules
 from tests.soak.runner import run_soak
-from tests.tiers import is_full_run
 
-MINUTES = float(os.environ.get("MINUTES") or (3 if is_full_run() else 0.5))
+pytestmark = pytest.mark.real
+
+MINUTES = float(os.environ.get("MINUTES") or 3)
 DATABASE = os.environ.get("DATABASE") or "sqlite"
 
 

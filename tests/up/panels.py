@@ -18,6 +18,7 @@ from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.monitor import PROCESS_NAME
 from tests.offline import OFFLINE
 from tests.ports import free_port
+from tests.tiers import require_real_mark
 
 TIMEOUT_SECONDS = 120.0
 # Longer than a test may take: a test fails if it waits for such a deadline.
@@ -70,6 +71,7 @@ class Panel:
         )
 
     def start(self) -> "Panel":
+        require_real_mark()
         self.reserve_broker_port()
         self.output = ""
         self.process = subprocess.Popen(

@@ -1,11 +1,14 @@
-"""A broker without live reads is named when a worker starts."""
+"""A broker without live reads is named, and `rediss://` is verified."""
 
+import runpy
 from types import SimpleNamespace
 
 import pytest
+from django.core.exceptions import ImproperlyConfigured
 
 from clusters import log_notifications
-from etcdpanel import celery
+from etcdpanel import celery, celery_settings
+from etcdpanel.broker_support import require_verification
 
 
 @pytest.mark.parametrize(
@@ -29,3 +32,14 @@ def test_a_worker_warns_exactly_if_live_reads_are_off(url, monkeypatch, caplog):
     )
     assert bool(caplog.text) == url.startswith("sentinel")
     assert "hush" not in caplog.text
+
+
+def test_the_settings_require_verification(monkeypatch):
+    monkeypatch.setenv("ETCDPANEL_REDIS_URL", "rediss://127.0.0.1:1/0")
+    settings = runpy.run_path(celery_settings.__file__)
+    assert settings["CELERY_BROKER_URL"].endswith("/0?ssl_cert_reqs=required")
+
+
+def test_a_misspelled_choice_does_not_turn_verification_off():
+    with pytest.raises(ImproperlyConfigured, match="required, optional or none"):
+        require_verification("rediss://127.0.0.1:1/0?ssl_cert_reqs=true")

@@ -122,7 +122,7 @@ def test_without_a_home_there_are_no_names_and_none_is_created(environment):
     assert not os.path.lexists(environment["ETCDPANEL_HOME"])
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("name", SHELLS)
 def test_the_tab_key_completes_in_a_shell(with_clusters, tmp_path, name):
     dependencies.shell(name)

@@ -15,6 +15,8 @@ from tests.ports import free_port
 from tests.scenarios.panels import PanelClient, home_of, ports, remove_members
 from tests.up.panels import Panel
 
+pytestmark = pytest.mark.real
+
 STARTED = re.compile(r"^etcd\d +[0-9a-f]+ +started ", re.MULTILINE)
 NO_INDEX = re.compile(
     "Failed to fetch|Could not connect|Connection error|NewConnection"
@@ -107,7 +109,6 @@ def installed(request, tmp_path):
     remove_members(panel)
 
 
-@pytest.mark.extended
 def test_installed_demo_creates_a_cluster_and_finds_it_again(installed, tmp_path):
     output = installed("demo")
 
@@ -135,7 +136,6 @@ def other_panel(tmp_path):
         remove_members(panel)
 
 
-@pytest.mark.extended
 def test_installed_client_manages_a_cluster_on_another_panel(
     installed_wheel, other_panel, tmp_path
 ):

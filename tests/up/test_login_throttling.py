@@ -12,7 +12,7 @@ from tests.scenarios.demo_environments import Processes
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of
 from tests.up.panels import TIMEOUT_SECONDS, Panel
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 PROXY = "127.0.0.1"
 CSRF = "a" * 32

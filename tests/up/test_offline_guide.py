@@ -16,7 +16,7 @@ from tests import dependencies
 from tests.offline import CLOSED, OFFLINE
 from tests.up.test_install import run
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 TEXT = (ROOT / "docs/guides/offline.md").read_text()
 VALUES, COLLECT, INSTALL, START, USE = re.findall(

@@ -29,6 +29,8 @@ from tests.up.remote_client import (
     finish,
 )
 
+pytestmark = pytest.mark.real
+
 # Runs many command lines in one process, because each start of Django takes seconds.
 LOCAL_RUNS = """
 import contextlib, io, json, sys

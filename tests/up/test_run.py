@@ -14,6 +14,8 @@ from etcdpanel.up.listener import EXIT_PORT_TAKEN
 from etcdpanel.up.lock import EXIT_ALREADY_RUNNING
 from tests.up.panels import alive, until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture(scope="module")
 def first_output(panel):
@@ -119,7 +121,6 @@ def test_a_killed_broker_comes_back_at_the_same_address(panel):
     assert panel.home.broker_url.read_text() == address
 
 
-@pytest.mark.extended
 def test_next_start_stops_the_children_of_a_killed_supervisor(panel):
     left = panel.pids()
     panel.process.kill()

@@ -216,6 +216,7 @@ def test_sqlite_waits_for_the_write_lock():
     assert "journal_mode=WAL" in options["init_command"]
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     ("options", "expected"),
     [

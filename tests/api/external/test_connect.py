@@ -97,6 +97,7 @@ def add_ssh_host():
     return actions.add_host(builders.make_actor(), "jump", "systemd", address=address)
 
 
+@pytest.mark.real
 def test_dry_run_describes_the_cluster_and_saves_nothing(api, etcd):
     Place.objects.create(name="nas", where={"address": "/mnt/nas"})
     response = api.post(f"{CONNECT}?dry_run=true", {"name": "prod", **etcd.body})
@@ -110,6 +111,7 @@ def test_dry_run_describes_the_cluster_and_saves_nothing(api, etcd):
     assert_nothing_is_saved()
 
 
+@pytest.mark.real
 def test_connected_cluster_is_listed_and_its_secrets_are_not_readable(
     api, etcd, connected
 ):
@@ -122,6 +124,7 @@ def test_connected_cluster_is_listed_and_its_secrets_are_not_readable(
     assert etcd.body["key"].splitlines()[2] not in readable
 
 
+@pytest.mark.real
 def test_idempotency_key_covers_the_password(api, etcd):
     body = {"name": "prod", **etcd.body}
     first, again = (api.post(CONNECT, body, Idempotency_Key="k") for _ in range(2))
@@ -131,6 +134,7 @@ def test_idempotency_key_covers_the_password(api, etcd):
     assert api.post(CONNECT, body).json()["code"] == "operation_running"
 
 
+@pytest.mark.real
 def test_failed_connect_names_the_cause_and_frees_the_name(api, etcd):
     failed = connect(api, etcd, password="wrong")
     assert (failed["state"], failed["code"]) == ("rejected", "login_refused")
@@ -140,6 +144,7 @@ def test_failed_connect_names_the_cause_and_frees_the_name(api, etcd):
     assert connect(api, etcd)["state"] == "succeeded"
 
 
+@pytest.mark.real
 def test_cancelled_connect_leaves_nothing_and_can_be_retried(api, plain):
     response = api.post(CONNECT, {"name": "prod", **plain.body})
     path = f"/operations/{response.json()['operation']}"
@@ -149,6 +154,7 @@ def test_cancelled_connect_leaves_nothing_and_can_be_retried(api, plain):
     assert run(api, api.post(f"{path}/retry/"))["state"] == "succeeded"
 
 
+@pytest.mark.real
 def test_connect_that_hits_a_bug_leaves_no_credentials(api, etcd, monkeypatch):
     monkeypatch.delitem(executor.HANDLERS, "examine_cluster")
     with pytest.raises(KeyError):
@@ -157,6 +163,7 @@ def test_connect_that_hits_a_bug_leaves_no_credentials(api, etcd, monkeypatch):
     assert_nothing_is_saved()
 
 
+@pytest.mark.real
 def test_unencrypted_destination_must_be_accepted(api, plain):
     Place.objects.create(name="nas", where={"address": "/mnt/nas"})
     response = api.post(CONNECT, {"name": "prod", **plain.body})
@@ -167,6 +174,7 @@ def test_unencrypted_destination_must_be_accepted(api, plain):
     assert done["state"] == "succeeded"
 
 
+@pytest.mark.real
 def test_user_without_root_role_gets_no_snapshots_until_replaced(api, etcd):
     refused = connect(api, etcd, **READER)
     assert (refused["code"], refused["state"]) == ("no_snapshots", "rejected")
@@ -179,6 +187,7 @@ def test_user_without_root_role_gets_no_snapshots_until_replaced(api, etcd):
     assert codes(api.send("PATCH", CONNECTION, READER)) == {"accept": "no_snapshots"}
 
 
+@pytest.mark.real
 def test_duplicate_cluster_id_is_reported_but_not_refused(api, etcd, connected):
     done = connect(api, etcd, name="twin")
     assert done["state"] == "succeeded"
@@ -201,6 +210,7 @@ def test_a_system_bundle_is_refused_with_advice(api):
     assert "more than 65536 characters, as a system" in str(response.json())
 
 
+@pytest.mark.real
 def test_new_endpoint_needs_the_credentials_again(api, etcd, connected):
     change = {"endpoints": by_name(etcd)}
     assert codes(api.send("PATCH", CONNECTION, change)) == {
@@ -217,6 +227,7 @@ def test_new_endpoint_needs_the_credentials_again(api, etcd, connected):
     assert stale.json()["code"] == "stale_form"
 
 
+@pytest.mark.real
 def test_settings_that_fail_or_lead_elsewhere_are_not_saved(api, plain, connected):
     before = connected.external.to_settings()
     wrong = api.send("PATCH", CONNECTION, {"password": "wrong"})
@@ -227,6 +238,7 @@ def test_settings_that_fail_or_lead_elsewhere_are_not_saved(api, plain, connecte
     assert ExternalCluster.objects.get().to_settings() == before
 
 
+@pytest.mark.real
 def test_stored_password_is_not_sent_to_another_cluster(api, connected, monkeypatch):
     Cluster.objects.update(etcd_id="1")
     logins = []
@@ -238,12 +250,14 @@ def test_stored_password_is_not_sent_to_another_cluster(api, connected, monkeypa
     assert not logins
 
 
+@pytest.mark.real
 def test_lost_credentials_can_be_replaced(api, etcd, connected):
     ExternalCluster.objects.update(encrypted_credentials="from another secret key")
     assert api.send("PATCH", CONNECTION, etcd.body).status_code == 200
     assert ExternalCluster.objects.get().to_settings().password == ROOT_PASSWORD
 
 
+@pytest.mark.real
 def test_only_admins_decide_what_a_tunnel_reaches(api, etcd, connected):
     host = add_ssh_host()
     refused = [
@@ -261,6 +275,7 @@ def test_only_admins_decide_what_a_tunnel_reaches(api, etcd, connected):
     }
 
 
+@pytest.mark.real
 def test_via_is_an_ssh_host_that_cannot_be_removed(api, user, host, plain):
     user.is_superuser = True
     user.save()
@@ -273,6 +288,7 @@ def test_via_is_an_ssh_host_that_cannot_be_removed(api, user, host, plain):
     assert Host.objects.filter(name="jump").exists()
 
 
+@pytest.mark.real
 def test_tunnel_host_keeps_its_pinned_key_at_a_new_address(connected):
     host, pin = add_ssh_host(), "SHA256:" + "A" * 43
     Host.objects.update(host_key=pin)
@@ -283,12 +299,14 @@ def test_tunnel_host_keeps_its_pinned_key_at_a_new_address(connected):
     assert moved.host_key == pin
 
 
+@pytest.mark.real
 def test_viewer_cannot_make_a_worker_dial(api, user, plain):
     Restriction.objects.create(user=user)
     response = api.post(f"{CONNECT}?dry_run=true", {"name": "prod", **plain.body})
     assert (response.status_code, response.json()["code"]) == (403, "only_looks")
 
 
+@pytest.mark.real
 def test_delete_disconnects_an_unreachable_cluster_once(api, etcd, connected):
     external = connected.external
     closed = (f"https://127.0.0.1:{free_port()}",)
@@ -302,6 +320,7 @@ def test_delete_disconnects_an_unreachable_cluster_once(api, etcd, connected):
     assert again.json()["operation"] == done["id"]
 
 
+@pytest.mark.real
 def test_disconnect_can_take_a_final_snapshot(api, connected):
     done = run(api, api.send("DELETE", "/clusters/prod/?confirm=prod&snapshot=true"))
     assert done["state"] == "succeeded", done
@@ -309,6 +328,7 @@ def test_disconnect_can_take_a_final_snapshot(api, connected):
     assert_nothing_is_saved()
 
 
+@pytest.mark.real
 def test_operation_pages_are_titled_connect_and_disconnect(api, client, user, etcd):
     failed, done = connect(api, etcd, password="wrong"), connect(api, etcd)
     gone = run(api, api.send("DELETE", "/clusters/prod/?confirm=prod"))

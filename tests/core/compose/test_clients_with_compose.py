@@ -19,6 +19,8 @@ from tests.drivers.docker_world import docker_world
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 SECONDS = 60
 FILE = """
 services:
@@ -32,7 +34,6 @@ services:
 """  # noqa: E501 (as people write it)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("which", ["old", "new"])
 def test_suggested_override_lets_a_client_reach_the_cluster(which, tmp_path):
     with docker_world(which) as world:

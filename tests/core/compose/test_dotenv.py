@@ -49,6 +49,7 @@ AE=$A
 """
 
 
+@pytest.mark.real
 def test_values_match_real_compose(tmp_path):
     names = [*re.findall(r"[A-Z]+(?= *[=:])", FILE), "L", "exportAD"]
     lines = (f"      V_{name}: ${{{name}-none}}" for name in names)

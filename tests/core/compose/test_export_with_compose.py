@@ -23,6 +23,8 @@ from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def world():
@@ -30,7 +32,6 @@ def world():
         yield one
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("which", ["old", "new"])
 def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
     with docker_world(which) as world:
@@ -43,7 +44,6 @@ def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
         assert build_spec(requested, host_candidates(host_candidate())) == left.spec
 
 
-@pytest.mark.extended
 def test_stopped_panel_containers_do_not_conflict(world, tmp_path):
     left = ExportedCluster(world, tmp_path, definition(world, size=1))
     left.form(static_bootstrap)
@@ -72,7 +72,6 @@ def test_dollar_signs_are_escaped_for_compose(world, tmp_path):
     assert read["volumes"]["etcd2-data"]["name"] == f"{world.name}-etcd2-data"
 
 
-@pytest.mark.extended
 def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.5.36", "--enable-v2=true")
@@ -96,7 +95,6 @@ def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     assert again.discovery.url == discovery_config.url
 
 
-@pytest.mark.extended
 def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.6.17")
@@ -118,7 +116,6 @@ def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     assert left.imported().bootstrap == "discovery_v3"
 
 
-@pytest.mark.extended
 def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
     discovery_config = DiscoveryConfig(
         domain="example.test", dns="external", name_servers=("10.0.0.53",)
@@ -134,7 +131,6 @@ def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
     assert left.imported().discovery.domain == "example.test"
 
 
-@pytest.mark.extended
 def test_proxy_is_exported_as_a_proxy(world, tmp_path):
     planned = definition(world, size=1, extra_members=1, version="3.5.36")
     assert [member.role for member in planned.members] == [Role.VOTER, Role.PROXY]

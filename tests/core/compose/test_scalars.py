@@ -19,6 +19,7 @@ WRITTEN = """
 VALUES = WRITTEN.split()
 
 
+@pytest.mark.real
 def test_scalars_match_real_compose(tmp_path):
     lines = (f"      V{number}: {value}" for number, value in enumerate(VALUES))
     file = tmp_path / "compose.yml"

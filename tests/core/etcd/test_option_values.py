@@ -10,6 +10,7 @@ from clusters.core.etcd.releases import NEWEST
 from tests import dependencies
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     ("name", "written", "value"),
     [
@@ -39,6 +40,7 @@ def test_a_value_is_read_as_etcd_reads_it(name, written, value):
     assert "invalid" not in _etcd_error_line(name, written.strip())
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     ("name", "written"),
     [

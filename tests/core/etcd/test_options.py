@@ -101,6 +101,7 @@ def test_range_error_states_the_bounds():
     assert "limits set by the panel" in problem_message({"quota_backend_bytes": 1})
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     "values",
     [

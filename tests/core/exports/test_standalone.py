@@ -25,6 +25,8 @@ from tests.drivers.sites import create_network_on_free_subnet
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 # With a member name in front, this exceeds the 64-character hostname limit.
 DOMAIN = "etcd.production.eu-central-1.compute.internal.example-company.test"
 
@@ -117,8 +119,6 @@ def settings(exported, name):
     }
 
 
-@pytest.mark.extended
-@pytest.mark.sampled(one_of=["world"])
 def test_exported_containers_match_the_panels_settings(world, export_cluster):
     exported = export_cluster(build_spec(world, size=1))
     (member,) = exported.spec.members
@@ -135,7 +135,6 @@ def test_exported_containers_match_the_panels_settings(world, export_cluster):
     assert settings(exported, exported.container(member)) == own
 
 
-@pytest.mark.extended
 def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
     planned = build_spec(world)
     create_network_on_free_subnet(world.driver, planned.network_name, world.labels)
@@ -169,7 +168,6 @@ def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
         }
 
 
-@pytest.mark.extended
 def test_unit_replaces_the_container_of_a_killed_docker_client(tmp_path):
     with docker_world("old") as world:
         exported = Units(world, tmp_path, build_spec(world, size=1))

@@ -13,6 +13,8 @@ from tests.dependencies import etcd_dir, require
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def unit_setup(tmp_path):

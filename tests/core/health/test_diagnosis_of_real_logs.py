@@ -18,7 +18,7 @@ from tests.drivers.sites import Site, build_cluster_spec
 from tests.ports import free_ports
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["run"])
+pytestmark = pytest.mark.real
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
 NOBODY = 65534

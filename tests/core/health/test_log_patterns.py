@@ -8,6 +8,8 @@ import pytest
 from clusters.core.health.diagnosis import ALL_CAUSES
 from tests import dependencies
 
+pytestmark = pytest.mark.real
+
 LINES = ("3.4", "3.5", "3.6", "3.7")
 PLAIN = re.compile(r"[\w ,:/#'-]+")
 # Messages from the operating system, Go or a third-party store.

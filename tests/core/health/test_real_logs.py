@@ -79,8 +79,7 @@ def run_scenarios(line, names, folder):
         return {name: threads.submit(one, name) for name in names}
 
 
-@pytest.mark.extended
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize(("line", "scene"), CASES)
 def test_member_log_yields_the_expected_cause(line, scene, scenario_log):
     dependencies.etcd_dir(line)

@@ -12,8 +12,6 @@ from clusters.core.health.diagnosis import explain_log
 from clusters.drivers.elf import parse_elf_architecture
 from tests.drivers.docker_world import docker_world
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
-
 ARM64, AMD64 = 183, 62
 PROGRAM = "usr/local/bin/etcd"
 
@@ -69,7 +67,7 @@ def log_of(world, image):
     return world.driver.log_tail(launch.name, 10)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 @pytest.mark.parametrize("declared_architecture", ["arm64", "amd64"])
 def test_mismatch_is_detected_regardless_of_image_metadata(
     world, declared_architecture
@@ -82,12 +80,13 @@ def test_mismatch_is_detected_regardless_of_image_metadata(
     assert found.line == log[-1]
 
 
+@pytest.mark.real
 def test_non_elf_file_falls_back_to_image_metadata(world):
     log = log_of(world, load_image(world, b"etcd", "arm64"))
     assert explain_log(log).code == "image_for_other_processor"
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_non_elf_file_in_a_native_image_is_no_mismatch(world):
     log = log_of(world, load_image(world, b"etcd", "amd64"))
     assert explain_log(log).code == "program_not_for_processor"

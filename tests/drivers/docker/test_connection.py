@@ -16,7 +16,7 @@ from tests.drivers.docker.test_address import (
 )
 from tests.drivers.docker_world import docker_world
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 
 @pytest.fixture(params=["old", "new"])

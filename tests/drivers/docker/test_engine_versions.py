@@ -9,8 +9,6 @@ from clusters.core.errors import BackendError
 from clusters.drivers.docker.api_errors import translate_api_error
 from tests.drivers.docker_world import docker_world
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
-
 STARTING = (
     "driver failed programming external connectivity on endpoint shop-etcd1 (52): "
 )
@@ -118,6 +116,7 @@ def test_a_fixed_address_outside_the_subnet_is_named(words):
     assert "10.9.9.9" in str(error.text)
 
 
+@pytest.mark.real
 def test_real_engine_error_names_the_host_port(world):
     launch = world.launch()
     instance = world.create(launch)
@@ -130,7 +129,7 @@ def test_real_engine_error_names_the_host_port(world):
     assert str(get_error(world.run, foreign).text) == FOREIGN
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_real_engine_rejects_an_address_outside_the_subnet(world):
     launch = world.launch(address="10.254.1.9")
     subnet = "10.253.77.0/24"
@@ -140,6 +139,7 @@ def test_real_engine_rejects_an_address_outside_the_subnet(world):
     assert "10.254.1.9" in str(error.text)
 
 
+@pytest.mark.real
 def test_real_engine_reports_a_full_network(world):
     first, second = world.launch(), world.launch("etcd2")
     world.driver.create_network(first.network, world.labels, "10.253.78.0/30")

@@ -27,8 +27,6 @@ from tests.drivers.docker.registries import failing_registry, real_registry
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.up.panels import FOREVER, until
 
-pytestmark = pytest.mark.extended
-
 NOBODY = 65534
 TIMEOUT = 60.0
 AS_NOBODY = """
@@ -60,6 +58,7 @@ def patient(monkeypatch):
     monkeypatch.setattr(registry_cache, "FIRST_WAIT_SECONDS", TIMEOUT)
 
 
+@pytest.mark.real
 def test_engine_reports_its_version_and_etcd_versions(world):
     facts = world.driver.facts()
     api = world.raw.api_version
@@ -91,6 +90,7 @@ def test_engine_clock_is_parsed_in_any_time_zone(engine_time, ahead):
     assert facts_module._clock_ahead(engine_time, half_past_nine, answered) == ahead
 
 
+@pytest.mark.real
 def test_only_the_configured_repository_counts(world):
     repository = f"127.0.0.1:1/{world.name}/etcd"
     for tag in ("v3.6.99", "v3.6.17", "v3.6.17-debug", "v9.9.9", "3.5.36", "stable"):
@@ -100,6 +100,7 @@ def test_only_the_configured_repository_counts(world):
     assert facts.versions == ("3.6.99", "3.6.17")
 
 
+@pytest.mark.real
 def test_versions_in_the_registry_are_pullable(world, tmp_path, patient):
     with real_registry(tmp_path) as registry:
         repository = f"{registry}/coreos/etcd"
@@ -110,6 +111,7 @@ def test_versions_in_the_registry_are_pullable(world, tmp_path, patient):
     assert (facts.versions, facts.pullable) == ((), ("3.7.4",))
 
 
+@pytest.mark.real
 def test_newer_patch_releases_are_discovered(world, tmp_path, patient):
     with real_registry(tmp_path) as registry:
         repository = f"{registry}/coreos/etcd"
@@ -124,6 +126,7 @@ def test_newer_patch_releases_are_discovered(world, tmp_path, patient):
         driver.close()
 
 
+@pytest.mark.real
 def test_slow_registry_delays_only_the_first_check(monkeypatch):
     query, released = registry_cache.RegistryCache._query, threading.Event()
 
@@ -147,6 +150,7 @@ def test_slow_registry_delays_only_the_first_check(monkeypatch):
             driver.close()
 
 
+@pytest.mark.real
 def test_registry_responses_are_cached(patient):
     with docker_world("old") as world, failing_registry("missing") as registry:
         repository = registry.reference.rpartition(":")[0]
@@ -186,6 +190,7 @@ def test_tls_only_engine_is_reported():
     assert "DOCKER_CERT_PATH" in str(facts.cure)
 
 
+@pytest.mark.real
 def test_a_forbidden_socket_names_the_user_and_the_group():
     command = [sys.executable, "-c", AS_NOBODY, engine("old")]
     environ = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
@@ -244,6 +249,7 @@ def test_windows_engine_is_rejected():
     assert facts.cure
 
 
+@pytest.mark.real
 def test_driver_reconnects_after_an_engine_outage(world, tmp_path):
     path = tmp_path / "docker.sock"
     driver = DockerDriver(f"unix://{path}")
@@ -260,6 +266,7 @@ def test_driver_reconnects_after_an_engine_outage(world, tmp_path):
         driver.close()
 
 
+@pytest.mark.real
 def test_api_version_is_renegotiated_after_a_downgrade(tmp_path):
     path = tmp_path / "docker.sock"
     driver = DockerDriver(f"unix://{path}")
@@ -282,6 +289,7 @@ def test_ssh_without_its_package_names_the_package(monkeypatch):
     assert "docker[ssh]" in str(facts.cure)
 
 
+@pytest.mark.real
 def test_broken_docker_config_does_not_crash(world, tmp_path, monkeypatch):
     (tmp_path / "config.json").write_text('{"auths": {"x": {"auth": "!!"}}}')
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
@@ -289,6 +297,7 @@ def test_broken_docker_config_does_not_crash(world, tmp_path, monkeypatch):
     assert facts.usable or facts.code == "docker_config_invalid"
 
 
+@pytest.mark.real
 def test_each_process_has_its_own_connection(world, monkeypatch):
     first = world.driver._engine.connect().client
     assert world.driver._engine.connect().client is first

@@ -9,6 +9,8 @@ from clusters.core.errors import BackendError
 from clusters.drivers.docker import DockerDriver
 from tests import dependencies
 
+pytestmark = pytest.mark.real
+
 IMAGE = f"quay.io/coreos/etcd:v{dependencies.etcd_dir('3.6').name}"
 
 

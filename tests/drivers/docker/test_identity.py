@@ -11,6 +11,8 @@ from tests.drivers.docker.proxies import unix_proxy
 from tests.offline import REPOSITORY
 from tests.up.panels import NEVER
 
+pytestmark = pytest.mark.real
+
 
 def identity_of(which):
     driver = DockerDriver(engine(which), repository=REPOSITORY)
@@ -85,7 +87,6 @@ def test_engine_with_a_changed_api_version_is_still_used(tmp_path):
             driver.close()
 
 
-@pytest.mark.extended
 def test_swap_to_an_older_engine_is_detected(tmp_path):
     path = tmp_path / "docker.sock"
     with driver_expecting("new", f"unix://{path}") as driver:

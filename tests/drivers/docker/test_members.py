@@ -14,7 +14,7 @@ from clusters.core.observed import RunState
 from tests.drivers.docker_world import REPOSITORY, docker_world, flags
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
+pytestmark = pytest.mark.real
 
 
 @pytest.fixture(params=["old", "new"])
@@ -41,7 +41,6 @@ def get_error(method, *args):
     return caught.value
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("version", ["3.4.23", "3.5.1", "3.5.36", "3.6.17", "3.7.4"])
 def test_every_etcd_version_runs_confined(world, version):
     image = f"{REPOSITORY}:v{version}"
@@ -86,7 +85,6 @@ def test_container_has_its_names_and_labels(world):
     assert found.started_at.startswith("20")
 
 
-@pytest.mark.extended
 def test_three_members_find_one_another_by_name(world):
     names = ("etcd1", "etcd2", "etcd3")
     launches = [
@@ -107,7 +105,6 @@ def test_three_members_find_one_another_by_name(world):
     }
 
 
-@pytest.mark.extended
 def test_image_entrypoint_is_ignored(world):
     box = world.foreign_container()
     reference = f"{world.name}/etcd:v3.6.17"
@@ -154,7 +151,6 @@ def test_member_without_its_volume_is_not_recreated(world):
     assert world.driver.find_volume(launch.volume) is None
 
 
-@pytest.mark.extended
 def test_start_and_remove_are_idempotent(world):
     instance = world.run(world.launch())
     world.driver.start_instance(instance.id)
@@ -171,7 +167,6 @@ def test_restart_policy_is_off_until_set(world):
     assert found.restart_policy == "unless-stopped"
 
 
-@pytest.mark.extended
 def test_exited_member_reports_exit_code_and_log(world):
     launch = world.launch(flags=("--no-such-flag",))
     instance = world.run(launch)
@@ -232,7 +227,6 @@ def test_port_taken_by_a_foreign_process_is_reported(world):
     assert world.driver.find_instance(launch.name).state == RunState.RUNNING
 
 
-@pytest.mark.extended
 def test_port_taken_by_another_member_is_reported(world):
     first = world.launch("etcd1")
     world.run(first)
@@ -270,7 +264,6 @@ def test_host_folder_is_never_mounted(world):
     assert error.code == "volume_invalid"
 
 
-@pytest.mark.extended
 def test_members_are_created_and_started_concurrently(world):
     launches = [world.launch(f"etcd{number}") for number in range(1, 5)]
     world.driver.create_network(launches[0].network, world.labels)

@@ -16,7 +16,7 @@ from tests.drivers.sites import Site, build_cluster_spec
 from tests.drivers.test_contract_restore import build_restore_request, never
 from tests.drivers.tls_sites import with_tls
 
-pytestmark = pytest.mark.sampled(one_of=["site_as"])
+pytestmark = pytest.mark.real
 
 UID = 1234
 
@@ -54,7 +54,6 @@ def site_as(request):
         yield make
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("user", ["etcd", f"{UID}:{UID}"])
 def test_the_user_of_the_image_owns_the_files(site_as, user, tmp_path):
     site = site_as(user)

@@ -15,7 +15,7 @@ from tests.drivers.docker_world import docker_world
 from tests.offline import REPOSITORY
 from tests.ports import free_port
 
-pytestmark = pytest.mark.sampled(one_of=["world", "hasty"])
+pytestmark = pytest.mark.real
 
 TIMEOUT = 60.0
 STALL_SECONDS = 4.0
@@ -63,7 +63,6 @@ def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
     assert world.driver.find_image(image.pinned).id == image.id
 
 
-@pytest.mark.extended
 def test_progress_is_reported_during_the_download(world):
     reports = []
     with failing_registry("slow") as registry:
@@ -85,7 +84,6 @@ def test_progress_is_reported_during_the_download(world):
     assert reports[-1]["layers_done"] == reports[-1]["layers"] == 1
 
 
-@pytest.mark.extended
 def test_a_member_runs_from_the_pinned_image(world, tmp_path):
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)
@@ -96,7 +94,6 @@ def test_a_member_runs_from_the_pinned_image(world, tmp_path):
     assert seen["Config"]["Image"] == pinned
 
 
-@pytest.mark.extended
 def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)
@@ -108,7 +105,6 @@ def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
         assert world.driver.find_image(image.pinned).id == image.id
 
 
-@pytest.mark.extended
 def test_stalled_layer_aborts_the_pull(hasty, time_limits):
     reports = []
     with failing_registry("stalling") as registry:
@@ -125,13 +121,11 @@ def test_stalled_layer_aborts_the_pull(hasty, time_limits):
     assert reports[-1]["layers_done"] == 0
 
 
-@pytest.mark.extended
 def test_unresponsive_registry_counts_as_a_stall(hasty):
     with failing_registry("silent") as registry:
         assert get_pull_error(hasty, registry.reference).code == "pull_stalled"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("mode", ["stalling", "silent"])
 def test_a_pull_ends_within_a_second_of_being_stopped(mode, time_limits):
     """A pull that went on would raise `pull_stalled`."""
@@ -158,7 +152,6 @@ def test_missing_image_error_lists_available_images(world):
     assert error.advice
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("mode", "code"),
     [
@@ -174,7 +167,6 @@ def test_registry_errors_have_distinct_codes(world, mode, code):
     assert error.advice
 
 
-@pytest.mark.extended
 def test_unreachable_registry_fails_quickly(world, time_limits):
     port = free_port()
     warm_up(world)

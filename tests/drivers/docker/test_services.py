@@ -20,8 +20,6 @@ from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.drivers.sites import create_network_on_free_subnet
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 COREFILE = "ex.test:53 {\n    file /etc/coredns/zone\n}\n"
 ZONE = (
     "ex.test. 30 IN SOA ns.dns.ex.test. hostmaster.ex.test. 1 3600 600 86400 30\n"
@@ -71,6 +69,7 @@ def files_in(world, container, folder):
         return {m.name: (m.isdir(), m.mode & 0o777, m.uid) for m in archive}
 
 
+@pytest.mark.real
 def test_service_is_confined_and_published_on_loopback_only(world, service):
     seen = world.raw.inspect_container(start_service(world, service).id)
     host = seen["HostConfig"]
@@ -89,6 +88,7 @@ def test_service_is_confined_and_published_on_loopback_only(world, service):
     assert not seen["NetworkSettings"]["Ports"].get("53/tcp")
 
 
+@pytest.mark.real
 def test_files_are_world_readable_and_owned_by_root(world, service):
     made = start_service(world, service)
     found = files_in(world, made.id, "/etc/coredns")
@@ -97,6 +97,7 @@ def test_files_are_world_readable_and_owned_by_root(world, service):
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
+@pytest.mark.real
 def test_files_can_be_in_several_folders(world, service):
     files = {**FILES, "/etc/coredns/more/a/file": "a", "/srv/file": "b"}
     made = start_service(world, replace(service, files=files))
@@ -106,6 +107,7 @@ def test_files_can_be_in_several_folders(world, service):
     assert files_in(world, made.id, "/srv")["srv/file"][:2] == (False, 0o644)
 
 
+@pytest.mark.real
 def test_file_volumes_are_removed_with_the_container(world, service):
     made = start_service(world, service)
     mounts = world.raw.inspect_container(made.id)["Mounts"]
@@ -116,6 +118,7 @@ def test_file_volumes_are_removed_with_the_container(world, service):
     assert not names & left
 
 
+@pytest.mark.real
 def test_files_are_delivered_at_the_start(world, service):
     """The panel was killed after creating it, and another worker starts it."""
     made = create_service(world, service)
@@ -126,6 +129,7 @@ def test_files_are_delivered_at_the_start(world, service):
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
+@pytest.mark.real
 def test_service_without_its_files_exits(world, service):
     """This guarantees that a running service has its files."""
     made = create_service(world, service)
@@ -139,6 +143,7 @@ def test_service_without_its_files_exits(world, service):
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
+@pytest.mark.real
 def test_engine_outage_during_the_start_is_reported(world, service, tmp_path):
     made = create_service(world, service)
     with unix_proxy(tmp_path / "s", world.url) as cut:
@@ -152,6 +157,7 @@ def test_engine_outage_during_the_start_is_reported(world, service, tmp_path):
             driver.close()
 
 
+@pytest.mark.real
 def test_containerized_panel_uses_the_container_address(world, service, monkeypatch):
     """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel", network=service.network))
@@ -164,6 +170,7 @@ def test_containerized_panel_uses_the_container_address(world, service, monkeypa
         assert driver.published_udp(f"{world.name}-none", 53) == ""
 
 
+@pytest.mark.real
 def test_ports_of_a_remote_engine_are_unreachable(world, service, monkeypatch):
     start_service(world, service)
     with docker_driver_of(world) as driver:
@@ -173,6 +180,7 @@ def test_ports_of_a_remote_engine_are_unreachable(world, service, monkeypatch):
         assert driver.published_udp(service.name, 53) == ""
 
 
+@pytest.mark.real
 def test_name_server_responds_after_a_restart(world, service):
     """The port changes: the engine picks one at each start."""
     made = start_service(world, service)
@@ -192,6 +200,7 @@ def test_name_server_responds_after_a_restart(world, service):
     assert until(inspect_zone).addresses == {"ns.dns.ex.test": ("10.0.0.2",)}
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("version", ["3.6.17", "3.7.4"])
 def test_member_files_are_private(world, version):
     launch = world.launch(image=f"{REPOSITORY}:v{version}", version=version)

@@ -11,8 +11,6 @@ from clusters.drivers.docker import DockerDriver, panel_container
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.ports import free_ports
 
-pytestmark = pytest.mark.sampled(one_of=["world"])
-
 INSTALLATION = f"{LABEL}.installation"
 
 
@@ -38,6 +36,7 @@ def get_error(method, *args):
     return caught.value
 
 
+@pytest.mark.real
 def test_network_is_found_only_by_its_full_name(world):
     world.driver.create_network(f"{world.name}-net", world.labels)
     found = world.driver.find_network(f"{world.name}-net")
@@ -46,6 +45,7 @@ def test_network_is_found_only_by_its_full_name(world):
     assert world.driver.find_network(found.id[:12]) is None
 
 
+@pytest.mark.real
 def test_foreign_network_is_rejected_and_left_alone(world):
     name = f"{world.name}-net"
     theirs = world.raw.create_network(name, driver="bridge")["Id"]
@@ -56,6 +56,7 @@ def test_foreign_network_is_rejected_and_left_alone(world):
     assert (found.id, dict(found.labels)) == (theirs, {})
 
 
+@pytest.mark.real
 def test_own_network_wins_among_duplicate_names():
     """Engines before API 1.44 allow duplicate network names."""
     with docker_world("old") as world:
@@ -65,6 +66,7 @@ def test_own_network_wins_among_duplicate_names():
         assert world.driver.find_network(name).id == ours["Id"]
 
 
+@pytest.mark.real
 def test_network_in_use_is_kept_and_its_users_are_named(world):
     instance = world.run(world.launch())
     network = world.driver.find_network(instance.networks[0])
@@ -77,6 +79,7 @@ def test_network_in_use_is_kept_and_its_users_are_named(world):
     assert world.driver.find_network(network.name) is None
 
 
+@pytest.mark.real
 def test_foreign_volume_keeps_its_labels(world):
     """The engine reports success when an existing volume is created again."""
     name = f"{world.name}-data"
@@ -87,6 +90,7 @@ def test_foreign_volume_keeps_its_labels(world):
     assert not found.belongs_to(world.name, world.name)
 
 
+@pytest.mark.real
 def test_a_volume_in_use_is_kept(world):
     launch = world.launch()
     instance = world.create(launch)
@@ -97,6 +101,7 @@ def test_a_volume_in_use_is_kept(world):
     assert world.driver.find_volume(launch.volume) is None
 
 
+@pytest.mark.real
 def test_container_is_not_found_by_an_id_prefix(world):
     instance = world.create(world.launch())
     assert world.driver.find_instance(instance.id[:12]) is None
@@ -104,6 +109,7 @@ def test_container_is_not_found_by_an_id_prefix(world):
     assert world.driver.find_instance(instance.name[:-1]) is None
 
 
+@pytest.mark.real
 def test_only_containers_of_the_installation_are_listed(world):
     world.create(world.launch("etcd1"))
     world.foreign_container()
@@ -115,6 +121,7 @@ def test_only_containers_of_the_installation_are_listed(world):
     assert world.driver.find_all(f"{world.name}-nobody") == ()
 
 
+@pytest.mark.real
 def test_names_on_a_network_are_listed_with_their_owners(world):
     """Aliases of stopped containers count, since those may start again."""
     running, stopped = world.launch("etcd1"), world.launch("etcd2")
@@ -127,7 +134,7 @@ def test_names_on_a_network_are_listed_with_their_owners(world):
     assert world.driver.names_on_network(f"{world.name}-none") == {}
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_an_alias_on_another_network_is_free(world):
     first = world.launch("etcd1")
     world.run(first)
@@ -135,6 +142,7 @@ def test_an_alias_on_another_network_is_free(world):
     assert world.driver.names_on_network(f"{world.name}-other") == {}
 
 
+@pytest.mark.real
 def test_published_and_bound_ports_are_busy(world):
     launch = world.launch()
     world.run(launch)
@@ -149,12 +157,14 @@ def test_published_and_bound_ports_are_busy(world):
     assert set(busy) == set(everywhere) == {*ports} - {free}
 
 
+@pytest.mark.real
 def test_stopped_container_holds_no_port(world):
     launch = world.launch()
     world.create(launch)
     assert world.driver.busy_ports("127.0.0.1", [launch.client_port]) == {}
 
 
+@pytest.mark.real
 def test_images_are_found_and_pinned(world):
     image = world.driver.find_image(f"{REPOSITORY}:v3.6.17")
     assert image.reference == f"{REPOSITORY}:v3.6.17"
@@ -165,6 +175,7 @@ def test_images_are_found_and_pinned(world):
     assert world.driver.find_image(f"{REPOSITORY}:v3.6.99") is None
 
 
+@pytest.mark.real
 def test_a_panel_outside_of_containers_uses_the_published_port(world):
     assert world.driver.endpoint("demo-etcd1", "127.0.0.1:23791") == "127.0.0.1:23791"
     assert world.driver.is_inside("bridge") is None
@@ -172,7 +183,7 @@ def test_a_panel_outside_of_containers_uses_the_published_port(world):
     assert get_error(world.driver.join_network, "bridge").code == "panel_not_inside"
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
     """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel"))
@@ -190,7 +201,7 @@ def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
         assert driver.is_inside(network) is False
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_a_network_is_removed_despite_running_and_stopped_workers(world, monkeypatch):
     service = {"com.docker.compose.project": "p", "com.docker.compose.service": "w"}
     launches = (world.launch(f"w{n}", labels=world.labels | service) for n in range(3))
@@ -211,6 +222,7 @@ def test_a_network_is_removed_despite_running_and_stopped_workers(world, monkeyp
     world.raw.start(stopped.id)
 
 
+@pytest.mark.real
 def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
     monkeypatch.setattr(
         panel_container, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")
@@ -220,6 +232,7 @@ def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
         assert driver.endpoint("demo-etcd1", "127.0.0.1:1") == "127.0.0.1:1"
 
 
+@pytest.mark.real
 def test_panel_on_the_host_network_counts_as_outside(world, monkeypatch):
     panel = world.foreign_container(NetworkMode="host")
     monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (panel,))

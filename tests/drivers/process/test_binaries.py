@@ -31,6 +31,7 @@ def test_missing_etcd_error_lists_searched_paths_and_advice(bare):
     assert "ETCDPANEL_ETCD_DIRS" in str(facts.cure)
 
 
+@pytest.mark.real
 def test_versions_are_listed_newest_first(bare):
     dirs = [dependencies.etcd_dir(line) for line in ("3.5", "3.7", "3.4")]
     facts = host(bare, *dirs).facts()
@@ -40,6 +41,7 @@ def test_versions_are_listed_newest_first(bare):
     assert facts.engine == f"etcd {dirs[1].name} ({dirs[1] / 'etcd'})"
 
 
+@pytest.mark.real
 def test_configured_folders_take_precedence_over_path(bare, monkeypatch):
     on_path = bare / "bin"
     on_path.mkdir()
@@ -69,6 +71,7 @@ def test_other_programs_named_etcd_are_skipped(bare):
     assert host(bare, script, other, text).facts().code == "no_etcd_binary"
 
 
+@pytest.mark.real
 def test_version_of_a_replaced_binary_is_read_again(bare):
     bin_dir = bare / "bin"
     bin_dir.mkdir()
@@ -81,6 +84,7 @@ def test_version_of_a_replaced_binary_is_read_again(bare):
     assert driver.facts().versions == (new.name,)
 
 
+@pytest.mark.real
 def test_version_is_found_by_number_or_image_tag(bare):
     given = dependencies.etcd_dir("3.6")
     driver = host(bare, given)

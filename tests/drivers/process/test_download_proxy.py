@@ -15,6 +15,8 @@ from tests import dependencies
 from tests.drivers.mirror import Mirror, build_etcd_archive
 from tests.ports import free_port
 
+pytestmark = pytest.mark.real
+
 
 class Socks5(socketserver.StreamRequestHandler):
     """SOCKS5 proxy to loopback ports: CONNECT without authentication (RFC 1928)."""

@@ -23,6 +23,8 @@ from tests.drivers.sites import Site, build_cluster_spec
 from tests.freezing import freeze, is_stopped
 from tests.up.panels import FOREVER, until
 
+pytestmark = pytest.mark.real
+
 REPO = Path(__file__).resolve().parents[3]
 # Worker script: prints "ready", starts the instance on input, then stays alive.
 STARTER = """
@@ -149,7 +151,6 @@ def test_concurrent_threads_start_one_process(process_site, member):
     assert len(find_etcd_processes(process_site)) == 1
 
 
-@pytest.mark.extended
 def test_worker_killed_during_a_start_leaves_no_orphan(process_site, member, starter):
     for _ in range(12):
         instance_id = process_site.make(member)
@@ -178,7 +179,6 @@ def sleeper(process_site, member, starter, request):
     return worker
 
 
-@pytest.mark.extended
 def test_frozen_worker_does_not_block_another_start(process_site, member, sleeper):
     process_site.start(member)
     process_site.await_service(member)
@@ -191,7 +191,6 @@ def test_frozen_worker_does_not_block_another_start(process_site, member, sleepe
     assert len(find_etcd_processes(process_site)) == 1
 
 
-@pytest.mark.extended
 def test_a_member_whose_starter_is_frozen_can_be_removed(process_site, member, sleeper):
     process_site.remove(member)
     os.kill(sleeper.pid, signal.SIGCONT)

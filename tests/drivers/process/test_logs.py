@@ -30,7 +30,7 @@ def folder_of(site):
     return site.driver._root / "instances" / site.spec.instance(site.spec.members[0])
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.5", "3.6", "3.7"])
 def test_output_before_logger_setup_is_kept_and_diagnosed(site_with, line):
     site = site_with(line)
@@ -46,7 +46,7 @@ def test_output_before_logger_setup_is_kept_and_diagnosed(site_with, line):
     assert "--no-such-option" in str(found.cause)
 
 
-@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.5.1", "3.5", "3.6", "3.7"])
 def test_from_3_5_on_etcd_rotates_its_log(site_with, line):
     site = site_with(line)
@@ -61,6 +61,7 @@ def test_from_3_5_on_etcd_rotates_its_log(site_with, line):
     assert [path.stat().st_size for path in rotated] == [10 * MIB]
 
 
+@pytest.mark.real
 def test_large_output_of_3_4_is_rotated_at_the_start(site_with):
     site = site_with("3.4")
     member = site.spec.members[0]

@@ -9,6 +9,8 @@ from clusters.drivers.process import control, restore
 from clusters.etcd.http import http_get
 from tests import dependencies
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def member(process_site):

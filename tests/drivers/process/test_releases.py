@@ -74,6 +74,7 @@ def list_releases(home):
     return sorted(path.name for path in (home / "releases").iterdir())
 
 
+@pytest.mark.real
 def test_a_release_is_fetched_and_then_found(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
@@ -94,7 +95,7 @@ def list_release_files(home, version):
     return sorted(path.name for path in (home / "releases" / version).iterdir())
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_concurrent_downloads_of_one_release_succeed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
@@ -119,6 +120,7 @@ ReleaseCache(Path(home), url).fetch(Version.parse(version), told, lambda: False)
 """
 
 
+@pytest.mark.real
 def test_download_succeeds_after_a_worker_was_killed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
@@ -134,6 +136,7 @@ def test_download_succeeds_after_a_worker_was_killed(bare, mirror, real):
     assert driver.find_image(version)
 
 
+@pytest.mark.real
 def test_redirects_are_followed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
@@ -149,6 +152,7 @@ def test_https_download_never_falls_back_to_http():
         assert list(session.adapters) == ["https://"]
 
 
+@pytest.mark.real
 def test_a_damaged_release_is_replaced(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)

@@ -24,6 +24,8 @@ from tests.drivers.conftest import NEWEST, process_host
 from tests.drivers.process.test_lifecycle import find_etcd_processes, folder_of, pid_of
 from tests.drivers.sites import Site, build_cluster_spec, put
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def member(process_site):

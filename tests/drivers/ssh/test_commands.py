@@ -13,6 +13,8 @@ from clusters.drivers.ssh import CommandCanceled
 from tests.drivers.ssh.failures import code_of, error_of
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 END_SESSIONS = "pkill -KILL -u admin -x sshd"
 
 
@@ -73,7 +75,6 @@ def test_more_commands_than_the_server_has_sessions_all_run(connect, machine):
         assert list(results) == [f"{n}\n" for n in range(24)]
 
 
-@pytest.mark.extended
 def test_commands_that_miss_their_deadline_end_and_free_their_sessions(
     connect, machine
 ):
@@ -123,7 +124,6 @@ def test_a_lost_connection_is_never_a_result(connect, tmp_path, size):
     assert ssh.run("echo again").text == "again\n"
 
 
-@pytest.mark.extended
 def test_a_silent_machine_fails_calls_at_once_and_is_used_again(connect, machine):
     ssh = connect()
     ssh.connect()

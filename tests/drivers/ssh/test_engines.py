@@ -23,6 +23,8 @@ from tests.host_credentials import OTHER_FINGERPRINT, TLS
 from tests.offline import CLOSED, REPOSITORY
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 VERSION = "3.6.17"
 
 
@@ -101,7 +103,6 @@ def test_each_tls_mistake_is_named(over_tls, machine):
     assert over_tls().facts().code == "host_unreachable"
 
 
-@pytest.mark.extended
 def test_each_reason_for_an_unreachable_socket_is_named(over_ssh, machine):
     elsewhere = over_ssh(address=f"{machine.ssh_url()}/run/other.sock")
     assert elsewhere.facts().code == "docker_socket_absent"
@@ -154,7 +155,6 @@ def test_the_panels_own_ports_say_nothing_about_a_remote_engine(over_ssh, over_t
             assert driver.is_inside("bridge") is None
 
 
-@pytest.mark.extended
 def test_a_member_on_loopback_is_reached_through_a_jump_host(
     connect, open_driver, machines
 ):
@@ -195,7 +195,6 @@ def test_a_member_on_loopback_is_reached_through_a_jump_host(
     assert etcd.probe(name, 0.5).error == NO_TUNNEL
 
 
-@pytest.mark.extended
 def test_the_first_call_after_a_power_cut_succeeds(over_tls, machine, monkeypatch):
     # A test machine may boot faster than any real one.
     monkeypatch.setattr("clusters.drivers.docker.connection._VERIFY_INTERVAL", 0.0)

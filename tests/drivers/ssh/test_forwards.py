@@ -22,6 +22,7 @@ def greeting(path):
         return client.recv(4)
 
 
+@pytest.mark.real
 def test_a_forward_is_private_survives_reconnects_and_is_removed(connect, machine):
     ssh = connect()
     path = ssh.forward(SSHD)
@@ -37,6 +38,7 @@ def test_a_forward_is_private_survives_reconnects_and_is_removed(connect, machin
     assert not path.parent.exists()
 
 
+@pytest.mark.real
 def test_a_client_that_gives_up_on_a_frozen_server_leaves_no_channel(connect, machine):
     ssh = connect()
     count = "ss -Hxp | grep -c '\"sshd\"'; true"
@@ -52,6 +54,7 @@ def test_a_client_that_gives_up_on_a_frozen_server_leaves_no_channel(connect, ma
         machine.run("systemctl kill --signal=CONT --kill-who=main docker")
 
 
+@pytest.mark.real
 def test_a_client_that_has_finished_sending_still_gets_its_response(connect):
     with open_tunnel(str(connect().forward("/run/docker.sock")), 30) as client:
         client.sendall(PING)
@@ -60,6 +63,7 @@ def test_a_client_that_has_finished_sending_still_gets_its_response(connect):
         assert client.recv(4) == b"HTTP"
 
 
+@pytest.mark.real
 def test_a_forward_returns_after_its_folder_was_cleaned_away(connect):
     ssh = connect()
     shutil.rmtree(ssh.forward(SSHD).parent)

@@ -61,6 +61,7 @@ def test_an_unusable_private_key_is_named(key):
     assert code_of(ssh.connect) == "ssh_key_invalid"
 
 
+@pytest.mark.real
 def test_a_rejected_key_still_shows_the_fingerprint(connect, machine):
     ssh = connect(private_key=PRIVATE_KEY)
 
@@ -70,6 +71,7 @@ def test_a_rejected_key_still_shows_the_fingerprint(connect, machine):
     assert ssh.fingerprints == Fingerprints(machine.host_key)
 
 
+@pytest.mark.real
 def test_a_changed_host_key_stops_an_open_connection_from_returning(connect, machine):
     old = machine.host_key
     ssh = connect(host_key=old)
@@ -84,6 +86,7 @@ def test_a_changed_host_key_stops_an_open_connection_from_returning(connect, mac
     assert not machine.succeeds("test -e /tmp/trusted")
 
 
+@pytest.mark.real
 def test_a_pin_of_any_of_the_servers_keys_matches(connect, machine):
     pins = [machine.host_key]
     for kind in ("ecdsa", "rsa -b 2048"):
@@ -102,7 +105,7 @@ def test_a_pin_of_any_of_the_servers_keys_matches(connect, machine):
         assert wrong.fingerprints.host_key == pins[0]
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_each_failure_behind_a_jump_host_names_its_server(connect, machines):
     target, jump = machines
     target.cut_off_from_panel()

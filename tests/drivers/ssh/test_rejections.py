@@ -13,8 +13,9 @@ from clusters.models import Host, Installation
 from tests.builders import make_actor
 from tests.offline import REPOSITORY
 
+pytestmark = pytest.mark.real
 
-@pytest.mark.extended
+
 @pytest.mark.django_db
 def test_a_requested_check_ends_the_delay(machine, monkeypatch, tmp_path):
     monkeypatch.setattr(rejections, "time", SimpleNamespace(time=lambda: 0))

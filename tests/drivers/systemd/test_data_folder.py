@@ -16,6 +16,8 @@ from tests.drivers.test_contract_restore import (
     never,
 )
 
+pytestmark = pytest.mark.real
+
 FOLDER = "/mnt/data"
 MOUNT = f"mount --bind /srv/disk {FOLDER}"
 
@@ -77,7 +79,6 @@ def test_no_member_is_started_empty_without_its_mount(site, member, machine):
     assert site.await_service(member).revision == revision
 
 
-@pytest.mark.extended
 def test_blank_disk_is_used_only_after_the_printed_command(driver, machine):
     driver.create_volume("a-data", {})
     machine.run("rm -r /srv/disk/etcdpanel")
@@ -86,7 +87,6 @@ def test_blank_disk_is_used_only_after_the_printed_command(driver, machine):
     assert driver.find_volume("a-data") is None
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("damage", "code"),
     [
@@ -106,7 +106,6 @@ def test_bad_folder_is_named_and_left_alone(driver, machine, damage, code):
     assert not machine.succeeds(f"test -e {FOLDER}/etcdpanel")
 
 
-@pytest.mark.extended
 def test_noexec_disk_runs_members_and_restores(site, machine, request):
     machine.run(f"mount -o remount,bind,noexec {FOLDER}")
     file, revision = request.getfixturevalue("copied")
@@ -114,7 +113,6 @@ def test_noexec_disk_runs_members_and_restores(site, machine, request):
     assert site.driver.try_snapshot(restore, revision, never).revision == revision
 
 
-@pytest.mark.extended
 def test_volume_in_another_data_folder_is_not_reported_missing(
     site, member, open_driver
 ):
@@ -124,7 +122,6 @@ def test_volume_in_another_data_folder_is_not_reported_missing(
     assert f"data folder {FOLDER}," in str(error.text)
 
 
-@pytest.mark.extended
 def test_space_and_latency_are_those_of_the_data_disk(driver, machine):
     machine.run(f"umount {FOLDER}; mount -t tmpfs -o size=8m,mode=755 none {FOLDER}")
     assert driver.facts().disk_size == 8 * 1024**2

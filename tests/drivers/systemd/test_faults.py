@@ -26,6 +26,8 @@ from tests.drivers.test_contract_restore import (
 )
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 # Keeps the command and its output, as a network that delivers it late would.
 DELAYED_SUDO = """
 trap '' TERM

@@ -1,8 +1,12 @@
 """The facts of a real machine, and the reasons why it cannot be used."""
 
+import pytest
+
 from tests import dependencies
 from tests.drivers.sites import INSTALLATION
 from tests.drivers.systemd.conftest import error_of, replaced_program
+
+pytestmark = pytest.mark.real
 
 
 def test_facts_describe_the_machine(machine, open_driver):

@@ -7,7 +7,7 @@ from clusters.core.network.paths import Blockage
 from clusters.drivers.paths import ProbeSpec
 from tests.drivers.systemd.conftest import error_of
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 
 def test_probe_tells_open_refused_and_dropped_ports_apart(open_driver, machine):

@@ -22,6 +22,8 @@ from tests.machines.releases import serve_releases
 from tests.ports import free_port
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def release(machine):
@@ -56,14 +58,12 @@ def test_release_is_downloaded_once_uploaded_and_verified(
     assert temporary_files(machine) == []
 
 
-@pytest.mark.extended
 def test_release_that_the_panel_lacks_is_explained(open_driver, release):
     error = error_of(open_driver().pull_image, release.name, ignore, never)
     assert error.code == "no_etcd_binary"
     assert "ETCDPANEL_ETCD_DIRS" in str(error.advice)
 
 
-@pytest.mark.extended
 def test_machine_gets_the_release_of_its_own_architecture(
     machine, open_driver, release
 ):
@@ -91,7 +91,6 @@ def test_machine_gets_the_release_of_its_own_architecture(
     assert temporary_files(machine) == []
 
 
-@pytest.mark.extended
 def test_architecture_without_releases_is_unusable(machine, open_driver, release):
     with (
         replaced_program(machine, "uname", "echo riscv64"),
@@ -102,7 +101,6 @@ def test_architecture_without_releases_is_unusable(machine, open_driver, release
     assert "riscv64" in str(facts.reason)
 
 
-@pytest.mark.extended
 def test_full_disk_fails_the_upload(machine, open_driver, release):
     with small_disk(machine, RELEASES_DIR):
         error = error_of(open_driver(release).pull_image, release.name, ignore, never)
@@ -111,7 +109,6 @@ def test_full_disk_fails_the_upload(machine, open_driver, release):
     assert f"{RELEASES_DIR} on {machine.address} has 1 MiB" in str(error.text)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("interruption", "code"),
     [(DROP_CONNECTION, "connection_lost"), ("", "transfer_incomplete")],
@@ -129,7 +126,6 @@ def test_interrupted_upload_installs_nothing(
     assert driver.find_image(release.name)
 
 
-@pytest.mark.extended
 def test_removed_or_damaged_etcd_is_uploaded_again(site, member, machine):
     etcd = program_path(site.spec.version)
     machine.run(f"rm {etcd}")

@@ -17,6 +17,8 @@ from tests.drivers.sites import INSTALLATION
 from tests.drivers.systemd.conftest import error_of, replaced_program
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 TEXT = "a%Hb ${HOME} $(id) `id` 'x' \"y\" \\n\\ ; #\nExecStartPre=/bin/false\né"
 
 
@@ -105,7 +107,6 @@ def test_terminated_member_is_restarted_but_not_empty(site, member, machine):
     assert machine.run(f"ls {data}") == ""
 
 
-@pytest.mark.extended
 def test_named_objects_are_found_with_one_command(make_site, monkeypatch):
     site = make_site(3)
     running, created, _ = members = site.spec.members
@@ -239,7 +240,6 @@ def test_etcd_of_someone_else_is_reported_and_never_touched(site, member, machin
         )
 
 
-@pytest.mark.extended
 def test_two_panels_share_a_machine(make_site, machine, open_driver):
     ours, theirs = make_site(1), make_site(1)
     theirs.installation, theirs.driver = "another-panel", open_driver(user="root")
@@ -284,7 +284,6 @@ def test_monitoring_a_running_member_does_not_use_sudo(site, member, machine):
     assert machine.run(count) == before
 
 
-@pytest.mark.extended
 def test_new_member_costs_one_reload_of_systemd(site, machine):
     count = "journalctl --sync; journalctl _PID=1 -o cat | grep -c '^Reloading' || true"
     before = int(machine.run(count))

@@ -25,7 +25,7 @@ from tests.drivers.test_contract_restore import (
     never,
 )
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 DROP_INS = "/run/systemd/system/etcdpanel_tmp-.service.d"
 

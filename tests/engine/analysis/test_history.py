@@ -138,7 +138,7 @@ def test_a_child_that_dies_gives_a_clear_error(store, monkeypatch):
         read_history(store([]), None, ignore)
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_the_rows_of_a_real_etcd_follow_its_compaction(tmp_path):
     def save():
         etcd.etcdctl("snapshot", "save", str(path := tmp_path / "saved.db"))

@@ -203,6 +203,7 @@ def test_an_interrupted_read_back_is_repeated(nas, home, monkeypatch):
     assert PlaceCopy.objects.get().compared_at is not None
 
 
+@pytest.mark.real
 def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
     def no_checksums(request):
         is_refused = (

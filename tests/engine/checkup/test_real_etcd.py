@@ -25,6 +25,8 @@ from tests.pki.authorities import authority, leaf
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 process_host = backups.process_host
 MIB = 1024**2
 

@@ -2,11 +2,15 @@
 
 from dataclasses import replace
 
+import pytest
+
 from clusters.core.observed import NOT_REACHABLE
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
 from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
+
+pytestmark = pytest.mark.real
 
 
 def test_member_without_a_confirmed_endpoint_is_listed_but_not_dialed(db, tmp_path):

@@ -25,7 +25,7 @@ from tests.up.panels import until
 
 process_host, short_cycles = backups.process_host, change_logs.short_cycles
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 
 @pytest.fixture(autouse=True)

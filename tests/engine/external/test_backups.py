@@ -34,6 +34,8 @@ from tests.ports import free_ports
 from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 process_host, take = backups.process_host, backups.take
 
 

@@ -28,7 +28,7 @@ from tests.up.panels import until
 
 process_host, short_cycles = backups.process_host, change_logs.short_cycles
 
-pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
+pytestmark = [pytest.mark.usefixtures("process_host", "short_cycles"), pytest.mark.real]
 
 
 @pytest.fixture

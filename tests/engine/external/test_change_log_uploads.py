@@ -26,7 +26,7 @@ broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.proce
 connect, keys = key_restore.connect, key_restore.keys
 short_cycles, manage = change_logs.short_cycles, commands.manage
 
-pytestmark = pytest.mark.usefixtures("process_host", "short_cycles")
+pytestmark = [pytest.mark.usefixtures("process_host", "short_cycles"), pytest.mark.real]
 
 SCHEDULE = "/api/v1/clusters/prod/snapshots/schedule/"
 VERSIONING = (

@@ -12,7 +12,7 @@ from clusters.etcd.keyspace.session import open_session
 from tests.engine.external.test_routes import grpc_proxy
 from tests.external_etcd import running_etcd
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])

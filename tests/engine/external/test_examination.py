@@ -60,6 +60,7 @@ def restart(member, *flags):
     member.start()
 
 
+@pytest.mark.real
 def test_examination_lists_the_cluster_and_survives_json(secure):
     found = examine_cluster(secure.settings)
     assert (found.size, found.version[:3], found.warnings) == (3, "3.6", ())
@@ -71,6 +72,7 @@ def test_examination_lists_the_cluster_and_survives_json(secure):
     assert Examination.from_json(json.loads(json.dumps(found.as_json()))) == found
 
 
+@pytest.mark.real
 def test_endpoint_that_is_down_and_unconfirmed_members_are_warnings(secure):
     dead = f"https://127.0.0.1:{free_ports(1)[0]}"
     found = examine_cluster(replace(secure.settings, endpoints=(dead, secure.urls[0])))
@@ -79,6 +81,7 @@ def test_endpoint_that_is_down_and_unconfirmed_members_are_warnings(secure):
     assert Examination.from_json(found.as_json()) == found
 
 
+@pytest.mark.real
 def test_wrong_port_or_scheme_is_named(secure, plain):
     peer, url = plain.members[0].peer_url, plain.urls[0]
     expected = {
@@ -92,6 +95,7 @@ def test_wrong_port_or_scheme_is_named(secure, plain):
     assert failure(at(url, peer)).code == "endpoint_is_peer_port"
 
 
+@pytest.mark.real
 def test_wrong_certificates_are_named(secure):
     now, given = (
         datetime.now(UTC),
@@ -123,6 +127,7 @@ def test_wrong_certificates_are_named(secure):
         assert (error.code, words in str(error)) == (code, True), str(error)
 
 
+@pytest.mark.real
 def test_host_names_and_ipv6_literals_work(secure, plain):
     literal = "[::ffff:127.0.0.1]"
     for host in ("localhost", literal):
@@ -135,7 +140,7 @@ def test_host_names_and_ipv6_literals_work(secure, plain):
     assert examine_cluster(replace(settings, server_name="localhost")).size == 3
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_auto_tls_expired_certificate_and_tls_peer_port_are_named(tmp_path):
     then = datetime.now(UTC) - timedelta(9)
     ca = certificates.create_ca("old-ca", then)
@@ -162,6 +167,7 @@ def test_auto_tls_expired_certificate_and_tls_peer_port_are_named(tmp_path):
         until(lambda: code() == "endpoint_certificate_expired")
 
 
+@pytest.mark.real
 def test_faults_are_named_although_the_two_tls_libraries_differ(tmp_path):
     root = authority("root")
     issuing, old = authority("issuing", root), authority("old", root, days=(-9, -1))
@@ -218,6 +224,7 @@ def test_faults_are_named_although_the_two_tls_libraries_differ(tmp_path):
         assert "append that CA's certificate" in refusal
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_a_plain_port_for_http_only_is_named(tmp_path, line):
     url = f"http://127.0.0.1:{free_ports(1)[0]}"
@@ -252,6 +259,7 @@ def test_other_programs_are_not_taken_for_etcd():
         assert survey.answers[0].problem.code == "endpoint_silent"
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_credentials_are_tested_and_never_sent_to_another_cluster(
     tmp_path, plain, line
@@ -283,11 +291,13 @@ def test_credentials_are_tested_and_never_sent_to_another_cluster(
         assert weak.permissions == Permissions(snapshots=False, maintenance=False)
 
 
+@pytest.mark.real
 def test_password_for_a_cluster_without_authentication_is_a_warning(plain):
     found = examine_cluster(replace(plain.settings, **READER))
     assert (found.has_auth, codes(found)) == (False, ["login_not_wanted"])
 
 
+@pytest.mark.real
 def test_certificate_user_needs_no_password_and_only_grpc(tmp_path):
     http_url = f"https://127.0.0.1:{free_ports(1)[0]}"
     flags = [f"--listen-client-http-urls={http_url}"]
@@ -305,7 +315,7 @@ def test_certificate_user_needs_no_password_and_only_grpc(tmp_path):
         assert failure(pages).code == "endpoint_without_grpc"
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_lost_quorum_is_not_taken_for_wrong_credentials(tmp_path):
     with running_etcd(tmp_path, 2) as etcd:
         etcd.enable_auth()

@@ -30,7 +30,7 @@ from tests.ports import free_port
 from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.django_db, pytest.mark.real]
 
 
 def check_until(name: str, condition: Callable[[ClusterPage], object]) -> ClusterPage:

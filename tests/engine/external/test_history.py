@@ -42,6 +42,7 @@ short_cycles, manage = logs.short_cycles, logs.manage
 pytestmark = [
     pytest.mark.guarantee,
     pytest.mark.usefixtures("process_host", "short_cycles"),
+    pytest.mark.real,
 ]
 
 

@@ -17,7 +17,7 @@ from tests.external_etcd import running_etcd
 from tests.ports import free_port
 from tests.tls_clients import etcdctl
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.real]
 
 # Every job that is due runs after each step, from hour 0 to hour 24.
 STEP, ROUNDS = timedelta(hours=4), 7

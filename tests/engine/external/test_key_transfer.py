@@ -39,6 +39,8 @@ from tests import builders
 from tests.engine.conftest import ACTOR
 from tests.engine.external import key_restore
 
+pytestmark = pytest.mark.real
+
 broker, etcd = key_restore.broker, key_restore.etcd
 connect, keys = key_restore.connect, key_restore.keys
 

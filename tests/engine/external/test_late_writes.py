@@ -23,6 +23,8 @@ from tests.external_etcd import running_etcd
 from tests.member_logs import running_worker
 from tests.ports import free_port
 
+pytestmark = pytest.mark.real
+
 broker = key_restore.broker
 MOVED = ("same", "edited", "removed", "both", "deleted-there", "edited-there")
 LEASE = 7
@@ -166,7 +168,6 @@ def test_copying_never_overwrites_a_key_that_changed_on_the_target(pair):
     assert (open_keys(), copy()) == ([], {})
 
 
-@pytest.mark.extended
 def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
     source, target = pair
     source.write({"edited": b"1", "removed": None, "new": b"1"})
@@ -182,7 +183,6 @@ def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
     assert {target.values[key] for key in report} == {b"own"}
 
 
-@pytest.mark.extended
 def test_a_large_value_is_copied_once_the_target_accepts_it(pair):
     source, target = pair
     (member,) = target.running.members
@@ -201,7 +201,6 @@ def test_a_large_value_is_copied_once_the_target_accepts_it(pair):
     assert copy() == {"large": "put"}
 
 
-@pytest.mark.extended
 def test_a_lease_is_kept_if_the_target_has_it(pair):
     source, target = pair
     source.client.lease(600, 8)
@@ -219,7 +218,6 @@ def test_a_lease_is_kept_if_the_target_has_it(pair):
     assert target.values["leased"] == b"1"
 
 
-@pytest.mark.extended
 def test_a_key_deleted_on_the_target_stays_so_after_both_are_compacted(pair):
     source, target = pair
     source.write({"deleted-there": None})
@@ -231,7 +229,6 @@ def test_a_key_deleted_on_the_target_stays_so_after_both_are_compacted(pair):
     assert ClusterMigration.objects.get().has_unlisted_writes
 
 
-@pytest.mark.extended
 def test_an_interrupted_copy_is_audited_and_continued(pair, monkeypatch):
     source, target = pair
     source.write(dict.fromkeys("abc", b"1"))
@@ -253,7 +250,6 @@ def test_an_interrupted_copy_is_audited_and_continued(pair, monkeypatch):
     assert [kv.version for kv in target.read().kvs if len(kv.key) == 1] == [1, 1, 1]
 
 
-@pytest.mark.extended
 def test_the_job_lists_a_bounded_number_of_keys(pair, monkeypatch):
     source, _ = pair
     monkeypatch.setattr(late_writes, "MAX_LATE_WRITES", 2)
@@ -273,7 +269,6 @@ def test_the_job_lists_a_bounded_number_of_keys(pair, monkeypatch):
     assert row.checked_revision == row.late_writes["a"]["revision"] == source.revision
 
 
-@pytest.mark.extended
 def test_a_reset_or_stopped_source_changes_nothing(pair):
     source, target = pair
     source.write({"a": b"1"})

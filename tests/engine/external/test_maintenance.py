@@ -27,7 +27,7 @@ from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
 from tests.up.panels import until
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.real]
 
 NAMES = ("CP-1.example.com", "b/c {x}", "prod")
 # No election may change the leader on a loaded machine.
@@ -152,7 +152,6 @@ def check_unreachable_leader(etcd, finish):
     assert sorted(defragmented(operation)) == sorted(m.name for m in others)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_full_database_is_freed_only_on_request(tmp_path, finish, line):
     with running_etcd(

@@ -5,7 +5,6 @@ import json
 import socketserver
 from contextlib import suppress
 from dataclasses import replace
-from operator import itemgetter
 
 import pytest
 
@@ -46,7 +45,7 @@ def connect(name, settings) -> Cluster:
     return cluster
 
 
-@pytest.mark.sampled(one_of=["line"], each=itemgetter("line"))
+@pytest.mark.real
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 @pytest.mark.parametrize("is_secured", [False, True], ids=["plain", "tls-and-auth"])
 def test_each_version_gives_its_series_and_a_restart_no_spike(
@@ -81,7 +80,7 @@ def test_each_version_gives_its_series_and_a_restart_no_spike(
             assert set(stored(cluster, "node-1", series)) == {0}
 
 
-@pytest.mark.extended
+@pytest.mark.real
 def test_members_are_told_apart_behind_a_balancer_but_not_behind_a_proxy(tmp_path):
     with (
         running_etcd(tmp_path, 3) as etcd,
@@ -111,12 +110,14 @@ def test_members_are_told_apart_behind_a_balancer_but_not_behind_a_proxy(tmp_pat
         assert list(found.problems.values()) == [ScrapeProblem.NOT_A_MEMBER]
 
 
+@pytest.mark.real
 def test_a_member_is_scraped_through_an_ssh_tunnel(gateways, tmp_path):  # noqa: F811 (the fixture)
     with running_etcd(tmp_path, tls=True) as etcd:
         found = scrape(connect("a", replace(etcd.settings, via="up")))
     assert (found.problems, found.members["node-1"].memory > 0) == ({}, True)
 
 
+@pytest.mark.real
 def test_a_client_port_without_http_still_gives_size_and_quota(tmp_path):
     flags = [f"--listen-client-http-urls=http://127.0.0.1:{free_port()}"]
     with running_etcd(tmp_path, flags=flags) as etcd:

@@ -20,6 +20,8 @@ from tests.engine.health.conftest import make_due
 from tests.external_etcd import running_etcd
 from tests.up.panels import TIMEOUT_SECONDS, until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def monitor(transactional_db):

@@ -22,8 +22,11 @@ from tests.up.panels import until
 
 take = backups.take
 NAMES = ("it's $(touch pwned)", '-a "b" `c`; \\*', "三!")
-# The test server speaks WSGI, which buffers the download.
-pytestmark = pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume")
+pytestmark = [
+    pytest.mark.real,
+    # The test server speaks WSGI, which buffers the download.
+    pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume"),
+]
 
 
 def run(steps, name, folder, environment):

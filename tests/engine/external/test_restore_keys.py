@@ -33,6 +33,8 @@ from tests.engine.conftest import ACTOR
 from tests.engine.external import key_restore
 from tests.external_etcd import running_etcd
 
+pytestmark = pytest.mark.real
+
 broker, etcd = key_restore.broker, key_restore.etcd
 connect, keys = key_restore.connect, key_restore.keys
 

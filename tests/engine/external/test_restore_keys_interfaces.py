@@ -17,6 +17,8 @@ from clusters.models import ApiToken, AuditEntry, Operation, Snapshot
 from clusters.models.operation import Via
 from tests.engine.external import key_restore
 
+pytestmark = pytest.mark.real
+
 broker, etcd = key_restore.broker, key_restore.etcd
 connect, keys = key_restore.connect, key_restore.keys
 

@@ -14,6 +14,8 @@ from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import Operation
 from tests.engine.external import key_restore
 
+pytestmark = pytest.mark.real
+
 broker, etcd = key_restore.broker, key_restore.etcd
 connect, keys = key_restore.connect, key_restore.keys
 

@@ -24,7 +24,7 @@ from tests.management.conftest import manage  # noqa: F401 (a fixture)
 broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
 connect, keys = key_restore.connect, key_restore.keys
 
-pytestmark = pytest.mark.usefixtures("process_host")
+pytestmark = [pytest.mark.usefixtures("process_host"), pytest.mark.real]
 
 PAGE = "/clusters/prod/snapshots/point-in-time/"
 REST = "/api/v1/clusters/prod/snapshots/"

@@ -20,6 +20,8 @@ from tests.ports import free_ports
 from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory):
@@ -79,7 +81,6 @@ def grpc_proxy(etcd, folder):
             process.kill()
 
 
-@pytest.mark.extended
 def test_balancer_is_recognized_and_calls_reach_the_intended_member(db, etcd):
     with tcp_balancer(etcd.urls) as balancer:
         found = examine_cluster(through(etcd, balancer.url))

@@ -23,6 +23,8 @@ from tests.host_credentials import FINGERPRINT, PRIVATE_KEY
 from tests.offline import CLOSED
 from tests.ports import free_ports
 
+pytestmark = pytest.mark.real
+
 short_cycles = change_logs.short_cycles
 
 

@@ -9,7 +9,7 @@ from clusters.engine.external.survey import survey_cluster
 from clusters.etcd.external.v2_keys import read_v2_usage
 from tests.external_etcd import running_etcd
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.real
 
 
 def read(etcd):

@@ -164,6 +164,7 @@ def damage(container):
     container.start()
 
 
+@pytest.mark.real
 def test_crash_loop_on_corrupt_data_is_explained_on_docker(real, finish):
     assert finish(real).state == "succeeded"
     cluster = Cluster.objects.get()

@@ -13,6 +13,8 @@ from tests.engine.conftest import ACTOR
 from tests.offline import REPOSITORY
 from tests.up.panels import NEVER
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def at(tmp_path, transactional_db):

@@ -31,6 +31,8 @@ from tests.engine.migration import cut_overs
 from tests.ports import free_ports
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 process_host, move = backups.process_host, cut_overs.move
 DONE = ("succeeded", "")
 
@@ -113,7 +115,6 @@ def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
     )
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("change", ["put", "compacted_delete", "password", "lease"])
 def test_a_client_that_returns_during_the_copy_fails_the_cut_over(move, change):
     move.start_source()
@@ -146,7 +147,6 @@ def test_a_client_that_returns_during_the_copy_fails_the_cut_over(move, change):
     assert move.keys() == move.keys("old")
 
 
-@pytest.mark.extended
 def test_expiring_leases_are_no_writers_and_renewed_ones_need_acceptance(move):
     move.start_source(line="3.4")
     renewed, ending = grant(move.client, 60), grant(move.client, 600)
@@ -160,7 +160,6 @@ def test_expiring_leases_are_no_writers_and_renewed_ones_need_acceptance(move):
     assert move.view.proof == Proof(keys=2, leases=2, users=0, roles=0)
 
 
-@pytest.mark.extended
 def test_a_retrying_writer_loses_nothing_when_the_target_takes_its_port(move):
     move.start_source()
     member, acknowledged, numbers = move.etcd.members[0], [], itertools.count()
@@ -201,7 +200,6 @@ def test_a_retrying_writer_loses_nothing_when_the_target_takes_its_port(move):
     assert [problem.code for problem in undo_problems("shop")] == ["undo_of_migration"]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("tls", [False, True])
 def test_a_source_with_users_and_another_ca_leaves_the_target_usable(move, tls):
     move.start_source(tls=True)
@@ -216,7 +214,6 @@ def test_a_source_with_users_and_another_ca_leaves_the_target_usable(move, tls):
     assert list(move.keys()) == [b"/app/config"]
 
 
-@pytest.mark.extended
 def test_a_target_that_would_lock_the_panel_out_is_refused(move):
     move.start_source(tls=True)
     move.etcd.etcdctl("user", "add", "client", "--no-password")
@@ -231,7 +228,6 @@ def test_a_target_that_would_lock_the_panel_out_is_refused(move):
     assert Snapshot.taken.filter(cluster_name="old").first().manifest["authentication"]
 
 
-@pytest.mark.extended
 def test_a_source_that_loses_its_quorum_leaves_the_target_as_it_was(move, monkeypatch):
     monkeypatch.setattr(migration_source, "PATIENCE_SECONDS", 3)
     move.start_source(size=3)
@@ -245,7 +241,6 @@ def test_a_source_that_loses_its_quorum_leaves_the_target_as_it_was(move, monkey
     assert (move.target_state(), move.view.stage) == (before, "prepared")
 
 
-@pytest.mark.extended
 def test_a_source_whose_members_differ_leaves_the_target_as_it_was(move):
     move.start_source(size=3)
     move.connect()
@@ -262,7 +257,6 @@ def test_a_source_whose_members_differ_leaves_the_target_as_it_was(move):
     assert (move.target_state(), move.view.stage) == (before, "prepared")
 
 
-@pytest.mark.extended
 def test_a_source_that_is_disconnected_as_the_cut_over_begins_is_named(move):
     move.start_source()
     move.connect()
@@ -272,7 +266,6 @@ def test_a_source_that_is_disconnected_as_the_cut_over_begins_is_named(move):
     assert move.target_state() == before
 
 
-@pytest.mark.extended
 def test_unsuitable_sources_and_targets_are_refused(move):
     move.start_source(flags=["--enable-v2"])
     move.connect(options={"quota_backend_bytes": 16 << 20})
@@ -310,7 +303,6 @@ def test_unsuitable_sources_and_targets_are_refused(move):
     assert refusal(rehearse) == "snapshot_newer"
 
 
-@pytest.mark.extended
 def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
     move, monkeypatch
 ):
@@ -352,7 +344,6 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
     assert refusal(move.request, accept=["target_has_keys"]) == "migration_finished"
 
 
-@pytest.mark.extended
 def test_a_copy_that_differs_is_not_proven(move):
     move.start_source()
     move.connect()
@@ -366,7 +357,6 @@ def test_a_copy_that_differs_is_not_proven(move):
     assert (move.view.stage, move.view.proof) == ("switched", None)
 
 
-@pytest.mark.extended
 def test_a_worker_can_be_killed_at_each_step(move):
     move.start_source()
     move.connect()
@@ -385,7 +375,6 @@ def test_a_worker_can_be_killed_at_each_step(move):
     assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("step", ["recheck_source", "create_member"])
 def test_a_restarted_worker_checks_the_source_again(move, step):
     move.start_source()

@@ -14,6 +14,8 @@ from tests import dependencies
 from tests.engine.conftest import ACTOR
 from tests.offline import REPOSITORY
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def engine():

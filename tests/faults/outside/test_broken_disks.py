@@ -51,7 +51,6 @@ def data_folder(driven, name, host):
     return folder
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F37")
 @pytest.mark.parametrize("host", VERSIONS)
 def test_full_disk_is_reported_and_the_create_is_rolled_back(

@@ -61,7 +61,6 @@ def create_foreign(kind, name):
     assert list(resources_of(name).values()) == [made["id"]], "and was not changed"
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F35")
 def test_existing_foreign_name_is_rejected(outside, name, create_foreign, kind):
     create_foreign()
@@ -93,7 +92,6 @@ def taken(port):
 
 
 @pytest.mark.fault("F36")
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", VERSIONS)
 def test_port_taken_during_create_is_reported_and_retry_works(
     outside, hold_points, name, host
@@ -140,7 +138,6 @@ def images_of(name):
         return [container.attrs["Image"] for container in found]
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F34")
 def test_tag_moved_during_create_does_not_change_the_image(
     outside, hold_points, name, moving_tag

@@ -167,7 +167,6 @@ def is_repaired(driven, name):
     return kinds == ["repair", "create"] and is_fully_healthy(driven, name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F28")
 def test_members_return_with_their_engine_without_recreation(
     engine, driven, healthy, record_property
@@ -188,7 +187,6 @@ def test_members_return_with_their_engine_without_recreation(
     assert driven.get(f"/clusters/{healthy}/")["drift"] == []
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F28")
 @pytest.mark.parametrize("hold_point", HELD)
 def test_create_resumes_when_its_engine_returns(
@@ -242,7 +240,6 @@ def neighbour(driven):
     driven.ended(driven.delete(chosen))
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F30")
 def test_frozen_engine_does_not_block_other_hosts(
     engine, driven, own_hold_points, healthy, neighbour, time_limits
@@ -275,7 +272,6 @@ def test_frozen_engine_does_not_block_other_hosts(
     driven.succeeded(driven.delete(late))
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F30")
 def test_calls_to_a_frozen_engine_fail_fast_after_a_timeout(engine, record_property):
     driver = DockerDriver(engine.url, answer_seconds=4.0, repository=REPOSITORY)
@@ -312,7 +308,6 @@ def refused_after(driver):
     return -1.0
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F40")
 def test_different_engine_at_the_same_address_is_left_alone(engine, driven, name):
     driven.succeeded(create(driven, name, 1))

@@ -69,7 +69,6 @@ def lose(name, member):
         client.volumes.get(f"{name}-{member['name']}-data").remove()
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F39")
 def test_drift_is_reported_but_not_fixed_while_repair_is_paused(outside, name):
     create_and_list_members(outside, name)

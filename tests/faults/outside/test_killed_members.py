@@ -16,8 +16,6 @@ from tests.faults.outside.helpers import (
 from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 # Two health checks, plus slack for a busy machine.
 NOTICED_SECONDS = 20.0
 WRITTEN_SECONDS = 20.0

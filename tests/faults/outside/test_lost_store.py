@@ -18,8 +18,6 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import Panel, until
 
-pytestmark = pytest.mark.extended
-
 START = "start_member.before_call"
 
 

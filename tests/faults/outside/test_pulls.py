@@ -16,8 +16,6 @@ from tests.scenarios.panels import ports
 from tests.scenarios.throttled_proxy import run_throttled_proxy
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 2_000_000  # so that the layer takes four seconds

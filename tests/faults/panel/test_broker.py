@@ -70,7 +70,6 @@ def kill_broker(panel, *, with_its_file):
         shutil.rmtree(panel.panel.home.broker / "appendonlydir")
 
 
-@pytest.mark.extended(unless={"with_its_file": True})
 @pytest.mark.fault("F19")
 @pytest.mark.parametrize("with_its_file", [False, True])
 def test_a_killed_broker_loses_no_operation(embedded, with_its_file, time_limits):
@@ -92,7 +91,6 @@ def assert_all_continue(panel, running, queued):
         panel.assert_not_taken_over(operation, HELD)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F20")
 def test_operations_complete_without_a_broker(panel, record_property, time_limits):
     web = psutil.Process(panel.panel.pids()["web"])
@@ -111,7 +109,6 @@ def test_operations_complete_without_a_broker(panel, record_property, time_limit
     check_all_done(panel, operations)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F20")
 def test_late_broker_is_used_and_nothing_runs_twice(
     panel, redis_server, record_property
@@ -156,7 +153,6 @@ def test_temporary_broker_outage_loses_no_operation(
     assert_all_continue(panel, running, queued)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F21")
 def test_operation_runs_if_its_message_dies_with_a_worker(either, time_limits):
     panel = either

@@ -1,18 +1,15 @@
 """Celery and the panel's own Redis clients verify a `rediss://` server."""
 
-import runpy
 import shutil
 import subprocess
 from contextlib import closing
 
 import pytest
 from celery import Celery, current_app
-from django.core.exceptions import ImproperlyConfigured
 from kombu.exceptions import OperationalError
 
 from clusters.live_reads.errors import NO_WORKER
 from clusters.live_reads.reader import LiveReader
-from etcdpanel import celery_settings
 from etcdpanel.broker_support import require_verification
 from tests.faults.panel.private_servers import own_redis
 from tests.ports import free_port
@@ -93,14 +90,3 @@ def test_an_unknown_ca_or_another_host_name_is_refused(url):
 def test_a_named_ca_or_an_explicit_choice_connects(url):
     connect_celery(url)
     assert live_read_error().code == NO_WORKER
-
-
-def test_the_settings_require_verification(monkeypatch):
-    monkeypatch.setenv("ETCDPANEL_REDIS_URL", "rediss://127.0.0.1:1/0")
-    settings = runpy.run_path(celery_settings.__file__)
-    assert settings["CELERY_BROKER_URL"].endswith("/0?ssl_cert_reqs=required")
-
-
-def test_a_misspelled_choice_does_not_turn_verification_off():
-    with pytest.raises(ImproperlyConfigured, match="required, optional or none"):
-        require_verification("rediss://127.0.0.1:1/0?ssl_cert_reqs=true")

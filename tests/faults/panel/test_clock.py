@@ -13,8 +13,6 @@ from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
-pytestmark = pytest.mark.extended
-
 HOUR = 3600
 # Several rounds of each work poller, which polls every half second.
 POLLING_SECONDS = 3.0

@@ -32,7 +32,6 @@ def panel(tmp_path_factory, server):
         yield panel
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 @pytest.mark.parametrize("failpoint", [HELD, STARTED])
 def test_create_resumes_after_a_database_crash(
@@ -69,7 +68,6 @@ def held_member(panel, operation):
     return member
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
     """The worker loses its lock and another takes over; three crashes are fatal."""
@@ -88,7 +86,6 @@ def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_create_survives_repeated_database_crashes(panel, server, record_property):
     name = unique("a")
@@ -104,7 +101,6 @@ def test_create_survives_repeated_database_crashes(panel, server, record_propert
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_locked_database_file_is_waited_for(embedded, record_property):
     panel, name, late = embedded, unique("s"), unique("m")
@@ -128,7 +124,6 @@ def test_locked_database_file_is_waited_for(embedded, record_property):
     panel.remove(late)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F23")
 def test_requests_get_503_while_the_database_is_down(panel, server, record_property):
     name, running = unique("u"), unique("v")

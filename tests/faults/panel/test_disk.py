@@ -17,8 +17,6 @@ from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
-pytestmark = pytest.mark.extended
-
 # A member's first WAL segment is 64 MB, and a create requires 512 MiB free.
 SIZE = "800m"
 

@@ -4,14 +4,11 @@ import os
 import signal
 
 import psutil
-import pytest
 
 from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, is_monitor, until
-
-pytestmark = pytest.mark.extended
 
 
 def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):

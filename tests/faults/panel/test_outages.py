@@ -90,7 +90,6 @@ def held_operation(panel, broker):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F19")
 def test_no_process_ends_when_redis_restarts_during_an_operation(panel, broker):
     with held_operation(panel, broker):
@@ -100,7 +99,6 @@ def test_no_process_ends_when_redis_restarts_during_an_operation(panel, broker):
         panel.let_go(HELD)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F19")
 @pytest.mark.parametrize("fault", [stopped, read_only])
 def test_no_process_ends_when_an_operation_finishes_without_redis(panel, broker, fault):
@@ -109,7 +107,6 @@ def test_no_process_ends_when_an_operation_finishes_without_redis(panel, broker,
         panel.succeeded(operation)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_no_process_ends_when_postgres_and_redis_restart_together(
     panel, broker, database
@@ -186,7 +183,6 @@ def await_recovery(panel, on_call, front_page, alert):
     assert "keep serving" not in page.text
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F19")
 def test_an_outage_of_redis_is_reported(panel, broker, database, on_call, front_page):
     with stopped(broker):
@@ -197,7 +193,6 @@ def test_an_outage_of_redis_is_reported(panel, broker, database, on_call, front_
     await_recovery(panel, on_call, front_page, alert)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_an_outage_of_postgres_is_reported(
     panel, broker, database, on_call, front_page
@@ -216,7 +211,6 @@ def test_an_outage_of_postgres_is_reported(
     await_recovery(panel, on_call, front_page, alert)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F10")
 def test_an_outage_of_all_workers_is_reported(panel, database, on_call, front_page):
     def is_noticed():

@@ -3,7 +3,6 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
 import redis
 
 from tests import readers
@@ -11,8 +10,6 @@ from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import is_monitor, until
-
-pytestmark = pytest.mark.extended
 
 QUEUES = ("ops", "requests", "sweep")
 

@@ -10,8 +10,6 @@ from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 def stop_a_member(panel, name):
     """Kill one member and return the others as {PID: start time}."""

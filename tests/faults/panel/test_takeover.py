@@ -70,9 +70,6 @@ def count_lease_losses(panel):
     return log.read_text().count("is lost; this worker stops")
 
 
-@pytest.mark.extended(
-    unless={"panel": "on_postgres", "failpoint": "create_member.after_call"}
-)
 @pytest.mark.fault("F10")
 @pytest.mark.parametrize("failpoint", [BEFORE, AFTER])
 def test_worker_frozen_beyond_its_lease_is_fenced_off(
@@ -125,7 +122,6 @@ def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property
     until(panel.is_worker_ready, TIMEOUT)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F10")
 def test_slow_worker_keeps_its_operation(panel):
     """The heartbeat renews the lease, so a slow worker is not considered frozen."""
@@ -141,7 +137,6 @@ def test_slow_worker_keeps_its_operation(panel):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F22")
 def test_database_locked_beyond_the_lease_duplicates_nothing(
     on_sqlite, record_property

@@ -45,7 +45,6 @@ def answers(port):
     return False
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F13")
 def test_committed_but_not_enqueued_operation_is_picked_up(either, time_limits):
     panel, name, key = either, unique("c"), str(uuid.uuid4())

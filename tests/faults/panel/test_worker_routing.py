@@ -14,8 +14,6 @@ from tests.faults.panel.private_servers import own_redis
 from tests.scenarios.changes import submit_and_wait
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def panel(tmp_path):

@@ -63,7 +63,6 @@ def assert_resumes(panel, failpoint, killed, record_property):
     assert panel.begun(operation, failpoint) >= 2
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F1")
 def test_ports_allocated_before_the_kill_are_kept(panel, record_property):
     chosen = {"client_ports": None, "peer_ports": None, "bind_address": own_address()}
@@ -88,7 +87,6 @@ def test_volume_created_before_the_kill_is_adopted(panel, record_property):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F4")
 def test_member_created_before_the_kill_is_adopted(panel, record_property):
     name, operation, _ = check_resumed(panel, MEMBER, record_property)
@@ -96,7 +94,6 @@ def test_member_created_before_the_kill_is_adopted(panel, record_property):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F5")
 def test_running_members_are_kept_and_the_rest_are_started(panel, record_property):
     name = unique("k")
@@ -121,7 +118,6 @@ def test_quorum_wait_resumes_with_the_same_deadline(panel, record_property):
     panel.remove(name)
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F9")
 def test_a_worker_that_is_killed_with_its_group_is_started_again(
     panel, record_property
@@ -160,7 +156,6 @@ def test_step_that_kills_every_worker_stops_only_its_operation(panel, record_pro
     assert panel.folders(name) == {"instances": [], "volumes": []}
 
 
-@pytest.mark.extended
 @pytest.mark.fault("F12")
 def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
     names = [unique(f"t{number}") for number in range(3)]
@@ -184,7 +179,6 @@ def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
         panel.remove(name)
 
 
-@pytest.mark.extended
 def test_the_pool_grows_for_a_second_operation_and_is_renewed_when_quiet(panel):
     held, beside = unique("h"), unique("b")
     until(lambda: not panel.substitutes(), TIMEOUT)

@@ -7,15 +7,12 @@ import sys
 from contextlib import contextmanager
 
 import psutil
-import pytest
 
 from etcdpanel.home import ROOT
 from tests.scenarios.alerts.clusters import create, frozen
 from tests.scenarios.alerts.on_call import SECONDS
 from tests.tls_clients import issue
 from tests.up.panels import is_monitor, until
-
-pytestmark = pytest.mark.extended
 
 
 def test_retries_keep_the_delivery_id_across_a_killed_worker(panel, on_call, name):

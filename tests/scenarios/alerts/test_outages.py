@@ -2,8 +2,6 @@
 
 import socket
 
-import pytest
-
 from tests import dependencies
 from tests.faults.outside.helpers import etcdctl
 from tests.scenarios.alerts.clusters import (
@@ -29,7 +27,6 @@ def test_a_lost_quorum_is_one_alert(panel, on_call, name):
     assert "quorum" in alert["cause"]
 
 
-@pytest.mark.extended
 def test_a_member_of_a_tls_cluster_is_down(panel, on_call, name):
     members = create(panel, name, size=3, tls=True)
     follower = next(row["name"] for row in members if not row["is_leader"])
@@ -41,7 +38,6 @@ def test_a_member_of_a_tls_cluster_is_down(panel, on_call, name):
     on_call.await_resolved(alert)
 
 
-@pytest.mark.extended
 def test_an_external_cluster_is_unreachable(panel, on_call, name, tmp_path):
     with external(panel, name, tmp_path, tls=True) as etcd:
         etcd.members[0].kill()
@@ -52,7 +48,6 @@ def test_an_external_cluster_is_unreachable(panel, on_call, name, tmp_path):
     assert alert["severity"] == "critical"
 
 
-@pytest.mark.extended
 def test_a_full_database_refuses_writes(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 16 * MIB})
     # Otherwise this rule fires on the way, which is right.
@@ -89,7 +84,6 @@ def test_another_cluster_at_the_same_address_puts_data_at_risk(
     assert "ID" in alert["cause"]
 
 
-@pytest.mark.extended
 def test_missing_credentials_need_attention(panel, on_call, name):
     (member,) = create(panel, name)
     etcdctl(member["endpoint"], "user", "add", "root:a-password")
@@ -102,7 +96,6 @@ def test_missing_credentials_need_attention(panel, on_call, name):
     assert "credentials" in alert["next_step"]
 
 
-@pytest.mark.extended
 def test_a_failed_operation_alerts_until_it_is_dismissed(
     panel, on_call, name, hold_points
 ):
@@ -123,7 +116,6 @@ def test_a_failed_operation_alerts_until_it_is_dismissed(
     assert "retry the operation or dismiss it" in alert["next_step"]
 
 
-@pytest.mark.extended
 def test_a_paused_operation_alerts_until_it_is_resumed(
     panel, on_call, name, hold_points
 ):

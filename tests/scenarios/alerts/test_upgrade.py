@@ -10,8 +10,6 @@ from tests.scenarios.alerts.on_call import change_rule, shorten_rules
 from tests.scenarios.changes import endpoints
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def default_latency_rules(panel):

@@ -4,8 +4,6 @@ import threading
 from contextlib import closing, contextmanager, suppress
 from itertools import cycle, pairwise
 
-import pytest
-
 from clusters.etcd.compat import etcdrpc, grpc
 from tests.continuous_writer import ContinuousWriter
 from tests.scenarios.alerts.clusters import (
@@ -20,8 +18,6 @@ from tests.scenarios.alerts.injection import nearly_full_disk, slow_disk, slow_l
 from tests.scenarios.alerts.on_call import change_rule, shorten_rules
 from tests.sequences.etcd import Connection, Endpoint, call
 from tests.tls_clients import issue
-
-pytestmark = pytest.mark.extended
 
 
 def test_a_database_is_near_its_quota(panel, on_call, name):

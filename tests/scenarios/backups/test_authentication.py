@@ -92,7 +92,6 @@ def locked(discovery_panel, host, line, name):
     return driven
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, name):
@@ -134,8 +133,6 @@ def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, nam
         driven.succeeded(driven.delete(other))
 
 
-@pytest.mark.extended(unless={"host": "local"})
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_authenticated_cluster_is_recovered_from_quorum_loss(locked, line, host, name):

@@ -163,9 +163,6 @@ def kept(driven, racks):
     driven.succeeded(driven.delete(name))
 
 
-@pytest.mark.extended(
-    unless=[{"moment": 1, "is_cancelled": True}, {"moment": 3, "is_cancelled": False}]
-)
 @pytest.mark.parametrize("is_cancelled", [False, True])
 @pytest.mark.parametrize("moment", range(5))
 def test_killed_restore_on_docker_leaves_nothing_half_done(

@@ -123,7 +123,6 @@ def test_adoption_loses_no_write_and_leaves_no_member_behind(
     assert running(driven, name) == set()
 
 
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", KINDS)
 def test_a_backup_from_before_a_rotation_has_a_way_out(name, driven, host, tmp_path):
     path, panel = f"/clusters/{name}", driven.panel

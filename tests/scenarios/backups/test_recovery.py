@@ -88,7 +88,6 @@ def run_manually(commands, log):
                 process.wait()
 
 
-@pytest.mark.sampled(one_of=["line"])
 def test_stale_members_cannot_rejoin_a_recovered_cluster(driven, line, tmp_path):
     name = unique("back")
     version = dependencies.etcd_dir(line).name

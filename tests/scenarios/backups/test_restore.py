@@ -52,8 +52,6 @@ def kept(discovery_panel, host, line, name):
     return row, before
 
 
-@pytest.mark.extended(unless={"host": "local"})
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_deleted_keys_are_restored_and_the_restore_is_undone(
@@ -88,8 +86,6 @@ def test_deleted_keys_are_restored_and_the_restore_is_undone(
         driven.succeeded(driven.delete(other))
 
 
-@pytest.mark.extended(unless={"host": "local"})
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("is_restarted", [False, True])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)

@@ -138,13 +138,6 @@ def wait_for_random_step(driven, operation, dice):
     NEVER.wait(dice.uniform(0.0, 0.3))
 
 
-@pytest.mark.extended(
-    unless=[
-        {"act": restore, "moment": 2},
-        {"act": undo, "moment": 4},
-        {"act": recover, "moment": 3},
-    ]
-)
 @pytest.mark.parametrize("act", [restore, undo, recover])
 @pytest.mark.parametrize("moment", range(MOMENTS))
 def test_killed_restore_finishes_with_consistent_data(

@@ -32,7 +32,6 @@ def etcdutl(*arguments):
     return json.loads(done.stdout) if "json" in arguments else None
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_downloaded_snapshot_contains_the_written_data(
@@ -76,7 +75,6 @@ def test_downloaded_snapshot_contains_the_written_data(
     until(lambda: files_in(folder) - others - own, holds=lambda left: not left)
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, name):
@@ -95,7 +93,6 @@ def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, 
     driven.succeeded(driven.delete(name))
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_altered_value_is_detected_despite_a_valid_checksum(

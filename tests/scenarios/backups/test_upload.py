@@ -28,7 +28,6 @@ def upload(driven, content, query=""):
         return json.load(answer)
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host, name):
@@ -77,7 +76,6 @@ def archived_data_directory(line, folder):
     return (folder / "data.tgz").read_bytes()
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_uploaded_data_directory_is_verified_and_restored(

@@ -27,8 +27,6 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 SECRET = "unmistakable-staple"
 MODES = {
     "static": "3.7",

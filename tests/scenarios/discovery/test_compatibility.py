@@ -1,7 +1,5 @@
 """Every bootstrap mode with every etcd minor version: 15 form, 5 are rejected."""
 
-from operator import itemgetter
-
 import pytest
 
 from tests.scenarios.discovery_setup import KINDS, LINES, version
@@ -22,8 +20,6 @@ CELLS = [
 ]
 
 
-# The sample covers each mode and outcome, and each host.
-@pytest.mark.sampled(one_of=["line", "host"], each=itemgetter("host"))
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line", "wanted"), CELLS)
 def test_mode_and_version_form_or_are_rejected(

@@ -71,7 +71,6 @@ def all_names(line, endpoint):
 NAMES = {"hand1", "hand2", "hand3"}
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize(
     ("host", "line"), [("local", "3.4"), ("docker", "3.5"), ("local", "3.6")]
 )
@@ -96,7 +95,6 @@ def test_wildcard_store_url_uses_the_request_host(embedded):
         assert start_three_members("3.6", url) == NAMES
 
 
-@pytest.mark.extended
 def test_api_token_works_without_an_anonymous_store(embedded):
     with store(embedded, "local", anonymous=False):
         address = f"http://127.0.0.1:{embedded.panel.port}/api/v1/discovery/new?size=3"

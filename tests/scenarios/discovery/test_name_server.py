@@ -7,8 +7,6 @@ from tests.scenarios.discovery_setup import version
 from tests.scenarios.panels import engine_client
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def containers():

@@ -19,8 +19,6 @@ from tests.scenarios.discovery_setup import (
 from tests.scenarios.panels import find_member_processes, unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 LINES = ("3.6", "3.7")
 SLOW = "slow3"
 # Bootstrap timeout: long enough for two members to register, and later for three to

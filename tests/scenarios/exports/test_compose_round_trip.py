@@ -92,7 +92,6 @@ def stopped(discovery_panel, name, page):
     client.close()
 
 
-@pytest.mark.extended(unless={"mode": "static"})
 def test_exported_cluster_keeps_its_data_and_cluster_id(
     discovery_panel, name, page, text, stopped, tmp_path
 ):
@@ -110,7 +109,6 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
     compose(file, "down", "--volumes")
 
 
-@pytest.mark.extended
 def test_exported_file_imports_to_the_same_definition(
     discovery_panel, name, mode, page, text
 ):

@@ -1,13 +1,10 @@
 """A running panel collects the evidence for the check-up of a connected cluster."""
 
-import pytest
-
 from tests.external_etcd import running_etcd
 from tests.scenarios.external.round_trip import connect
 from tests.up.panels import until
 
 
-@pytest.mark.extended
 def test_evidence_is_collected_soon_after_connecting(panel, name, tmp_path):
     with running_etcd(tmp_path, tls=True) as etcd:
         connect(panel, name, etcd.body)

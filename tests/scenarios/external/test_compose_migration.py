@@ -16,8 +16,6 @@ from tests.scenarios.panels import is_healthy
 from tests.tls_clients import etcdctl
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 LINE, SERVICES = "3.5", ("etcd1", "etcd2", "etcd3")
 GUIDE_PORTS = ("2379", "2479", "2579", "12379", "12479", "12579")
 

@@ -3,15 +3,11 @@
 import json
 import re
 
-import pytest
-
 from tests.external_etcd import running_etcd
 from tests.scenarios.analyses import HOT_KEY, HotKey, run_command
 from tests.scenarios.external.round_trip import READ_ALL, keys_of
 from tests.tls_clients import etcdctl
 from tests.up.panels import until
-
-pytestmark = pytest.mark.extended
 
 
 class Commands:

@@ -75,7 +75,6 @@ def fill(run):
     return written
 
 
-@pytest.mark.extended
 def test_compose_cluster_that_advertises_container_names(panel, name, compose_urls):
     def run(*arguments):
         def attempt():
@@ -112,7 +111,6 @@ def test_grpc_only_client_port_with_mutual_tls(panel, name, tmp_path):
     assert restore_and_read(panel, snapshot) == written
 
 
-@pytest.mark.extended
 def test_password_protected_cluster(panel, name, tmp_path):
     with running_etcd(tmp_path) as etcd:
         etcd.enable_auth()
@@ -127,7 +125,6 @@ def test_password_protected_cluster(panel, name, tmp_path):
     assert ROOT_PASSWORD not in panel.panel.output
 
 
-@pytest.mark.extended
 def test_cluster_behind_a_grpc_proxy_is_backed_up_unasked(panel, name, tmp_path):
     with running_etcd(tmp_path) as etcd, grpc_proxy(etcd, tmp_path) as proxied:
         written = fill(etcd.etcdctl)

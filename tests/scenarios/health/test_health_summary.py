@@ -32,7 +32,6 @@ MIB = 1024**2
 QUOTA = 16 * MIB
 # Health checks run every 5 s.
 REPORT_SECONDS = 10.0
-pytestmark = pytest.mark.sampled(one_of=["line"])
 
 
 @pytest.fixture(scope="session")
@@ -127,7 +126,6 @@ def put_until_error(put, request):
     return ""
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_full_database_is_reported_with_working_commands(
     watched, made, wait_for_health, browser, line
@@ -150,7 +148,6 @@ def test_full_database_is_reported_with_working_commands(
     wait_for_health(name, lambda v: v["state"] == "healthy")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_free_space_makes_a_full_database_writable(
     watched, made, wait_for_health, browser, line
@@ -171,7 +168,6 @@ def test_free_space_makes_a_full_database_writable(
     assert max(sizes) < QUOTA / 2
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_authentication_is_not_reported_as_quorum_loss(
     watched, made, wait_for_health, line
@@ -213,7 +209,6 @@ def process_of(driven, name, member):
     return found
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_foreign_etcd_at_a_member_port_is_never_healthy(
     watched, made, wait_for_health, line, tmp_path
@@ -273,7 +268,6 @@ class KillOnExit:
         self.process.wait()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", LINES)
 def test_frozen_member_is_reported_as_unresponsive(
     watched, made, wait_for_health, line

@@ -15,7 +15,6 @@ SPEC = builders.spec(*map(builders.machine, (1, 2, 3)), accept=("no_tls",))
 NAMES = [member.name for member in SPEC.members]
 
 
-@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_leader_is_connected_only_to_followers_that_answer_it(tmp_path, line):
     with running_etcd(tmp_path, line=line, names=NAMES) as cluster:

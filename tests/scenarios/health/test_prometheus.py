@@ -230,12 +230,10 @@ class Comparison:
             self.pending[series, name] = pair
 
 
-@pytest.mark.extended
 def test_charts_agree_with_prometheus(site):
     eventually(Comparison(site).differences)
 
 
-@pytest.mark.extended
 def test_every_dashboard_query_returns_data(site):
     run(site.panel, "/clusters/shop/snapshots/")
     newest = site.panel.get("/clusters/shop/snapshots/")["results"][0]
@@ -260,7 +258,6 @@ def is_scraped_after(site, moment):
     return len(site.prometheus.values(query, "member")) == len(MEMBERS)
 
 
-@pytest.mark.extended
 def test_with_authentication_the_certificate_reads_metrics_but_no_keys(site):
     accept = [*ENABLING_WARNINGS, "certificates_refused"]
     enable_auth(site.panel, "shop", create_users=False, accept=accept)
@@ -275,7 +272,6 @@ def test_with_authentication_the_certificate_reads_metrics_but_no_keys(site):
     )
 
 
-@pytest.mark.extended
 def test_stopped_panel_raises_an_alert_and_members_are_still_scraped(site):
     site.panel.panel.command("stop")
     stopped_at = time.time()

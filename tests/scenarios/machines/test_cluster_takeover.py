@@ -12,8 +12,6 @@ from tests.scenarios.tls.test_key_backups import add_destination
 from tests.tls_clients import issue
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture
 def new(site, tmp_path_factory):

@@ -11,8 +11,6 @@ from tests.discovery_services.public_service import public_service
 from tests.discovery_services.stores import v2_store, v3_store
 from tests.scenarios.panels import unique
 
-pytestmark = pytest.mark.extended
-
 PORTS = {"client_ports": [22379] * 3, "peer_ports": [22380] * 3}
 DOMAIN = "machines.test"
 PROBES = {

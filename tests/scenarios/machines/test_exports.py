@@ -3,8 +3,6 @@
 import json
 import re
 
-import pytest
-
 from tests.machines.bed import in_parallel
 from tests.scenarios.machines.observing import keys, put
 from tests.up.panels import until
@@ -27,7 +25,6 @@ def assert_serves_old_and_new_keys(endpoints, new):
         assert {"key-before", new} <= keys(endpoint)
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_commands_and_units_take_over_the_data_on_each_machine(site):
     name = site.create_cluster()
     endpoints, machines = site.endpoints(name), site.machines[:3]

@@ -5,8 +5,6 @@ import pytest
 from tests import tls_clients
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.mark.parametrize("kind", ["docker"], indirect=True)
 def test_cluster_survives_its_leaders_engine_and_is_drained_to_a_fourth(site):

@@ -4,8 +4,6 @@ import pytest
 
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
-
 
 def wait_for_code(site, name, code):
     """Return the host once its check reports the code."""

@@ -52,7 +52,6 @@ def get_peer_urls(endpoint):
     return {f"{member.ID:x}": member.peerURLs[0] for member in listed.members}
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_draining_the_leaders_machine_loses_no_write(site):
     name = site.create_cluster()
     drained = site.leader_machine(name)
@@ -70,7 +69,6 @@ def test_draining_the_leaders_machine_loses_no_write(site):
     site.assert_nothing_left(name)
 
 
-@pytest.mark.extended(unless={"size": 1})
 @pytest.mark.parametrize("size", [1, 3])
 @pytest.mark.parametrize("kind", ["systemd"], indirect=True)
 def test_a_member_on_loopback_moves_with_authentication_enabled(site, size):

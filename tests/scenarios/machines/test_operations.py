@@ -2,15 +2,11 @@
 
 from contextlib import closing
 
-import pytest
-
 from clusters.etcd.compat import etcdrpc, open_client
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.scenarios.panels import unique
 from tests.up.panels import until
-
-pytestmark = pytest.mark.sampled(one_of=["kind"])
 
 
 def connect(endpoint):

@@ -8,8 +8,6 @@ from tests.scenarios.machines.site import Site
 from tests.scenarios.machines.test_operations import connect, contents
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 FOLDER = "/mnt/data"
 DERIVE = f"""
 set -e

@@ -5,8 +5,6 @@ import pytest
 from tests.scenarios.alerts.on_call import receiving_alerts, shortened_rules
 from tests.scenarios.machines.observing import wait_for, warning_codes
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
-
 OUTAGE_RULES = ("host_down", "member_down", "network_partition")
 
 

@@ -13,8 +13,6 @@ from tests.scenarios.machines.site import Site
 from tests.scenarios.migration_guide import Recipe, read_recipe
 from tests.tls_clients import ClientFiles, etcdctl
 
-pytestmark = pytest.mark.extended
-
 GUIDE_SOURCE = "10.0.1.1:2379,10.0.1.2:2379,10.0.1.3:2379"
 STATE = (
     "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), timeline_id"

@@ -1,15 +1,11 @@
 """Certificate renewal and revocation while a machine is away."""
 
-import pytest
-
 from tests.continuous_writer import ContinuousWriter
 from tests.scenarios.machines.observing import wait_for, warning_codes
 from tests.scenarios.machines.site import DEFAULT_LINE
 from tests.scenarios.tls import renewing
 from tests.tls_clients import etcdctl, issue, revoke
 from tests.up.panels import until
-
-pytestmark = pytest.mark.extended
 
 
 def test_a_machine_that_was_away_gets_its_files_when_it_returns(site):

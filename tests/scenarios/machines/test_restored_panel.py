@@ -17,8 +17,6 @@ from tests.scenarios.tls import renewing
 from tests.tls_clients import issue
 from tests.up.panels import Panel, until
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
-
 PASSPHRASE = "correct horse battery"
 
 

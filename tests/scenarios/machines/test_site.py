@@ -1,9 +1,6 @@
 """The shared site undoes what a test does to its hosts and machines."""
 
-import pytest
 
-
-@pytest.mark.sampled(one_of=["kind"])
 def test_changed_removed_and_destroyed_hosts_are_restored(site):
     changed, removed, destroyed, off = site.machines
     assert site.client.ask("PATCH", f"/hosts/{changed.name}/", {"zone": "z"})[0] == 200

@@ -1,7 +1,5 @@
 """Machines that return after their cluster was recovered without them."""
 
-import pytest
-
 from tests.scenarios.machines.observing import (
     SECONDS,
     keys,
@@ -13,7 +11,6 @@ from tests.scenarios.panels import unique
 from tests.up.panels import until
 
 
-@pytest.mark.sampled(one_of=["kind"])
 def test_superseded_members_are_disabled_and_their_writes_saved(site):
     name = site.create_cluster()
     old = {row["host"]: row for row in site.client.members(name)}

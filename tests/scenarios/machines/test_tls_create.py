@@ -12,8 +12,6 @@ from tests.scenarios.machines.test_exports import export, run_instructions
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 TLS = {"tls": True, "accept": []}
 
 

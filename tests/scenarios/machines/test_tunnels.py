@@ -6,8 +6,6 @@ from tests import dependencies
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 def reach_through(site, machine, jump):
     """Add the machine again behind a jump host, and block the direct route."""

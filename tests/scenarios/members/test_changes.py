@@ -15,7 +15,6 @@ from tests.scenarios.panels import (
 from tests.up.panels import until
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_resize_from_one_to_five_and_back_loses_no_write(
@@ -61,8 +60,6 @@ def _running(driven, name):
     )
 
 
-@pytest.mark.extended(unless={"host": "local"})
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_members_stop_start_and_restart_with_other_options(

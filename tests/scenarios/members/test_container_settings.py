@@ -13,8 +13,6 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 OLD, NEW = (dependencies.etcd_dir(line).name for line in ("3.6", "3.7"))
 MIRROR = "127.0.0.1:1/mirror/etcd"
 MIB = 1024**2

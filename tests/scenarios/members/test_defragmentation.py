@@ -7,8 +7,6 @@ from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import is_healthy, ports
 from tests.up.panels import until
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory):

@@ -28,7 +28,6 @@ def find_flags(name):
     return set(flags)
 
 
-@pytest.mark.extended(unless={"host": "local"})
 @pytest.mark.parametrize("host", ["local", "docker"])
 def test_upgrade_renames_the_flags_of_all_typed_options(discovery_panel, host, name):
     driven, path = discovery_panel.driven, f"/clusters/{name}/"

@@ -1,7 +1,5 @@
 """Replacement of a real member that lost its data."""
 
-from operator import itemgetter
-
 import pytest
 
 from tests.faults.outside.helpers import await_state
@@ -23,8 +21,6 @@ MODES_BY_VERSION = {
 CASES = [(line, mode) for line in LINES for mode in MODES_BY_VERSION[line]]
 
 
-@pytest.mark.extended(unless=[{"mode": "static"}, {"mode": "discovery_v3"}])
-@pytest.mark.sampled(one_of=["line", "host"], each=itemgetter("host"))
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("line", "mode"), CASES)
 def test_a_lost_member_is_replaced_and_has_all_keys(

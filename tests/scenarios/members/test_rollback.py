@@ -70,7 +70,6 @@ def test_option_that_prevents_the_start_is_rolled_back(driven, begin):
     assert_rolled_back(driven, name, "options", body)
 
 
-@pytest.mark.extended
 def test_upgrade_to_an_image_without_etcd_is_rolled_back(driven, begin, no_etcd):
     name = begin("docker")
     assert_rolled_back(driven, name, "upgrade", {"version": NEW, "image": no_etcd})

@@ -8,23 +8,16 @@ from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import KINDS, version
 from tests.scenarios.panels import etcdctl
-from tests.tiers import is_full_run
 from tests.up.panels import until
 
-FULL_PATH = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
-PARTIAL_PATHS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
+LINES = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
 
 
-@pytest.mark.extended(unless={"way": PARTIAL_PATHS[-1], "host": "local"})
-@pytest.mark.sampled(one_of=["host"])
-@pytest.mark.parametrize(
-    "way", [FULL_PATH] if is_full_run() else PARTIAL_PATHS, ids="-".join
-)
 @pytest.mark.parametrize("host", KINDS)
 def test_upgrade_and_downgrade_through_all_minor_versions(
-    discovery_panel, host, way, name, record_property
+    discovery_panel, host, name, record_property
 ):
-    driven, now = discovery_panel.driven, version(way[0])
+    driven, now = discovery_panel.driven, version(LINES[0])
     submit_and_wait(
         driven,
         "POST",
@@ -35,7 +28,7 @@ def test_upgrade_and_downgrade_through_all_minor_versions(
         ContinuousWriter(endpoints(driven, name)).going_on() as writes,
         logged_in(driven) as browser,
     ):
-        for line in way[1:]:
+        for line in LINES[1:]:
             then = version(line)
             change_version_in_browser(
                 browser, driven, name, "downgrade" if then < now else "upgrade", then

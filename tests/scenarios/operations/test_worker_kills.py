@@ -16,10 +16,11 @@ from functools import partial
 import psutil
 import pytest
 
-from tests import dependencies, sampling
+from tests import dependencies
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.data_loss import lose_process, may_be_replaced
 from tests.scenarios.panels import etcdctl, find_member_processes, unique
+from tests.seed import seed
 from tests.up.panels import NEVER, is_monitor, until
 
 KILLS = 10
@@ -37,9 +38,8 @@ def embedded(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def dice():
-    seed = sampling.seed()
-    print(f"ETCDPANEL_SEED={seed}")  # noqa: T201 (to repeat a failure)
-    return random.Random(seed)
+    print(f"ETCDPANEL_SEED={seed()}")  # noqa: T201 (to repeat a failure)
+    return random.Random(seed())
 
 
 def kill_group(driven):
@@ -71,7 +71,6 @@ def assert_processes(driven, count, name=""):
     until(lambda: len(find(with_temporary=True)) == count)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_create_finishes_by_itself(embedded, dice, kill, attempt, time_limits):
@@ -108,7 +107,6 @@ def losing(embedded):
     embedded.succeeded(embedded.delete(name))
 
 
-@pytest.mark.extended(unless={"attempt": 0, "kill": kill_child})
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_replacement_finishes_by_itself(
@@ -134,7 +132,6 @@ def test_a_killed_replacement_finishes_by_itself(
     assert_processes(driven, len(members))
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_resize_finishes_by_itself(
@@ -158,7 +155,6 @@ def test_a_killed_resize_finishes_by_itself(
     assert_processes(driven, len(members))
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kill", [kill_group, kill_child])
 @pytest.mark.parametrize("attempt", range(KILLS))
 def test_a_killed_upgrade_finishes_by_itself(

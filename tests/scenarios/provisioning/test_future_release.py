@@ -19,8 +19,6 @@ from tests.scenarios.panels import (
 )
 from tests.up.panels import Panel
 
-pytestmark = pytest.mark.extended
-
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):

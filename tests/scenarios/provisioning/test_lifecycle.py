@@ -18,8 +18,6 @@ def version(line):
     return dependencies.etcd_dir(line).name
 
 
-@pytest.mark.extended(unless={"driven": "embedded"})
-@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.5", "3.7"])
 def test_process_cluster_is_created_and_fully_deleted(driven, name, line):
     made = driven.create(name, "local", version=version(line))
@@ -39,7 +37,6 @@ def test_process_cluster_is_created_and_fully_deleted(driven, name, line):
     assert driven.operation(made)["state"] == "succeeded"
 
 
-@pytest.mark.extended(unless={"driven": "embedded"})
 def test_docker_cluster_is_deleted_without_touching_others(driven, name):
     neighbour = unique(name)
     volume = f"{name}-etcd9-data"

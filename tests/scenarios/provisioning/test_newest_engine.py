@@ -52,7 +52,6 @@ def list_objects(name):
     return sorted(thing.name for thing in found if thing.name.startswith(name))
 
 
-@pytest.mark.extended
 def test_cluster_forms_with_the_predicted_ids_and_is_deleted(driven, name):
     host = driven.get("/hosts/")["results"][0]
     assert "API 1.56" in host["engine"], host

@@ -24,8 +24,6 @@ from tests.scenarios.panels import (
 from tests.scenarios.throttled_proxy import run_throttled_proxy
 from tests.up.panels import Panel, until
 
-pytestmark = pytest.mark.extended
-
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 1_000_000

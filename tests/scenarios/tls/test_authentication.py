@@ -16,7 +16,6 @@ from tests.up.panels import until
 VERSIONS = {"3.4": "3.4.23", "3.5": "3.5.36", "3.6": "3.6.17", "3.7": "3.7.4"}
 ROOT_LOGIN = "--user=root:secret of root"
 each_line = pytest.mark.parametrize("line", VERSIONS)
-one_line = pytest.mark.sampled(one_of=["line"])
 
 
 def create(panel, name, line, size, **fields):
@@ -61,7 +60,6 @@ def take_snapshot(panel, name):
     return panel.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
 
 
-@one_line
 @each_line
 def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, line):
     urls, base = create(embedded, name, line, 3, tls=True), f"/clusters/{name}"
@@ -106,8 +104,6 @@ def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, li
     succeeds(etcdctl(line, urls, other, "get", "key-1"))
 
 
-@pytest.mark.extended
-@one_line
 @each_line
 def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     urls, base = create(embedded, name, line, 1), f"/clusters/{name}"
@@ -150,8 +146,6 @@ def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     assert succeeds(run(ROOT_LOGIN, "user", "list")).split() == ["etcdpanel", "root"]
 
 
-@pytest.mark.extended
-@one_line
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_the_panel_keeps_access_while_tls_is_enabled_later(embedded, name, line):
     create(embedded, name, line, 3)

@@ -63,8 +63,6 @@ def check_authentication(driven, name, line, folder):
     until(lambda: "permission denied" in without_password(), explain=without_password)
 
 
-@pytest.mark.extended(unless={"host": "local"})
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("line", LINES)
 @pytest.mark.parametrize("host", ["local", "docker"])
 def test_examples_work_as_printed_until_revocation(

@@ -4,7 +4,6 @@ import ssl
 import urllib.request
 from contextlib import closing, suppress
 from itertools import groupby
-from operator import itemgetter
 
 import pytest
 from cryptography import x509
@@ -53,7 +52,6 @@ def fetch(endpoint, path, files):
     return ""
 
 
-@pytest.mark.sampled(one_of=["line", "host"], each=itemgetter("host"))
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line"), CELLS)
 def test_every_mode_forms_a_cluster_that_needs_a_certificate(
@@ -74,7 +72,6 @@ def test_every_mode_forms_a_cluster_that_needs_a_certificate(
     assert plain.returncode != 0
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("mode", ["static", "discovery_v2"])
 def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host, mode):
@@ -84,8 +81,6 @@ def test_a_proxy_serves_tls_and_reaches_the_members(discovery_panel, name, host,
     until(lambda: "etcdserver" in fetch(proxy["endpoint"], "/version", files))
 
 
-@pytest.mark.extended
-@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name, line):
     excluded = x509.NameConstraints(None, [x509.DNSName("forbidden.test")])
@@ -122,7 +117,6 @@ def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name,
     assert put().returncode != 0
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_the_log_shows_which_peers_a_member_has_dialed(discovery_panel, name, line):
     first, second, _ = create(discovery_panel, "static", "docker", name, line)[
@@ -145,7 +139,6 @@ def test_the_log_shows_which_peers_a_member_has_dialed(discovery_panel, name, li
         until(lambda: count_streams() > before)
 
 
-@pytest.mark.extended
 def test_a_member_gets_no_vote_while_it_cannot_dial_a_peer(discovery_panel, name):
     """With another member's certificate, etcd1 can dial but cannot be dialed."""
     client = discovery_panel.driven

@@ -114,7 +114,6 @@ def test_a_viewer_gets_no_certificate(panel, clusters, remote):
     assert remote.run("etcdctl", clusters[False], "get", "a", **viewer)[0] == 0
 
 
-@pytest.mark.extended
 def test_cluster_names_are_completed(clusters, local, remote):
     remote.environment["XDG_CACHE_HOME"] = local.environment["XDG_CACHE_HOME"]
 
@@ -126,7 +125,6 @@ def test_cluster_names_are_completed(clusters, local, remote):
     until(lambda: offers_both(remote))  # it gives up on a slow panel
 
 
-@pytest.mark.extended
 def test_with_authentication_the_certificate_names_the_panel_user(panel, name, remote):
     create(panel, name, "3.6", 1, tls=True)
     add_user(panel, name, "app", prefix="/app/")

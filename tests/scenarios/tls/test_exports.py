@@ -5,15 +5,11 @@ import shlex
 import subprocess
 from contextlib import ExitStack
 
-import pytest
-
 from tests import dependencies, tls_clients
 from tests.scenarios.exports.test_compose_round_trip import compose
 from tests.scenarios.panels import engine_client
 from tests.scenarios.tls.test_create import create
 from tests.up.panels import until
-
-pytestmark = pytest.mark.extended
 
 LINE = "3.6"
 

@@ -49,7 +49,6 @@ def own_panel(tmp_path):
     yield from driven_panel(tmp_path, {})
 
 
-@pytest.mark.sampled(one_of=["line", "host"])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 @pytest.mark.parametrize("host", ["local", "docker"])
 def test_files_change_under_a_writer_without_a_restart(embedded, name, host, line):
@@ -80,7 +79,6 @@ def test_files_change_under_a_writer_without_a_restart(embedded, name, host, lin
     assert [member["started_at"] for member in embedded.started(name)] == starts
 
 
-@pytest.mark.extended
 def test_a_panel_that_was_off_replaces_expired_certificates(own_panel):
     name, panel = unique("expired"), own_panel.panel
     members = create(own_panel, name)
@@ -103,7 +101,6 @@ def test_a_panel_that_was_off_replaces_expired_certificates(own_panel):
     assert not own_panel.get(f"/clusters/{name}/")["warnings"]
 
 
-@pytest.mark.extended
 def test_members_keep_serving_without_the_secret_key(own_panel):
     name, other, panel = unique("lost"), unique("other"), own_panel.panel
     members = create(own_panel, name)
@@ -129,7 +126,6 @@ def test_members_keep_serving_without_the_secret_key(own_panel):
     assert read.stdout.split() == ["k", "v"]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("minutes", [10, -10])
 def test_a_panel_whose_clock_differs_from_the_members_renews(tmp_path, minutes):
     offset = tmp_path / "offset"

@@ -85,7 +85,6 @@ def create(discovery_panel, name, host, line, **fields):
     return discovery_panel.driven, endpoints(discovery_panel.driven, name)
 
 
-@pytest.mark.sampled(one_of=["host", "line"])
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 @pytest.mark.parametrize("host", KINDS)
 def test_enabling_tls_and_rotating_the_cas_lose_no_write(
@@ -104,7 +103,6 @@ def test_enabling_tls_and_rotating_the_cas_lose_no_write(
     assert not is_admitted(line, addresses[0], old)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("host", KINDS)
 def test_etcd_3_4_rotates_its_cas_and_replaces_them_at_once(
     discovery_panel, name, host
@@ -124,7 +122,6 @@ def test_etcd_3_4_rotates_its_cas_and_replaces_them_at_once(
     assert not is_admitted("3.4", addresses[0], old)
 
 
-@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_a_cluster_with_passwords_gets_tls_after_an_undo(discovery_panel, name, line):
     panel, addresses = create(discovery_panel, name, "local", line)

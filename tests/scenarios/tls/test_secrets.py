@@ -117,7 +117,6 @@ def read_files(*folders):
                 yield file, file.read_bytes()
 
 
-@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", KINDS)
 def test_planted_secrets_stay_encrypted(cluster, host, tmp_path):
     dependencies.etcd_dir(LINE)

@@ -29,6 +29,8 @@ from tests.oidc import oidc_provider
 from tests.ports import free_port
 from tests.web.conftest import Visitor
 
+pytestmark = pytest.mark.real
+
 PANEL = "http://127.0.0.1:8000"  # only the provider's redirects name it
 START = "/accounts/oidc/login/"
 PASSWORD = "a long local password"
@@ -162,7 +164,6 @@ def test_a_group_overage_refuses_the_login_and_changes_nothing(person, monkeypat
     assert script.get("/api/v1/clusters/").status_code == 200
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("registered", TOKEN_AUTH_METHODS)
 @pytest.mark.parametrize("configured", ["", *TOKEN_AUTH_METHODS])
 def test_the_client_may_be_registered_for_either_method(

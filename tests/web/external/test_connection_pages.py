@@ -63,6 +63,7 @@ def stored_settings():
     return ExternalCluster.objects.get().to_settings()
 
 
+@pytest.mark.real
 def test_a_pasted_command_leads_to_a_connected_cluster(visitor, etcd):
     assert visitor.get("/").root.all("a", href=CONNECT)
     Place.objects.create(name="nas", where={"address": "/mnt/nas"})
@@ -104,6 +105,7 @@ def test_a_pasted_command_leads_to_a_connected_cluster(visitor, etcd):
     assert_has_no_secret(everything_stored() + str(sessions), etcd)
 
 
+@pytest.mark.real
 def test_a_failed_test_keeps_the_files_and_a_weak_user_is_a_warning(visitor, etcd):
     refused = review(visitor, etcd, user="reader", password="wrong")
     assert (refused.status, bool(refused.notes("password"))) == (422, True)
@@ -117,6 +119,7 @@ def test_a_failed_test_keeps_the_files_and_a_weak_user_is_a_warning(visitor, etc
     assert "Not allowed" not in submit(visitor, back, **etcd.login).text
 
 
+@pytest.mark.real
 def test_entered_credentials_are_bound_to_the_session_and_expire(
     visitor, etcd, monkeypatch
 ):
@@ -143,6 +146,7 @@ def test_bad_input_is_refused_without_repeating_a_password(visitor, field, value
     assert ROOT_PASSWORD not in page.html
 
 
+@pytest.mark.real
 def test_a_new_endpoint_needs_the_credentials_again(visitor, etcd):
     store_external("prod", replace(etcd.settings, endpoints=(etcd.urls[0],)))
     assert visitor.get("/clusters/prod/settings/").root.all("a", href=CHANGE)
@@ -162,6 +166,7 @@ def test_a_new_endpoint_needs_the_credentials_again(visitor, etcd):
     assert (stale.status, bool(stale.root.id("refused"))) == (422, True)
 
 
+@pytest.mark.real
 def test_only_admins_choose_a_tunnel_or_the_endpoints_behind_it(visitor, etcd):
     address = f"ssh://admin@127.0.0.1:{free_port()}"
     actions.add_host(builders.make_actor(), "jump", "systemd", address=address)
@@ -176,6 +181,7 @@ def test_only_admins_choose_a_tunnel_or_the_endpoints_behind_it(visitor, etcd):
     assert not admin.get(CHANGE).root.id("id_endpoints").has("readonly")
 
 
+@pytest.mark.real
 def test_deleting_is_labeled_as_a_disconnect(visitor, etcd):
     store_external("prod", etcd.settings)
     path = "/clusters/prod/delete/"

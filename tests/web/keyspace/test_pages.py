@@ -4,6 +4,7 @@ import html
 import json
 import re
 
+import pytest
 from django.apps import apps
 from django.core.files.uploadedfile import SimpleUploadedFile
 
@@ -13,6 +14,8 @@ from clusters.models import ExternalCluster, Restriction
 from clusters.models.audit import AuditEntry
 from tests.web.keyspace.conftest import BASE
 from tests.web.test_escaping import assert_inert
+
+pytestmark = pytest.mark.real
 
 MARKUP = '</textarea></pre>"><img src=x onerror=alert(1)>'
 SECRET = "planted-value"

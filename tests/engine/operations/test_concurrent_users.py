@@ -48,7 +48,6 @@ def press_delete(browser, **answers):
     return browser.post("/clusters/a/delete/", sent)
 
 
-@pytest.mark.extended
 def test_double_click_and_api_retry_are_idempotent(
     browser, program, create, finish, world
 ):
