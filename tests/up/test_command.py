@@ -162,7 +162,7 @@ def test_manage_py_is_the_same_command(etcdpanel):
 def test_version_is_the_newest_release_or_a_development_version_after_it():
     changelog = (ROOT / "CHANGELOG.md").read_text()
     releases = re.findall(
-        r"^## (\d[\d.]*) \(.*, commit (\w+)\)", changelog, re.MULTILINE
+        r"^## (\d[\d.]*) \([\d-]+(?:, commit (\w+))?\)", changelog, re.MULTILINE
     )
     numbers = [Version(number) for number, _ in releases]
     version = Version(__version__)
@@ -170,7 +170,7 @@ def test_version_is_the_newest_release_or_a_development_version_after_it():
     assert numbers == sorted(set(numbers), reverse=True)
     assert version.is_devrelease == ("\n## Unreleased\n" in changelog)
     assert version > numbers[0] if version.is_devrelease else version == numbers[0]
-    assert {f"openapi-{commit}" for _, commit in releases} == {*recordings("openapi")}
+    assert {f"openapi-{c}" for _, c in releases if c} == {*recordings("openapi")}
 
 
 def test_a_topic_of_help_may_be_singular(etcdpanel):
