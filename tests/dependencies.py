@@ -213,7 +213,7 @@ def strace() -> Path:
 
 
 def shell(name: str) -> Path:
-    """Return bash, zsh or fish, in which tests press the Tab key."""
+    """Return bash, zsh, fish or tcsh."""
     return require(_program(name), f"no {name}", _install_command("shells"))
 
 

@@ -106,7 +106,7 @@ def test_other_runs_leave_out_nothing(run, tier):
     ("mark", "error"),
     [
         ("extended\n@pytest.mark.real", "a real test needs no `extended`"),
-        ("extended\n@pytest.mark.guarantee", "CI must run a `guarantee` test"),
+        ("extended\n@pytest.mark.guarantee", "a `guarantee` test cannot be `extended`"),
         ('extended(unless=[{"mode": "a"}, {"mode": "renamed"}])', "no case matches"),
         ('extended(unless={"mdoe": "a"})', "the test has no parameter {'mdoe'}"),
         ('extended(unles={"mode": "a"})', "takes only `unless=`"),
@@ -125,6 +125,7 @@ def test_a_mistaken_mark_is_refused(run, mark, error):
         ("pytestmark = pytest.mark.quick", True),
         ("pytestmark = [\n    pytest.mark.django_db,\n    pytest.mark.quick,\n]", True),
         ("pytestmark = pytest.mark.django_db\n\n\n@pytest.mark.quick", False),
+        ("pytestmark = each(pytest.param(1, marks=pytest.mark.quick))", False),
         ("", False),
     ],
 )

@@ -7,6 +7,7 @@ pytest runs every test that it is given.
 """
 
 import os
+import re
 from collections import defaultdict
 from collections.abc import Callable, Generator, Mapping
 from enum import StrEnum
@@ -70,7 +71,8 @@ def is_real_file(root: Path, file: str) -> bool:
 def _has_file_mark(file: Path, name: str) -> bool:
     """Read the mark from the text, so that a tier imports only its own files."""
     _, _, marks = file.read_text().partition("\npytestmark = ")
-    return f"pytest.mark.{name}" in marks.partition("\n\n")[0]
+    of_file = rf"(?<!marks=)pytest\.mark\.{name}\b"  # not that of one parameter
+    return bool(re.search(of_file, marks.partition("\n\n")[0]))
 
 
 def core_tests(root: Path) -> list[str]:
@@ -110,7 +112,7 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_itemcollected(item: pytest.Item) -> None:
     if current_tier() is Tier.QUICK and not item.get_closest_marker("timeout"):
         item.add_marker(pytest.mark.timeout(QUICK_TIMEOUT_SECONDS))
-    if item.nodeid.startswith(REAL_FOLDERS) and not item.get_closest_marker("quick"):
+    if item.nodeid.startswith(REAL_FOLDERS):
         item.add_marker(pytest.mark.real)
 
 
@@ -136,8 +138,10 @@ def pytest_collection_modifyitems(
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
     global _in_process_test  # noqa: PLW0603 (helpers of tests have no fixtures)
-    is_exempt = item.get_closest_marker("real") or item.get_closest_marker("quick")
-    _in_process_test = item.nodeid if current_tier() and not is_exempt else ""
+    may_use_test_bed = item.get_closest_marker("real") or item.get_closest_marker(
+        "quick"
+    )
+    _in_process_test = item.nodeid if current_tier() and not may_use_test_bed else ""
     return (yield)
 
 
@@ -146,7 +150,9 @@ def _check_extended(case: pytest.Item, mark: pytest.Mark) -> None:
     if case.get_closest_marker("real"):
         raise pytest.UsageError(f"{case.nodeid}: a real test needs no `extended`")
     if case.get_closest_marker("guarantee"):
-        raise pytest.UsageError(f"{case.nodeid}: CI must run a `guarantee` test")
+        raise pytest.UsageError(
+            f"{case.nodeid}: a `guarantee` test cannot be `extended`"
+        )
     if mark.args or mark.kwargs.keys() - {"unless"}:
         raise pytest.UsageError(f"{case.nodeid}: `extended` takes only `unless=`")
     named = (one for one in _conditions(mark) if not callable(one))

@@ -48,11 +48,6 @@ ADMIN += [
     for route in routes(admin.site.urls[0], "admin/")
     if "(?P" not in route and "content_type_id" not in route
 ]
-# One page of each layout.
-MAIN_PAGES = [
-    *("", "clusters/new/", "clusters/<slug:name>/", "clusters/<slug:name>/backups/"),
-    *("hosts/", "alerts/", "audit/", "admin/clusters/cluster/"),
-]
 
 LIGHT = {"viewport": {"width": 1440, "height": 900}, "color_scheme": "light"}
 DARK = {"viewport": {"width": 390, "height": 844}, "color_scheme": "dark"}
@@ -168,13 +163,13 @@ def findings(tab, address):
                 yield f"{found['id']}: {node['html']}", address
 
 
-@pytest.mark.parametrize("routes", [MAIN_PAGES, PAGES + ADMIN], ids=["main", "all"])
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )
 def test_no_page_has_serious_accessibility_violations(
-    chromium, web, root, samples, display_options, routes
+    chromium, web, root, samples, display_options
 ):
+    routes = PAGES + ADMIN
     urls = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(urls) > len(routes) / 2
     tab = Tab(chromium, web, root, **display_options)

@@ -1,22 +1,24 @@
-"""A script reaches `sh` unchanged through each installed login shell."""
+"""A script reaches `sh` unchanged through each login shell."""
 
-import shutil
 import subprocess
 
 import pytest
 
 from clusters.drivers.ssh.commands import shell_command
+from tests import dependencies
 
 TEXT = "it's !! \"$HOME\" `a` \\\\ \\' \\0101 %s *\n\nü"
-SHELLS = [each for each in ("sh", "bash", "zsh", "fish", "tcsh") if shutil.which(each)]
+FROM_TEST_BED = ("zsh", "fish", "tcsh")
+SHELLS = [pytest.param(name, marks=pytest.mark.real) for name in FROM_TEST_BED]
 
 
-@pytest.mark.parametrize("shell", SHELLS)
+@pytest.mark.parametrize("shell", ["sh", "bash", *SHELLS])
 def test_a_script_arrives_unchanged(shell, tmp_path):
     command = shell_command(f"cat <<'END'\n{TEXT}\nEND\ncat\nexit 3")
+    program = dependencies.shell(shell) if shell in FROM_TEST_BED else f"/bin/{shell}"
 
     done = subprocess.run(
-        [shutil.which(shell), "-c", f"exec {command}"],
+        [program, "-c", f"exec {command}"],
         input=b"input",
         capture_output=True,
         check=False,
