@@ -150,10 +150,14 @@ def journals():
     write_recording(name, found)
 
 
-@pytest.fixture
-def planned(case, server, world, create, finish, monkeypatch):
-    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
+@pytest.fixture(autouse=True)
+def _recording(server):
     server.record()
+
+
+@pytest.fixture
+def planned(case, world, create, finish, monkeypatch):
+    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     for image in IMAGES:
         world.offer_image(image)
     requests = Requests(world, create, finish)

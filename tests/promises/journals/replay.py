@@ -22,6 +22,7 @@ def repeatable_ids(monkeypatch):
 
 class ReplayServer(Server):
     def record(self):
+        """Call it before any client connects: an open connection keeps its handler."""
         self.requests, self.recording = [], threading.Lock()
         self.RequestHandlerClass = _Recorder
 
