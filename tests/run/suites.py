@@ -41,10 +41,15 @@ SUITES: tuple[Suite, ...] = (
     Suite("interfaces", INTERFACES, in_process=True),
     Suite("unit", ("tests",), in_process=True),
     Suite("data", DATA_LAYERS, in_process=True),
-    Suite(
-        "postgres", (*DATA_LAYERS, *LOCKING_TESTS), in_process=True, on_postgres=True
-    ),
     Suite("incidents", ("tests/incidents",), in_process=True),
+    Suite("postgres-locking", LOCKING_TESTS, in_process=True, on_postgres=True),
+    Suite(
+        "postgres",
+        DATA_LAYERS,
+        in_process=True,
+        on_postgres=True,
+        only_in_test_all=True,
+    ),
     Suite(
         "postgres-engine",
         ("tests/engine",),

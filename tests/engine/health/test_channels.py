@@ -13,6 +13,8 @@ from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
 from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
+pytestmark = pytest.mark.real
+
 
 @pytest.fixture
 def pool():
