@@ -122,7 +122,7 @@ class Snapshot(models.Model):
     @classmethod
     def of(cls, key: str, manifest: Manifest) -> Self:
         is_point_in_time = manifest.reason == SnapshotReason.POINT_IN_TIME
-        order = 0 if is_point_in_time else manifest.branch.get("order")
+        order = 0 if is_point_in_time else manifest.branch.order
         return cls(
             ordered_at=datetime.fromtimestamp(order, UTC) if order else None,
             id=cls.id_of(key),

@@ -8,10 +8,9 @@ the branch is inferred from cluster IDs, revisions, logs and health checks.
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import Any
 
 from clusters.core.backups.change_log import GapReason, get_log, get_reason
-from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.manifest import BranchPosition, Manifest, SnapshotReason
 from clusters.core.backups.restore_window import RestoreWindow, Run
 from clusters.core.health.revision_times import RevisionTimes
 
@@ -100,45 +99,40 @@ class History:
     def find_lineage(self, lineage: float) -> list[Branch]:
         return [branch for branch in self.branches if lineage in branch.lineages]
 
-    def describe_next(self, manifest: Manifest) -> dict[str, Any]:
-        """Complete the `branch` of a new snapshot, which may have a `lineage`."""
+    def describe_next(self, manifest: Manifest) -> BranchPosition:
+        """Complete the position of a new snapshot, which may have a `lineage`."""
         latest = max((branch.snapshots[-1].order for branch in self._stored), default=0)
         order = manifest.order if manifest.order > latest else latest + _ORDER_STEP
         last, lineage = (
             self._find_last(manifest.cluster_id),
             self._find_lineage_of(manifest),
         )
-        known = {start for start, _ in self.times.lineages}
-        has_fallen = bool(manifest.branch.get("fell"))
-        is_reset = has_fallen or bool(
+        known, given = {start for start, _ in self.times.lineages}, manifest.branch
+        is_reset = given.fell or bool(
             last and self._is_reset(last, manifest, lineage, known)
         )
         is_unaccepted = bool(self.state and self.state.has_unaccepted_reset)
-        values = {
-            "lineage": max(lineage, 0),
-            **manifest.branch,
-            **self._describe_parent(manifest, last),
-            "order": order if order > manifest.order else 0,
-            "in_doubt": has_fallen or is_unaccepted,
-        }
-        reset = order if is_reset else last.reset if last else 0
-        return {name: v for name, v in values.items() if v} | {"reset": reset}
+        start = last.snapshots[-1].branch if last else self._describe_start(manifest)
+        return BranchPosition(
+            order=order if order > manifest.order else 0,
+            reset=order if is_reset else last.reset if last else 0,
+            in_doubt=given.fell or is_unaccepted,
+            parent=start.parent,
+            parent_order=start.parent_order,
+            fork=start.fork,
+            lineage=given.lineage or max(lineage, 0),
+            fell=given.fell,
+        )
 
-    def _describe_parent(
-        self, manifest: Manifest, last: Branch | None
-    ) -> dict[str, Any]:
-        if last:
-            recorded = last.snapshots[-1].branch
-            return {n: recorded.get(n) for n in ("parent", "parent_order", "fork")}
+    def _describe_start(self, manifest: Manifest) -> BranchPosition:
+        """Return the parent of the first snapshot with a cluster ID."""
         state = self.state
         source = state.restored if state else None
         if not (state and source and state.etcd_id == manifest.cluster_id):
-            return {}
-        return {
-            "parent": source.cluster_id,
-            "parent_order": source.order,
-            "fork": source.revision,
-        }
+            return BranchPosition()
+        return BranchPosition(
+            parent=source.cluster_id, parent_order=source.order, fork=source.revision
+        )
 
     @property
     def _stored(self) -> list[Branch]:
@@ -147,17 +141,16 @@ class History:
     def _add(self, manifest: Manifest) -> None:
         lineage, run = self._find_lineage_of(manifest), self._runs.get(manifest.key)
         branch = self._find_last(manifest.cluster_id)
-        if (reset := manifest.branch.get("reset")) is None:
+        if (reset := manifest.branch.reset) is None:
             is_reset = branch and self._is_reset(branch, manifest, lineage)
             reset = manifest.order if is_reset else 0
         if branch is None or reset > branch.start:
             branch = Branch(manifest.cluster_id, reset or manifest.order, reset)
             self.branches.append(branch)
-        if not branch.parent and (parent := manifest.branch.get("parent")):
-            order = manifest.branch.get("parent_order", 0)
-            found = self._find_by_order(parent, order)
+        if not branch.parent and (position := manifest.branch).parent:
+            found = self._find_by_order(position.parent, position.parent_order)
             branch.parent = found if found and found.start < branch.start else None
-            branch.fork = manifest.branch.get("fork", 0)
+            branch.fork = position.fork
         branch.snapshots.append(manifest)
         self._by_key[manifest.key] = branch
         if lineage and lineage not in branch.lineages[-1:]:
@@ -167,12 +160,12 @@ class History:
 
     def _find_lineage_of(self, manifest: Manifest) -> float:
         """Return the lineage of the health checks around a snapshot; 0 if unknown."""
-        if not (lineage := manifest.branch.get("lineage", 0)):
+        if not (lineage := manifest.branch.lineage):
             at, revision = manifest.timestamp + 1, manifest.revision
             if manifest.reason in _LAST_REASONS:
                 return self.times.find_lineage(manifest.cluster_id, at)
             return self.times.place_snapshot(manifest.cluster_id, at, revision)
-        is_ahead_of_checks = manifest.branch.get("fell")
+        is_ahead_of_checks = manifest.branch.fell
         return self.times.find_next(lineage) if is_ahead_of_checks else float(lineage)
 
     def _is_reset(
@@ -229,7 +222,7 @@ class History:
     ) -> None:
         last = self._find_last(etcd_id)
         # After a takeover, the snapshots have the lineage of the previous panel.
-        if last and not follows_reset and "reset" in last.snapshots[-1].branch:
+        if last and not follows_reset and last.snapshots[-1].branch.reset is not None:
             is_first = not any(map(self.times.first_revision, last.lineages))
             at, reached = last.snapshots[-1].timestamp + 1, last.snapshots[-1].revision
             if is_first and self.times.place_snapshot(etcd_id, at, reached) == lineage:
@@ -269,14 +262,14 @@ class History:
         if self.state and branch is self.current:
             return self.state.has_unaccepted_reset
         recorded = branch.snapshots[-1].branch
-        return bool(recorded.get("in_doubt") or not recorded)
+        return recorded.in_doubt or recorded.reset is None
 
     def _is_restored(self, branch: Branch) -> bool:
         """Return whether a restore or recovery is known to have begun this ID."""
         own = [one for one in self._stored if one.etcd_id == branch.etcd_id]
         earlier = self._stored[: self._stored.index(own[0])]
         return (
-            any(one.branch.get("parent") for one in own[0].snapshots)
+            any(one.branch.parent for one in own[0].snapshots)
             or own[0].snapshots[0].reason == SnapshotReason.AFTER_RESTORE
             or any(one.snapshots[-1].reason in _LAST_REASONS for one in earlier[-1:])
         )

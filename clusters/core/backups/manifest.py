@@ -71,6 +71,33 @@ class SnapshotReason(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class BranchPosition:
+    """A snapshot's place in its cluster's `History`. Orders are `Manifest.order`."""
+
+    # Replaces the snapshot's time if that is not after the previous snapshot's.
+    order: float = 0
+    # The order at which a reset began the branch, or 0. None if it was not recorded.
+    reset: float | None = None
+    # No user had accepted that reset yet.
+    in_doubt: bool = False
+    # The cluster ID, order and revision of the restored snapshot that began the branch.
+    parent: str = ""
+    parent_order: float = 0
+    fork: int = 0
+    # The lineage of the last health check, and whether the revision fell since.
+    lineage: float = 0
+    fell: bool = False
+
+    def as_json(self) -> dict[str, Any]:
+        values = {name: value for name, value in asdict(self).items() if value}
+        return values if self.reset is None else values | {"reset": self.reset}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        return cls(**{f.name: stored[f.name] for f in fields(cls) if f.name in stored})
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Manifest:
     """The metadata of a snapshot.
 
@@ -91,15 +118,6 @@ class Manifest:
     data, and its `members` are those of the snapshot from which it was written.
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
     `compaction_mark` is the file's own, if it is later than that of the hash.
-
-    `branch` places it in its cluster's `History`:
-
-    - `order`, if its time is not after that of the previous snapshot;
-    - `reset`, the order at which a reset began the branch, or 0;
-    - `in_doubt`, if no user had accepted that reset yet;
-    - `parent`, `parent_order` and `fork`: the cluster ID, order and revision of the
-      snapshot that was restored to begin the branch;
-    - `lineage`, that of the last health check, and `fell` if the revision was lower.
     """
 
     cluster: str
@@ -133,7 +151,7 @@ class Manifest:
     rewind: Mapping[str, int] = field(default_factory=dict)
     change_log: str = ""
     compaction_mark: int = 0
-    branch: Mapping[str, Any] = field(default_factory=dict)
+    branch: BranchPosition = BranchPosition()
     format: int = 1
 
     @property
@@ -150,7 +168,7 @@ class Manifest:
     @property
     def order(self) -> float:
         """Return a number that rises with each of a cluster's snapshots."""
-        return float(self.branch.get("order") or self.timestamp + self.sequence / 1e6)
+        return float(self.branch.order or self.timestamp + self.sequence / 1e6)
 
     @property
     def history_start(self) -> int:
@@ -173,6 +191,7 @@ class Manifest:
 
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
+        values["branch"] = self.branch.as_json()
         optional = ("external", "rewind", "change_log", "compaction_mark", "branch")
         return {name: v for name, v in values.items() if v or name not in optional}
 
@@ -187,6 +206,7 @@ class Manifest:
         if not all(is_valid(known.get(name)) for name, is_valid in _VALIDATORS.items()):
             raise ValueError("no manifest of a snapshot")
         known["reason"] = SnapshotReason.parse(known.get("reason"))
+        known["branch"] = BranchPosition.from_json(known.get("branch", {}))
         try:
             return cls(**known)
         except TypeError as error:

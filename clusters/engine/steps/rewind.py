@@ -23,6 +23,7 @@ from clusters.core.backups.change_log import (
 from clusters.core.backups.choice import Choice
 from clusters.core.backups.manifest import (
     REWOUND_SNAPSHOT,
+    BranchPosition,
     Manifest,
     SnapshotReason,
     describe_snapshot,
@@ -347,7 +348,7 @@ def _build_manifest(
     expiry = {"expires_at": int(timezone.now().timestamp()) + SAFETY_SECONDS}
     return replace(
         source,
-        branch={"order": source.order},
+        branch=BranchPosition(order=source.order),
         taken_at=taken_at if source.change_log else min(taken_at, source.taken_at),
         revision=observed.revision,
         compact_revision=rewound.compact_revision,

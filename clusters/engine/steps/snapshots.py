@@ -7,11 +7,11 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
 from pathlib import Path
-from typing import Any
 
 from clusters.backups.contents import read_last_revision
 from clusters.core.backups.change_log import get_etcd_id
 from clusters.core.backups.manifest import (
+    BranchPosition,
     Manifest,
     SnapshotReason,
     build_create_body,
@@ -192,12 +192,12 @@ def _format_now() -> str:
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def _describe_lineage(seen: Sighting | None, report: MemberReport) -> dict[str, Any]:
+def _describe_lineage(seen: Sighting | None, report: MemberReport) -> BranchPosition:
     """Relate the member's data to the last health check, which may precede a reset."""
     if seen is None or seen.etcd_id != as_hex(report.cluster_id):
-        return {}
+        return BranchPosition()
     has_fallen = report.serves and report.revision < seen.revision
-    return {"lineage": seen.lineage, "fell": has_fallen}
+    return BranchPosition(lineage=seen.lineage, fell=has_fallen)
 
 
 def _find_base_tag(recorder: ChangeRecorder | None, report: MemberReport) -> str:

@@ -10,7 +10,7 @@ from itertools import count
 
 from clusters.core.backups.change_log import GapReason, Segment, name_log
 from clusters.core.backups.history import History, RunningState
-from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.manifest import BranchPosition, SnapshotReason
 from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.health.revision_times import RevisionTimes, Sighting
@@ -18,6 +18,7 @@ from tests import builders
 
 START = 1_800_000_000
 YEAR = 365 * 86_400
+UNKNOWN = BranchPosition()
 
 
 @dataclass(frozen=True)
@@ -107,7 +108,7 @@ class Model:
     def take_snapshot(self, reason=SnapshotReason.SCHEDULED):
         self.wait()
         seen, is_stopped = self.sightings[-1], reason == SnapshotReason.BEFORE_RESTORE
-        hint = {"lineage": seen.lineage, "fell": self.revision < seen.revision}
+        hint = BranchPosition(lineage=seen.lineage, fell=self.revision < seen.revision)
         manifest = builders.manifest(
             cluster_id=self.etcd_id,
             taken_at=f"{datetime.fromtimestamp(self.now, UTC):%Y-%m-%dT%H:%M:%SZ}",
@@ -117,9 +118,11 @@ class Model:
             reason=reason,
             sequence=len(self.contents),
             change_log=f"{self.log}/0" if self.log and not is_stopped else "",
-            branch=hint if seen.etcd_id == self.etcd_id and not is_stopped else {},
+            branch=hint if seen.etcd_id == self.etcd_id and not is_stopped else UNKNOWN,
         )
-        branch = {} if self.is_old_format else self.history().describe_next(manifest)
+        branch = (
+            UNKNOWN if self.is_old_format else self.history().describe_next(manifest)
+        )
         self.snapshots.append(manifest := replace(manifest, branch=branch))
         self.contents[manifest.key] = (self.data, dict(self.live))
         return manifest
