@@ -19,7 +19,7 @@ from clusters.management.snapshots import add_snapshot_argument
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import get_snapshot
-from clusters.queries.lookup import find_snapshot
+from clusters.queries.lookup import find_snapshot, find_snapshot_to_restore
 from clusters.queries.texts import translate
 
 Result = TypeVar("Result")
@@ -36,9 +36,12 @@ def add_subject_arguments(parser: CommandParser) -> None:
     )
 
 
-def find_subjects(command: PanelCommand, args: Namespace) -> tuple[str, uuid.UUID]:
+def find_subjects(
+    command: PanelCommand, args: Namespace, *, is_restore: bool = False
+) -> tuple[str, uuid.UUID]:
     """Return the cluster's name and the snapshot's ID; say which one a name selects."""
-    snapshot_id = find_snapshot(args.snapshot, scope=command.actor.scope)
+    find = find_snapshot_to_restore if is_restore else find_snapshot
+    snapshot_id = find(args.snapshot, scope=command.actor.scope)
     snapshot = get_snapshot(snapshot_id)
     try:
         if args.cluster:

@@ -15,8 +15,8 @@ def add_snapshot_argument(parser: CommandParser) -> None:
     parser.add_argument(
         "snapshot",
         help=_(
-            "snapshot ID, ID prefix, or cluster name (for its newest snapshot, apart "
-            "from those taken around a restore)"
+            "snapshot ID, ID prefix, or cluster name (for the newest backup of its "
+            "current data)"
         ),
     )
 

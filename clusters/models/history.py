@@ -19,38 +19,37 @@ from clusters.models.step import StepRecord, StepState
 _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 
-def load_history(cluster_uuid: str, *, only_backups: bool = False) -> History:
-    """Return the history, also of a cluster that the database does not have.
-
-    `only_backups` omits the snapshots of analyses. They may hold the newest data, but
-    expire soon, so nothing that is kept may rely on them.
-    """
+def load_history(cluster_uuid: str) -> History:
+    """Return the history, also of a cluster that the database does not have."""
     cluster = None
     with suppress(ValueError):  # manifests and folders may have any name
         cluster = Cluster.objects.filter(pk=uuid.UUID(cluster_uuid)).first()
     rows = list(Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None))
-    rows = [row for row in rows if not (only_backups and row.is_for_analysis)]
     history = History(
         (Manifest.from_json(row.manifest) for row in rows if not row.is_point_in_time),
         load_window(cluster_uuid),
         RevisionTime.read(cluster) if cluster else RevisionTimes(()),
-        _load_state(cluster, rows) if cluster else None,
+        _load_state(cluster) if cluster else None,
     )
     history.remote = {row.key for row in rows if not row.is_here}
+    history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
     if cluster:
         _load_failures(history, cluster, rows)
     return history
 
 
-def _load_state(cluster: Cluster, rows: list[Snapshot]) -> RunningState:
+def _load_state(cluster: Cluster) -> RunningState:
     observed = Observation.objects.filter(cluster=cluster).first()
     reached = RevisionWatermark.from_facts(observed.cluster_facts if observed else {})
-    restored = (
-        Manifest.from_json(s.manifest) for s in rows if s.key == cluster.snapshot
-    )
+    rows = Snapshot.objects.filter(key=cluster.snapshot, deleted_at=None)
+    row = rows.first() if cluster.snapshot else None
+    start = Manifest.from_json(row.manifest) if row else None
+    is_own = row is not None and row.cluster_uuid == str(cluster.pk)
     return RunningState(
         etcd_id=cluster.etcd_id,
-        restored=next(restored, None),
+        is_restored=bool(cluster.snapshot),
+        restored=start if is_own else None,
+        origin=None if is_own else start,
         has_unaccepted_reset=reached.went_back,
     )
 

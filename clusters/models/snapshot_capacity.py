@@ -12,6 +12,7 @@ from clusters.core.backups.retention import (
     select_expendable,
     total_size,
 )
+from clusters.core.plan import StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.operation import (
     ACTIVE_STATES,
@@ -75,7 +76,28 @@ def load_snapshots_by_cluster() -> SnapshotsByCluster:
 
 
 def get_keys_in_use() -> set[str]:
-    """Return the keys of snapshots that an active operation reads or has taken."""
+    """Return the keys of the snapshots that must not be deleted yet."""
+    return _get_keys_of_operations() | _get_keys_of_cut_overs()
+
+
+def _get_keys_of_cut_overs() -> set[str]:
+    """Return what was copied into targets that have no backup of that data yet."""
+    own = Snapshot.taken.filter(deleted_at=None)
+    targets = Cluster.objects.filter(
+        operations__request__has_key="migration",
+        snapshot__in=own.filter(
+            manifest__operation__endswith=f"/{StepKind.COPY_SOURCE}"
+        ).values("key"),
+    )
+    return {
+        key
+        for pk, etcd_id, key in set(targets.values_list("pk", "etcd_id", "snapshot"))
+        if not own.filter(cluster_uuid=str(pk), manifest__cluster_id=etcd_id).exists()
+    }
+
+
+def _get_keys_of_operations() -> set[str]:
+    """Return what an active operation reads or has taken."""
     active = dict(
         Operation.objects.filter(state__in=ACTIVE_STATES).values_list("pk", "request")
     )

@@ -6,15 +6,17 @@ from typing import Any
 
 from django.db.models import QuerySet
 
-from clusters.core.backups.manifest import SnapshotReason
-from clusters.core.errors import Problem, SpecError
+from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
+from clusters.core.errors import Problem, SpecError, advisory_problem, field_error
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
-from clusters.models.snapshot import IS_BACKUP, ORDER, of_last_cluster
-from clusters.queries.snapshot_losses import find_last_before_reset
+from clusters.models.history import load_history
+from clusters.models.snapshot import IS_BACKUP, of_last_cluster
+from clusters.queries.advisory import report_advisory
 
 ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
+AFTER_RESET = "snapshot_after_reset"
 
 
 def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
@@ -47,13 +49,31 @@ def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uui
 def find_snapshot(
     reference: str, *, by_cluster: bool = True, scope: ClusterScope = ALL_CLUSTERS
 ) -> uuid.UUID:
-    """Find a snapshot by ID or ID prefix; a cluster name means its newest one."""
+    """Find a snapshot by ID, ID prefix or cluster name, which warns after a reset."""
+    found, reset = _find_snapshot(reference, scope, by_cluster=by_cluster)
+    report_advisory([advisory_problem("snapshot", AFTER_RESET, reset)] if reset else [])
+    return found
+
+
+def find_snapshot_to_restore(
+    reference: str, *, scope: ClusterScope = ALL_CLUSTERS
+) -> uuid.UUID:
+    """Like `find_snapshot`, but refuse a name after a reset that nobody accepted."""
+    found, reset = _find_snapshot(reference, scope, by_cluster=True)
+    if reset:
+        raise field_error("snapshot", AFTER_RESET, reset)
+    return found
+
+
+def _find_snapshot(
+    reference: str, scope: ClusterScope, *, by_cluster: bool
+) -> tuple[uuid.UUID, Text | None]:
     snapshots = scope.filter(Snapshot.objects.filter(deleted_at=None), "cluster_uuid")
     found = ids_with_prefix(snapshots, reference)
-    if not found and by_cluster:
-        found = _newest_snapshot(snapshots, reference)
     if len(found) == 1:
-        return found[0]
+        return found[0], None
+    if by_cluster and not found and (named := _find_by_name(snapshots, reference)):
+        return named
     text = say("There is no snapshot {id}.", id=reference)
     if by_cluster and _is_cluster(reference, scope):
         text = say("{name} has no snapshots yet.", name=reference)
@@ -61,27 +81,7 @@ def find_snapshot(
         text = say(
             "Several snapshot IDs begin with {id}. Enter more characters.", id=reference
         )
-    problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
-    raise SpecError([problem])
-
-
-def find_snapshot_to_restore(
-    reference: str, *, scope: ClusterScope = ALL_CLUSTERS
-) -> uuid.UUID:
-    """Like `find_snapshot`, but a name never selects data that went back."""
-    found = find_snapshot(reference, scope=scope)
-    row = Snapshot.objects.get(pk=found)
-    if row.cluster_name == reference and (before := find_last_before_reset(row)):
-        text = say(
-            "The newest snapshot of {name}, {id}, was taken after its data went back. "
-            "The last one before that is {before}. Give the ID of the one to restore.",
-            name=reference,
-            id=str(found)[:8],
-            before=str(before.pk)[:8],
-        )
-        code = "snapshot_after_reset"
-        raise SpecError([Problem(field="snapshot", code=code, text=text)])
-    return found
+    raise field_error("snapshot", "no_such_snapshot", text)
 
 
 def find_optional_snapshot(reference: str | None, scope: ClusterScope) -> str:
@@ -108,25 +108,40 @@ def _is_cluster(name: str, scope: ClusterScope) -> bool:
     return scope.filter(Cluster.objects.filter(name=name), "pk").exists()
 
 
-def _newest_snapshot(snapshots: QuerySet[Snapshot], name: str) -> list[uuid.UUID]:
-    """Return the newest snapshot, never that of a former cluster if the name is
-    reused.
-    """
+def _find_by_name(
+    snapshots: QuerySet[Snapshot], name: str
+) -> tuple[uuid.UUID, Text | None] | None:
+    """Return the snapshot, never a former cluster's, and a reset that precedes it."""
     named = snapshots.filter(IS_BACKUP, cluster_name=name)
-    named = named.order_by(ORDER.desc(), "-pk")
     cluster = Cluster.objects.filter(name=name).first()
     own = (
         named.filter(cluster_uuid=str(cluster.pk))
         if cluster
         else of_last_cluster(named)
     )
-    # Safety snapshots come last, or repeating a restore would undo it.
-    rows = own.values_list("pk", "manifest__reason")
-    ranks = {SnapshotReason.AFTER_RESTORE: 1, SnapshotReason.BEFORE_RESTORE: 2}
-    found = [pk for pk, _ in sorted(rows, key=lambda row: ranks.get(row[1], 0))[:1]]
-    if not found:
+    if (last := own.first()) is None:
         refuse_earlier_cluster(named, name, "snapshot")
-    return found
+        return None
+    history = load_history(last.cluster_uuid)
+    if (found := find_named(history)) is None:
+        text = say(
+            "{name} has no snapshot since its data was restored or reset. Take one, or "
+            "use `--at latest` where that option exists. Snapshot {id} has the data "
+            "from before; give its ID to use it.",
+            name=name,
+            id=str(last.pk)[:8],
+        )
+        raise field_error("snapshot", "no_such_snapshot", text)
+    pk = Snapshot.id_of(found.key)
+    if (before := find_last_before_reset(history, found)) is None:
+        return pk, None
+    return pk, say(
+        "The newest snapshot of {name}, {id}, was taken after its data went back. "
+        "The last one before that is {before}. Give the ID of the one to restore.",
+        name=name,
+        id=str(pk)[:8],
+        before=str(Snapshot.id_of(before.key))[:8],
+    )
 
 
 def refuse_earlier_cluster(

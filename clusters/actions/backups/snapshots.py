@@ -83,9 +83,14 @@ def delete_snapshot(
     """Mark a snapshot as deleted; a worker then removes its files for good."""
     if get_snapshot(snapshot_id).key in get_keys_in_use():
         raise ConflictError(
-            say("An operation in progress uses this snapshot."),
+            say(
+                "An operation in progress uses this snapshot, or it is the only backup "
+                "of a migration's target."
+            ),
             code="snapshot_in_use",
-            advice=say("Wait for the operation to finish, or cancel it."),
+            advice=say(
+                "Wait for the operation to finish, or take a snapshot of the target."
+            ),
         )
     warnings = deletion_warnings(snapshot_id)
     require_accepted(actor, warnings, accept)

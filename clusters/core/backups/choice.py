@@ -27,13 +27,15 @@ class Wanted:
 
     A `snapshot` selects its branch, and is the source for a revision that it leads to.
     With `is_acknowledged`, the newest data comes from no snapshot that may have writes
-    which a quorum never stored.
+    which a quorum never stored. With `is_copyable`, it comes from none that the panel
+    keeps only on its own disk.
     """
 
     at: float | None = None
     revision: int = 0
     snapshot: Manifest | None = None
     is_acknowledged: bool = False
+    is_copyable: bool = False
 
 
 NEWEST = Wanted()
@@ -102,9 +104,21 @@ def list_newest(history: History, wanted: Wanted = NEWEST) -> list[Choice]:
     chooser = _Chooser(history, branch, math.inf, lambda _: ())
     branches = [branch] if branch else history.live
     found = list(filter(None, (chooser.find_newest(b, wanted) for b in branches)))
-    if found or wanted.is_acknowledged:
+    if found or wanted.is_acknowledged or wanted.is_copyable:
         return found
     return list(filter(None, [chooser.find_last_resort()]))
+
+
+def list_needed(history: History) -> list[Choice]:
+    """Return the newest data that retention must keep.
+
+    A snapshot that stays local is needed only if nothing else has its revision. It
+    never replaces a backup, since it is lost with the panel's disk.
+    """
+    backups = list_newest(history, Wanted(is_copyable=True))
+    stored = {(one.etcd_id, one.revision) for one in backups}
+    newest = list_newest(history)
+    return backups + [c for c in newest if (c.etcd_id, c.revision) not in stored]
 
 
 def describe_choice(choice: Choice) -> Text:
@@ -136,6 +150,8 @@ class _Chooser:
             if one.is_consistent
             or not (wanted.is_acknowledged or (is_complete and not one.has_quorum))
         ]
+        if wanted.is_copyable:
+            usable = [one for one in usable if one.key not in self._history.local]
         best = max(usable, key=lambda one: (one.revision, one.order), default=None)
         found = self._from_snapshot(branch, best) if best else None
         if run and (logged := self._from_log(branch, run, run.last, 0)):
@@ -153,7 +169,7 @@ class _Chooser:
         """Return the restored snapshot, for a branch without one of its own yet."""
         state = self._history.state
         is_restored = branch is self._history.current and not branch.reset
-        source = state.restored if state and is_restored else None
+        source = (state.restored or state.origin) if state and is_restored else None
         return self._from_snapshot(branch, source) if source else None
 
     def find_last_resort(self) -> Choice | None:

@@ -23,11 +23,15 @@ _ORDER_STEP = 0.001
 class RunningState:
     """What the panel's database says about a cluster that exists.
 
-    `restored` is the own snapshot that its last restore or recovery started from.
+    If it `is_restored`, its data began as a snapshot, which may have been deleted
+    since. That is `restored` if it is the cluster's own, and otherwise `origin`, as
+    after a cut-over. Nothing else of the other cluster is part of this history.
     """
 
     etcd_id: str
+    is_restored: bool = False
     restored: Manifest | None = None
+    origin: Manifest | None = None
     has_unaccepted_reset: bool = False
 
 
@@ -35,9 +39,9 @@ class RunningState:
 class Branch:
     """Consecutive revisions under one cluster ID, with snapshots in their order.
 
-    It has the data of `parent` up to the revision `fork`. `start` and `reset` are
-    values of `Manifest.order`; `reset` is 0 unless a reset began the branch. `lineages`
-    are those of its health checks.
+    It has the data of `parent` up to the revision `fork`, from the snapshot at
+    `fork_order`. That, `start` and `reset` are values of `Manifest.order`; `reset` is 0
+    unless a reset began the branch. `lineages` are those of its health checks.
     """
 
     etcd_id: str
@@ -45,6 +49,7 @@ class Branch:
     reset: float = 0
     parent: "Branch | None" = None
     fork: int = 0
+    fork_order: float = 0
     lineages: list[float] = field(default_factory=list)
     snapshots: list[Manifest] = field(default_factory=list)
     runs: list[Run] = field(default_factory=list)
@@ -69,7 +74,8 @@ class History:
     `current` is the branch that the panel's database has the cluster on. `live` are
     those that may have the data that clients last used; with more than one, only a user
     can choose. Snapshots in `failed` did not pass a test restore, nor did the cluster
-    IDs and revisions in `failed_revisions`. `remote` ones are only at a destination.
+    IDs and revisions in `failed_revisions`. `remote` ones are only at a destination,
+    and `local` ones are never copied to one.
     """
 
     def __init__(
@@ -83,6 +89,7 @@ class History:
         self.failed: Collection[str] = ()
         self.failed_revisions: Collection[tuple[str, int]] = ()
         self.remote: Collection[str] = ()
+        self.local: Collection[str] = ()
         self.branches: list[Branch] = []
         self._by_key: dict[str, Branch] = {}
         self._runs = {base.key: run for run in window.runs for base in run.bases}
@@ -90,6 +97,11 @@ class History:
             self._add(manifest)
         self.current = self._add_current(state) if state else None
         self.live = self._find_live()
+
+    @property
+    def before_resets(self) -> list[Branch]:
+        """Return the live branches that an unaccepted reset ended, latest first."""
+        return list(self._find_before_resets(self.live[0])) if self.live else []
 
     def find_branch(self, manifest: Manifest) -> Branch | None:
         """Return a snapshot's branch; a point-in-time snapshot has its source's."""
@@ -150,7 +162,7 @@ class History:
         if not branch.parent and (position := manifest.branch).parent:
             found = self._find_by_order(position.parent, position.parent_order)
             branch.parent = found if found and found.start < branch.start else None
-            branch.fork = position.fork
+            branch.fork, branch.fork_order = position.fork, position.parent_order
         branch.snapshots.append(manifest)
         self._by_key[manifest.key] = branch
         if lineage and lineage not in branch.lineages[-1:]:
@@ -215,6 +227,7 @@ class History:
             parent = self.find_branch(state.restored)
             if parent and (not current.snapshots or parent.start < current.start):
                 current.parent, current.fork = parent, state.restored.revision
+                current.fork_order = state.restored.order
         return current
 
     def _add_lineage(

@@ -22,6 +22,7 @@ from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.models import (
     ChangeRecorder,
     Cluster,
+    ClusterMigration,
     Event,
     Operation,
     Snapshot,
@@ -178,7 +179,7 @@ def _verify_one(schedules: list[SnapshotSchedule]) -> int:
         return 0
     now = timezone.now()
     verified = _find_verified_clusters(now)
-    local = Snapshot.taken.filter(deleted_at=None, is_here=True)
+    local = _current_snapshots().filter(is_here=True)
     for row in (row for row in schedules if str(row.cluster.pk) not in verified):
         newest = local.filter(cluster_uuid=str(row.cluster.pk)).first()
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
@@ -222,8 +223,17 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
 def _find_verified_clusters(now: datetime) -> set[str]:
     """Return the IDs of the clusters with a snapshot that was verified within a day."""
     recent = (now - _VERIFY_INTERVAL, now + timedelta(seconds=MAX_SKEW))
-    rows = Snapshot.taken.filter(deleted_at=None, proven_at__range=recent)
+    rows = _current_snapshots().filter(proven_at__range=recent)
     return set(rows.order_by().values_list("cluster_uuid", flat=True))
+
+
+def _current_snapshots() -> QuerySet[Snapshot]:
+    """Leave out those that a migration's target had before its cut-over."""
+    rows = Snapshot.taken.filter(deleted_at=None)
+    switched = ClusterMigration.objects.filter(switched_at__isnull=False)
+    for pk, etcd_id in switched.values_list("target", "target__etcd_id"):
+        rows = rows.exclude(Q(cluster_uuid=str(pk)) & ~Q(manifest__cluster_id=etcd_id))
+    return rows
 
 
 def _past_operations(cluster: Cluster, now: datetime) -> QuerySet[Operation]:

@@ -107,7 +107,7 @@ class SnapshotCatalog:
             schedule_version=schedule.version if schedule else 0,
         )
         if manifest.reason != SnapshotReason.POINT_IN_TIME:
-            history = load_history(manifest.cluster_uuid, only_backups=True)
+            history = load_history(manifest.cluster_uuid)
             branch = history.describe_next(numbered)
             numbered = replace(numbered, branch=branch)
         return self.folder.save(numbered, chunks, guard, complete)

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.core.backups.change_log import GRACE_SECONDS, SEGMENT_FOLDER
-from clusters.core.backups.choice import list_newest
+from clusters.core.backups.choice import list_needed, list_newest
 from clusters.core.backups.restore_window import select_before
 from clusters.core.clock import MAX_SKEW, find_latest_times
 from clusters.models import (
@@ -74,8 +74,8 @@ def _delete(cluster_uuid: str, rows: QuerySet[ChangeSegment]) -> None:
     """While several branches may be the live one, spare the newest data of each."""
     if not rows.exists():
         return
-    newest = list_newest(load_history(cluster_uuid, only_backups=True))
-    for one in newest if len(newest) > 1 else ():
+    history = load_history(cluster_uuid)
+    for one in list_needed(history) if len(list_newest(history)) > 1 else ():
         needed = find_segments(one.source, one.revision) if one.source else None
         rows = rows.exclude(name__in=[segment.name for segment in needed or ()])
     rows.update(deleted_at=timezone.now())

@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 from django.db import transaction
 from django.utils import timezone
 
-from clusters.core.backups.choice import list_newest
+from clusters.core.backups.choice import list_needed
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.retention import (
     select_expendable,
@@ -84,8 +84,7 @@ def apply_retention(
 def _spare_newest_data(keys: set[str]) -> set[str]:
     """Spare the newest data of each branch that may be the live one."""
     clusters = {key.partition("/")[0] for key in keys}
-    histories = (load_history(one, only_backups=True) for one in clusters)
-    newest = (one for history in histories for one in list_newest(history))
+    newest = (one for cluster in clusters for one in list_needed(load_history(cluster)))
     return keys - {one.source.key for one in newest if one.source}
 
 

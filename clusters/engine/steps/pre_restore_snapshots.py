@@ -195,9 +195,7 @@ def _find_fallback_snapshot(job: Job) -> Manifest | None:
 
 def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     """Find a local snapshot with writes that the survivors never received."""
-    rival = find_stored_rival(
-        load_history(saved.cluster_uuid, only_backups=True), saved
-    )
+    rival = find_stored_rival(load_history(saved.cluster_uuid), saved)
     if job.spec.compares_log or not (rival and rival.source):
         return None  # a later step compares them
     folder = job.backends.catalog.folder

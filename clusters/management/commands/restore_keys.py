@@ -96,7 +96,7 @@ class Command(OperationStartCommand):
         )
         if has_moment(args):
             return self._restore_moment(args, selection)
-        name, snapshot_id = find_subjects(self, args)
+        name, snapshot_id = find_subjects(self, args, is_restore=True)
         subjects = (self.actor, name, snapshot_id, selection)
         preview = after_download(
             self,

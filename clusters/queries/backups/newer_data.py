@@ -37,10 +37,14 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
                 continue
         text = say(
             "{what} For the data of {when} UTC, choose the newest data on the Restore "
-            "page, or run `restore-cluster {id} --at latest`.",
+            "page, or give `restore-cluster` the arguments `{id} --at latest` instead "
+            "of this snapshot.",
             what=what,
             when=format_time(newest.at),
-            id=str(get_snapshot_id(source.key))[:8],
+            # The ID of a cut-over's snapshot would select the source's history.
+            id=str(get_snapshot_id(source.key))[:8]
+            if source.cluster_uuid == row.cluster_uuid
+            else row.cluster_name,
         )
         yield Problem(
             field="accept",

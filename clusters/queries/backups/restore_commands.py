@@ -2,11 +2,13 @@
 
 import uuid
 from dataclasses import dataclass
+from datetime import datetime
 
 from django.db.models import Max
 from django.urls import reverse
 
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.named_snapshot import find_last_before_loss
 from clusters.core.errors import ConflictError
 from clusters.core.external.restore_commands import ManualRestore, RestoreSource, Script
 from clusters.core.external.restore_targets import RestoreTarget
@@ -20,10 +22,10 @@ from clusters.core.external.snapshots import (
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import say
 from clusters.models import CheckupEvidence, Cluster, Snapshot
+from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import unverified_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.snapshot_losses import find_last_before_loss
 from clusters.queries.texts import translate
 
 
@@ -87,12 +89,13 @@ def restore_commands(
             name=name,
         )
         notes.insert(0, warning)
-    if before := find_last_before_loss(row):
+    history = load_history(row.cluster_uuid)
+    if before := find_last_before_loss(history, Manifest.from_json(row.manifest)):
         warning = say(
             "This snapshot was taken after the cluster had lost data. The last one "
             "before that is {id}, from {when} UTC.",
-            id=str(before.pk)[:8],
-            when=f"{before.taken_at:%Y-%m-%d %H:%M}",
+            id=str(Snapshot.id_of(before.key))[:8],
+            when=f"{datetime.fromisoformat(before.taken_at):%Y-%m-%d %H:%M}",
         )
         notes.insert(0, warning)
     if not row.is_here:

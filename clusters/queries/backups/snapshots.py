@@ -249,7 +249,8 @@ def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
     if not rows:
         return ()
     existing = _existing_cluster_ids()
-    expiry = expiry_times({row.cluster_uuid for row in rows} & existing)
+    own = {row.key: at for row in rows if (at := _find_own_expiry(row))}
+    expiry = own | expiry_times({row.cluster_uuid for row in rows} & existing)
     tests = _failed_verifications().filter(
         cluster_name__in={row.cluster_name for row in rows}
     )
@@ -293,7 +294,7 @@ def _row(
         pinned=row.pinned,
         reason=str(manifest.reason),
         reason_label=translate(reason_label(manifest)),
-        expires_at=expires_at or _find_own_expiry(row),
+        expires_at=expires_at,
         expiry_note=translate(expiry_note) if expiry_note else "",
         before_key_drop=bool(manifest.keys_dropped_at),
         proof=translate(verification),

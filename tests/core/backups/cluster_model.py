@@ -41,7 +41,8 @@ class Model:
         self.contents, self.writes = {}, {}
         self.live, self.log, self.last_log = {1: ()}, "", ""
         self.restored, self.replaced, self.before_resets = None, None, []
-        self.exists = True
+        self.origin, self.exists = None, True
+        self.named = ()  # the data of the last backup, restore or cut-over
         self.check()
         self.take_snapshot()
 
@@ -125,20 +126,41 @@ class Model:
         )
         self.snapshots.append(manifest := replace(manifest, branch=branch))
         self.contents[manifest.key] = (self.data, dict(self.live))
+        if reason == SnapshotReason.SCHEDULED:
+            self.named = self.data
         return manifest
+
+    def analyze(self):
+        return self.take_snapshot(SnapshotReason.ANALYSIS)
+
+    def cut_over(self, *, takes_snapshot=True):
+        """Replace the data with another cluster's, which may have the same ID."""
+        source = builders.manifest(
+            cluster_uuid="source",
+            cluster_id=self.etcd_id,
+            revision=5,
+            sequence=len(self.contents),
+        )
+        data = (next(self.numbers),)
+        self.contents[source.key] = (data, {source.revision: data})
+        self.restore(source, takes_snapshot=takes_snapshot)
+        return source
 
     def change_version(self):
         self.version = "3.6.0" if self.version == "3.5.0" else "3.5.0"
         self.take_snapshot()
 
-    def restore(self, source, *, raises=True):
+    def restore(self, source, *, raises=True, takes_snapshot=True):
         self.replaced = self.take_snapshot(SnapshotReason.BEFORE_RESTORE)
-        self.etcd_id, self.restored = f"c{next(self.numbers) + 1}", source
+        self.etcd_id = f"c{next(self.numbers) + 1}"
+        is_own = source in self.snapshots
+        self.restored, self.origin = (source, None) if is_own else (None, source)
         highest = max(one.revision for one in self.snapshots)
         self.revision = self.compacted = highest + MARGIN if raises else source.revision
         self.data, self.before_resets = self.contents[source.key][0], []
+        self.named = self.data
         self._begin(GapReason.RESTORED)
-        if not self.log:
+        if takes_snapshot and not self.log:
             self.take_snapshot(SnapshotReason.AFTER_RESTORE)
 
     def undo(self):
@@ -186,18 +208,23 @@ class Model:
                 s.history_start,
             )
             for s in self.snapshots
-            if s.change_log
+            if s.change_log and s.reason != SnapshotReason.ANALYSIS
         ]
         state = RunningState(
             etcd_id=self.etcd_id,
+            is_restored=bool(self.restored or self.origin),
             restored=self.restored,
+            origin=self.origin,
             has_unaccepted_reset=bool(self.before_resets),
         )
         times = RevisionTimes(self.sightings if self.exists else ())
         window = RestoreWindow(self.segments, bases)
-        return History(
+        history = History(
             self.snapshots[::-1], window, times, state if self.exists else None
         )
+        analyzed = (s for s in self.snapshots if s.reason == SnapshotReason.ANALYSIS)
+        history.local = {one.key for one in analyzed}
+        return history
 
     def read_times(self, segment):
         return [(segment.until, segment.last)]

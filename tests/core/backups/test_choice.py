@@ -6,8 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.backups.choice import Wanted, choose, list_newest
+from clusters.core.backups.choice import Wanted, choose, list_needed, list_newest
 from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
 from clusters.core.backups.restore_window import select_before
 from clusters.core.backups.retention import (
     RetentionEntry,
@@ -38,7 +39,7 @@ def play(seed, *, is_old_format):
         *[model.write] * 8,
         *[model.check, model.take_snapshot, model.toggle_recording] * 2,
         *[model.compact, model.change_version, model.undo, model.reset],
-        model.accept_reset,
+        *[model.accept_reset, model.analyze, model.cut_over],
         lambda: model.restore(
             chance.choice(model.snapshots), raises=chance.random() < 0.6
         ),
@@ -68,6 +69,19 @@ def check_newest(model, stored):
         assert refusal(model).code == "several_histories"
 
 
+def check_name(model):
+    """A name has the last backup or restore, or else reports an unaccepted reset."""
+    history = model.history()
+    named = find_named(history)
+    before = find_last_before_reset(history, named)
+    assert model.contents[named.key][0] == model.named
+    if before:
+        is_unknown = model.is_old_format and not model.exists
+        assert is_unknown or model.contents[before.key][0] == model.before_resets[0]
+    elif model.before_resets:
+        assert model.named == model.before_resets[0]
+
+
 def check_time(model, moment):
     """Guarantee 8: exactly that moment's data if it was recorded, and never later."""
     same = [one for one in model.moments if abs(one.label - moment.label) < 1000]
@@ -93,8 +107,10 @@ def test_random_histories_keep_the_guarantees(is_old_format):
     for seed in range(40):
         for model, stored in play(seed, is_old_format=is_old_format):
             check_newest(model, stored)
+            check_name(model)
         for model.exists in (True, False):  # the cluster or the panel may be lost
             check_newest(model, stored)
+            check_name(model)
             past = [one for one in model.moments if one.label < model.now]
             exact += sum(check_time(model, moment) for moment in past[::3])
             for revision, data in model.live.items() if not model.before_resets else ():
@@ -113,13 +129,14 @@ def apply_retention(model, seconds):
         expired = select_before(sorted(model.segments), bases[count - 1])
         model.segments = [one for one in model.segments if one not in expired]
     history = model.history()
-    kept = history.window.base_keys | {c.source.key for c in list_newest(history)}
+    kept = history.window.base_keys | {c.source.key for c in list_needed(history)}
     entries = [
         RetentionEntry(key=s.key, at=s.timestamp, order=s.order, reason=s.reason)
         for s in model.snapshots
     ]
     rule = RetentionRule(hourly=0, daily=0, weekly=0)
-    gone = {one.key for one in select_expired(entries, rule, model.now)} - kept
+    gone = {one.key for one in select_expired(entries, rule, model.now)}
+    gone = {*gone, *history.local} - kept
     model.snapshots = [one for one in model.snapshots if one.key not in gone]
 
 
@@ -265,3 +282,32 @@ def test_a_snapshot_without_a_quorum_does_not_replace_a_complete_log():
     saved = model.take_snapshot(SnapshotReason.BEFORE_RESTORE)
     model.snapshots[-1] = replace(saved, revision=saved.revision + 5, has_quorum=False)
     assert model.read(ask(model)) == model.data
+
+
+def test_a_target_without_a_snapshot_has_the_data_of_its_cut_over():
+    model = Model()
+    source = model.cut_over(takes_snapshot=False)
+    assert ask(model).source == source
+    assert find_named(model.history()) is None  # instead of its empty snapshot
+    assert ask(model, revision=source.revision - 1).source is None
+
+
+def test_an_analysis_is_needed_only_if_it_alone_has_the_newest_data():
+    model = Model()
+    model.write()
+    backup = model.take_snapshot()
+    model.analyze()
+    assert [one.source for one in list_needed(model.history())] == [backup]
+    model.write()
+    newest = model.analyze()
+    assert [one.source for one in list_needed(model.history())] == [backup, newest]
+
+
+def test_a_repeated_restore_by_name_gives_the_same_snapshot():
+    model = Model()
+    model.cut_over()
+    first = find_named(model.history())
+    for _ in range(2):
+        model.write()
+        model.restore(find_named(model.history()))
+        assert find_named(model.history()) == first
