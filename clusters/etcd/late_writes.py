@@ -1,9 +1,10 @@
 """List the keys written to a migration's source, and copy them to its target."""
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import groupby
 from typing import Any, NamedTuple
 
 from clusters.core.errors import BackendError, PanelError
@@ -11,16 +12,18 @@ from clusters.core.keyspace import errors
 from clusters.core.keyspace.encoding import NUL, key_from_text, key_to_text
 from clusters.core.keyspace.limits import MAX_KEY_BYTES
 from clusters.core.migration.late_writes import (
+    INCOMPLETE,
     HandledWrite,
     RecordedWrite,
     SourceCheck,
     history_replaced_error,
+    join_transactions,
 )
 from clusters.core.migration.results import MAX_LATE_WRITES, CopyOutcome
+from clusters.core.migration.rules import get_request_limit
 from clusters.etcd.keyspace.changes import read_changes
 from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import (
-    ConditionalDelete,
     ConditionalPut,
     PutResult,
     RevisionKeys,
@@ -33,6 +36,7 @@ _REFUSALS = {
     PutResult.NO_LEASE: CopyOutcome.LEASE_MISSING,
     PutResult.TOO_LARGE: CopyOutcome.TOO_LARGE,
 }
+_CHANGES = {CopyOutcome.PUT, CopyOutcome.DELETE}
 
 
 def check_source(
@@ -40,25 +44,34 @@ def check_source(
 ) -> SourceCheck:
     """Return each key's last write after `revision`, of `known` keys and a few more."""
     changes, listed = read_changes(session, revision), set(known)
-    found: dict[str, RecordedWrite] = {}
-    is_complete = changes.is_complete
+    writes: list[RecordedWrite] = []
+    unlisted: set[int] = set()  # the revisions of keys that have no room
     for change in changes.writes:
         key = key_to_text(change.key)
         has_room = len(listed) < MAX_LATE_WRITES and len(change.key) <= MAX_KEY_BYTES
         if key not in listed and not has_room:
-            is_complete = False
+            unlisted.add(change.revision)
             continue
         listed.add(key)
-        existed = found[key].existed if key in found else change.existed
-        found[key] = RecordedWrite(
+        write = RecordedWrite(
             key=key,
             revision=change.revision,
             is_delete=change.is_delete,
-            existed=existed if changes.is_complete else None,
+            existed=change.existed if changes.is_complete else None,
         )
-    writes = tuple(found.values())
+        writes.append(write)
+    transactions = join_transactions(
+        replace(one, transaction=INCOMPLETE) if one.revision in unlisted else one
+        for one in writes
+    )
+    existed = {one.key: one.existed for one in reversed(writes)}
     return SourceCheck(
-        revision=changes.revision, writes=writes, is_complete=is_complete
+        revision=changes.revision,
+        writes=tuple(
+            replace(one, existed=existed[key], transaction=transactions[key])
+            for key, one in {one.key: one for one in writes}.items()
+        ),
+        is_complete=changes.is_complete and not unlisted,
     )
 
 
@@ -73,24 +86,38 @@ class Side(NamedTuple):
         return next(iter(self.session.range(key).kvs), None)
 
 
-class LateCopier:
-    """Copies the source's keys as of `revision`, each by compare-and-swap."""
+class _Key(NamedTuple):
+    """A late write, with the key as the source has it and as the target does."""
 
-    def __init__(self, source: Side, target: Side, revision: int) -> None:
+    write: RecordedWrite
+    wanted: Any
+    found: Any
+
+
+class LateCopier:
+    """Copies the source's keys as of `revision`, a transaction at a time.
+
+    A preview takes the target's request limits from its `options`.
+    """
+
+    def __init__(
+        self, source: Side, target: Side, revision: int, options: Mapping[str, Any]
+    ) -> None:
         if target.session.revision < target.revision:
             raise history_replaced_error(target.name)
         self._source, self._target, self._revision = source, target, revision
+        self._options = options
         self._keys = RevisionKeys(target.session, NUL, 0)
 
     def run(
         self, writes: Sequence[RecordedWrite], *, is_preview: bool
     ) -> tuple[HandledWrite, ...]:
-        """Handle at least the first of the writes, or raise."""
+        """Handle at least the first transaction, or raise. Its writes are adjacent."""
         handled: list[HandledWrite] = []
         deadline = time.monotonic() + PART_SECONDS
         try:
-            for write in writes:
-                handled.append(self._handle(write, is_preview=is_preview))
+            for _, group in groupby(writes, lambda write: write.group):
+                handled += self._handle(list(group), is_preview=is_preview)
                 if time.monotonic() > deadline:
                     break
         except PanelError:
@@ -98,22 +125,40 @@ class LateCopier:
                 raise
         return tuple(handled)
 
-    def _handle(self, write: RecordedWrite, *, is_preview: bool) -> HandledWrite:
+    def _handle(
+        self, writes: Sequence[RecordedWrite], *, is_preview: bool
+    ) -> list[HandledWrite]:
+        keys = list(map(self._read, writes))
+        if any(one.wanted and one.wanted.mod_revision > self._revision for one in keys):
+            return [HandledWrite(write=write, outcome=None) for write in writes]
+        outcomes = [self._decide(*one) for one in keys]
+        changed = [k for k, one in zip(keys, outcomes, strict=True) if one in _CHANGES]
+        refusal = None
+        if writes[0].group == INCOMPLETE or {*outcomes} - {
+            CopyOutcome.EQUAL,
+            *_CHANGES,
+        }:
+            refusal = CopyOutcome.TRANSACTION_SKIPPED
+        elif is_preview:
+            refusal = CopyOutcome.TOO_LARGE if self._exceeds_limits(changed) else None
+        elif changed:
+            refusal = _REFUSALS.get(self._swap(changed))
+        handled = []
+        for (write, wanted, found), outcome in zip(keys, outcomes, strict=True):
+            done = replace(write, existed=True) if found else write
+            if outcome in _CHANGES and not (refusal or is_preview):
+                copied = self._keys.written_revision
+                done = replace(write, existed=bool(wanted), copied_revision=copied)
+            result = refusal if refusal and outcome in _CHANGES else outcome
+            handled.append(HandledWrite(write=done, outcome=result))
+        return handled
+
+    def _read(self, write: RecordedWrite) -> _Key:
         key = key_from_text(write.key)
         wanted, found = self._source.read(key), self._target.read(key)
         if wanted and wanted.mod_revision < write.revision:
             raise history_replaced_error(self._source.name)
-        if wanted and wanted.mod_revision > self._revision:
-            return HandledWrite(write=write, outcome=None)
-        outcome = self._decide(write, wanted, found)
-        write = replace(write, existed=True) if found else write
-        if is_preview or outcome not in {CopyOutcome.PUT, CopyOutcome.DELETE}:
-            return HandledWrite(write=write, outcome=outcome)
-        if refusal := _REFUSALS.get(self._swap(key, wanted, found)):
-            return HandledWrite(write=write, outcome=refusal)
-        copied = self._keys.written_revision
-        write = replace(write, existed=bool(wanted), copied_revision=copied)
-        return HandledWrite(write=write, outcome=outcome)
+        return _Key(write, wanted, found)
 
     def _decide(self, write: RecordedWrite, wanted: Any, found: Any) -> CopyOutcome:
         if _content(wanted) == _content(found):
@@ -127,13 +172,19 @@ class LateCopier:
         has_lease = not wanted.lease or self._keys.has_lease(wanted.lease)
         return CopyOutcome.PUT if has_lease else CopyOutcome.LEASE_MISSING
 
-    def _swap(self, key: bytes, wanted: Any, found: Any) -> PutResult:
-        expected = found.mod_revision if found else 0
-        if wanted:
-            put = ConditionalPut(key, wanted.value, wanted.lease, expected)
-            return self._keys.put_all([put])
-        delete = ConditionalDelete(key, expected, key, found.value, found.lease)
-        return self._keys.delete_all([delete])
+    def _exceeds_limits(self, keys: Sequence[_Key]) -> bool:
+        size = sum(len(kv.key) + len(kv.value) for _, kv, _ in keys if kv)
+        needed = {"max_txn_ops": len(keys), "max_request_bytes": size}
+        return any(n > get_request_limit(self._options, o) for o, n in needed.items())
+
+    def _swap(self, keys: Sequence[_Key]) -> PutResult:
+        puts = [
+            ConditionalPut(kv.key, kv.value, kv.lease, old.mod_revision if old else 0)
+            for _, kv, old in keys
+            if kv
+        ]
+        deletes = {old.key: old.mod_revision for _, kv, old in keys if not kv}
+        return self._keys.change_all(puts, deletes)
 
     def _was_deleted(self, write: RecordedWrite, since: int) -> bool:
         """Return whether the target has had a key that it lacks now."""

@@ -1,6 +1,6 @@
 """Read a cluster's keys as they were at one revision, and write if they still are."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from enum import Enum, auto
 from functools import lru_cache
@@ -91,6 +91,16 @@ class RevisionKeys:
         """Delete all keys or none."""
         return self._commit(_build_deletion(deletes))
 
+    def change_all(
+        self, puts: Sequence[ConditionalPut], deletes: Mapping[bytes, int]
+    ) -> PutResult:
+        """Make all changes or none; `deletes` has each key's `mod_revision`."""
+        request = _build_transaction(puts)
+        for key, mod_revision in deletes.items():
+            _require_revision(request, key, mod_revision)
+            request.success.add().request_delete_range.key = key
+        return self._commit(request)
+
     def get_database_sizes(self) -> tuple[int, int]:
         """Return the bytes of the member's database, and those in use."""
         from clusters.etcd.compat import etcdrpc
@@ -138,15 +148,18 @@ def _outdated_error(text: Text) -> ConflictError:
     return ConflictError(text, code="comparison_outdated", advice=say("Compare again."))
 
 
+def _require_revision(request: Any, key: bytes, mod_revision: int) -> None:
+    request.compare.add(
+        key=key, target="MOD", result="EQUAL", mod_revision=mod_revision
+    )
+
+
 def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.TxnRequest()
-    target, result = etcdrpc.Compare.MOD, etcdrpc.Compare.EQUAL
     for key, value, lease, mod_revision in puts:
-        request.compare.add(
-            key=key, target=target, result=result, mod_revision=mod_revision
-        )
+        _require_revision(request, key, mod_revision)
         put = request.success.add().request_put
         put.key, put.value, put.lease = key, value, lease
     return request
@@ -157,9 +170,7 @@ def _build_deletion(deletes: Sequence[ConditionalDelete]) -> Any:
 
     request, compare = etcdrpc.TxnRequest(), etcdrpc.Compare
     for key, mod_revision, copy, value, lease in deletes:
-        request.compare.add(
-            key=key, target=compare.MOD, result=compare.EQUAL, mod_revision=mod_revision
-        )
+        _require_revision(request, key, mod_revision)
         request.compare.add(
             key=copy, target=compare.VALUE, result=compare.EQUAL, value=value
         )

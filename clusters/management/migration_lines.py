@@ -10,7 +10,11 @@ from clusters.core.migration.results import Stage
 from clusters.management.base import PanelCommand
 from clusters.management.tables import format_table
 from clusters.queries.migration.summary import summarize_migration
-from clusters.queries.migration.views import MigrationView, describe_unreadable_source
+from clusters.queries.migration.views import (
+    MigrationView,
+    describe_copy_refusal,
+    describe_unreadable_source,
+)
 from clusters.queries.texts import translate
 
 
@@ -64,15 +68,17 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
         yield describe_unlisted_writes()
     if view.is_source_unreadable:
         yield translate(describe_unreadable_source(view))
-    if view.late_writes and view.is_source_connected:
+    if view.replaced_cluster and (view.late_writes or view.has_unlisted_writes):
+        yield translate(describe_copy_refusal(view))
+    elif view.late_writes and view.is_source_connected:
         line = command.command_line("copy_late_writes", view.source, "--dry-run")
         yield _("To preview copying them: %s") % line
 
 
 def describe_unlisted_writes() -> str:
     return _(
-        "Some writes are not listed, and cannot be copied: they were too many, or "
-        "compacted."
+        "Some writes are not listed, and cannot be copied: they were too many or "
+        "compacted, or the source was reset."
     )
 
 

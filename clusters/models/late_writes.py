@@ -2,13 +2,22 @@
 
 from collections.abc import Iterable
 from dataclasses import asdict, replace
+from datetime import datetime
 from typing import Any
 
 from django.db import transaction
 from django.db.models import QuerySet
 
-from clusters.core.migration.late_writes import HandledWrite, RecordedWrite, SourceCheck
-from clusters.core.migration.results import MAX_LATE_WRITES
+from clusters.core.migration.late_writes import (
+    INCOMPLETE,
+    HandledWrite,
+    RecordedWrite,
+    SourceCheck,
+    join_transactions,
+)
+from clusters.core.migration.results import MAX_LATE_WRITES, CopyOutcome
+from clusters.models.cluster import Cluster
+from clusters.models.history import load_history
 from clusters.models.migration import ClusterMigration
 from clusters.models.restores import committed_restores
 
@@ -21,37 +30,87 @@ def get_checked_revision(row: ClusterMigration) -> int:
     return max(row.checked_revision, row.source_revision)
 
 
-def is_target_restored(row: ClusterMigration) -> bool:
-    """Return whether a restore since the cut-over rules out copying late writes.
+def find_replaced(row: ClusterMigration) -> str:
+    """Return the cluster whose reset or restore rules out copying late writes, or "".
 
-    It brings back older revisions of keys, which would count as unchanged.
+    A reset source has other data under the same revisions. A restore of the target
+    brings back older revisions of keys, which would count as unchanged.
     """
     if row.switched_at is None:
+        return ""
+    restores = committed_restores(row.target).filter(created_at__gt=row.switched_at)
+    if row.is_target_reset or restores.exists():
+        return row.target.name
+    return row.source_name if row.is_source_reset else ""
+
+
+def store_resets(row: ClusterMigration) -> None:
+    """Store a reset since the cut-over, which the history may forget in time."""
+    if not row.is_source_reset and _has_reset_since(row.source, row.switched_at):
+        store_source_reset(row)
+    if not row.is_target_reset and _has_reset_since(row.target, row.switched_at):
+        reopen_copies(row, 0, is_reset=True)
+
+
+def _has_reset_since(cluster: Cluster | None, since: datetime | None) -> bool:
+    if cluster is None or since is None:
         return False
-    return (
-        committed_restores(row.target).filter(created_at__gt=row.switched_at).exists()
-    )
+    branches = load_history(str(cluster.pk)).branches
+    return any(branch.reset > since.timestamp() for branch in branches)
+
+
+def store_source_reset(row: ClusterMigration) -> None:
+    """Its later writes cannot be told from the earlier ones, so none is listed."""
+    _same_cut_over(row).update(is_source_reset=True, has_unlisted_writes=True)
+    row.is_source_reset = row.has_unlisted_writes = True
+
+
+@transaction.atomic
+def reopen_copies(read: ClusterMigration, revision: int, *, is_reset: bool) -> None:
+    """List the writes again that the target may lack after a return to `revision`."""
+    rows = _same_cut_over(read)
+    if (row := rows.select_for_update().first()) is None:
+        return
+    read.is_target_reset = row.is_target_reset or is_reset
+    writes = (_reopen(write, revision) for write in load_writes(row).values())
+    rows.update(late_writes=_dump(writes), is_target_reset=read.is_target_reset)
+
+
+def _reopen(write: RecordedWrite, revision: int) -> RecordedWrite:
+    if write.copied_revision <= revision and write.outcome != CopyOutcome.EQUAL:
+        return write
+    return replace(write, is_settled=False, outcome="", copied_revision=0, existed=None)
 
 
 @transaction.atomic
 def store_check(read: ClusterMigration, check: SourceCheck) -> None:
     """Add what a check of the row `read` found, unless a later check is stored."""
-    rows = _same_cut_over(read).filter(checked_revision__lt=check.revision)
+    rows = _same_cut_over(read).filter(
+        checked_revision__lt=check.revision, is_source_reset=False
+    )
     if (row := rows.select_for_update().first()) is None:
         return
     writes, has_unlisted = load_writes(row), not check.is_complete
+    still_open = [write for write in writes.values() if not write.is_settled]
     for new in check.writes:
         old = writes.get(new.key)
         if old is None and len(writes) >= MAX_LATE_WRITES:
             has_unlisted = True
+            still_open += [new, replace(new, transaction=INCOMPLETE)]
         elif old is None:  # after unlisted writes, this may not be the key's first
+            still_open.append(new)
             is_first = not row.has_unlisted_writes
             writes[new.key] = new if is_first else replace(new, existed=None)
         elif new.revision > old.revision:
+            still_open.append(new)
             copied = old.copied_revision
             writes[new.key] = replace(new, existed=old.existed, copied_revision=copied)
+    transactions = join_transactions(still_open)
     rows.update(
-        late_writes=_dump(writes.values()),
+        late_writes=_dump(
+            replace(write, transaction=transactions.get(key, write.transaction))
+            for key, write in writes.items()
+        ),
         checked_revision=check.revision,
         has_unlisted_writes=row.has_unlisted_writes or has_unlisted,
     )

@@ -18,7 +18,8 @@ class ClusterMigration(models.Model):
     target's restored definition: the snapshot's revision, and the target's first one.
 
     `late_writes` has the source's writes after that and up to `checked_revision`, by
-    key. With `has_unlisted_writes`, there were more than it lists.
+    key. With `has_unlisted_writes`, there were more than it lists. `is_source_reset`
+    and `is_target_reset` end copying for good: that cluster lost the cut-over's data.
     """
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
@@ -40,6 +41,8 @@ class ClusterMigration(models.Model):
     checked_revision = models.PositiveBigIntegerField(default=0)
     late_writes = models.JSONField(default=dict)
     has_unlisted_writes = models.BooleanField(default=False)
+    is_source_reset = models.BooleanField(default=False, db_default=False)
+    is_target_reset = models.BooleanField(default=False, db_default=False)
     created_at = models.DateTimeField(default=timezone.now)
 
     class Meta:

@@ -198,7 +198,12 @@ COPY_OUTCOMES: Mapping[str, LazyText] = {
     CopyOutcome.EQUAL: _("already equal"),
     CopyOutcome.CHANGED_ON_TARGET: _("skip: it has changed on the target"),
     CopyOutcome.LEASE_MISSING: _("skip: the target lacks its lease"),
-    CopyOutcome.TOO_LARGE: _("skip: it exceeds the target's max_request_bytes"),
+    CopyOutcome.TOO_LARGE: _(
+        "skip: its transaction exceeds the target's max_request_bytes or max_txn_ops"
+    ),
+    CopyOutcome.TRANSACTION_SKIPPED: _(
+        "skip: another key of its transaction is skipped"
+    ),
 }
 
 INTERFACES: Mapping[str, LazyText] = {via.value: via.label for via in Via}

@@ -16,6 +16,8 @@ from clusters.models import ClusterMigration
 from clusters.models.late_writes import (
     get_checked_revision,
     store_check,
+    store_resets,
+    store_source_reset,
 )
 from clusters.queries.migration.views import get_migration, uncopied_write_warnings
 
@@ -40,11 +42,15 @@ def check_source(name: str) -> ClusterMigration:
     if row.source is None:
         text = say("{name} has been disconnected.", name=row.source_name)
         raise ConflictError(text, code="source_disconnected")
+    store_resets(row)
+    if row.is_source_reset:
+        raise history_replaced_error(row.source_name)
     after, known = get_checked_revision(row), tuple(row.late_writes)
     check = request_once(
         row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known
     )
     if check.revision < after:
+        store_source_reset(row)
         raise history_replaced_error(row.source_name)
     store_check(row, check)
     return get_migration(name)

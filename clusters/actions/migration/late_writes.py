@@ -1,6 +1,6 @@
 """Copy the writes that a source has received since its cut-over."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from clusters.actions.audit.context import get_running_name
@@ -13,21 +13,23 @@ from clusters.core.keyspace.parameters import check_number
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     HandledWrite,
+    RecordedWrite,
     history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
 from clusters.models import ClusterMigration
 from clusters.models.key_rules import require_keys_writable
 from clusters.models.late_writes import (
+    find_replaced,
     get_checked_revision,
-    is_target_restored,
     load_writes,
     settle_writes,
+    store_resets,
 )
 from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.migration.views import get_migration
 
-# Keys that were written again, or that a higher max_request_bytes lets through.
+# Keys that were written again, or that the target's higher limits let through.
 _STAYS_OPEN = (None, CopyOutcome.TOO_LARGE)
 
 
@@ -67,8 +69,9 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
 
 def _prepare_copy(name: str) -> ClusterMigration:
     row = get_migration(name)
-    if is_target_restored(row):
-        raise history_replaced_error(row.target.name)
+    store_resets(row)
+    if replaced := find_replaced(row):
+        raise history_replaced_error(replaced)
     return check_source(name)
 
 
@@ -76,8 +79,16 @@ def _copy(
     row: ClusterMigration, kind: KeyRequest, revision: int
 ) -> Iterator[CopiedKey]:
     """Have a worker handle the open writes, in as many parts as it needs."""
-    stored = (write for _, write in sorted(load_writes(row).items()))
-    writes = tuple(w for w in stored if not w.is_settled and w.revision <= revision)
+    transactions: dict[int, list[RecordedWrite]] = defaultdict(list)
+    for _, write in sorted(load_writes(row).items()):
+        if not write.is_settled:
+            transactions[write.group].append(write)
+    writes = tuple(
+        write
+        for group in transactions.values()
+        if max(one.revision for one in group) <= revision
+        for write in group
+    )
     while writes:
         part = request_once(
             row.target, kind, tuple[HandledWrite, ...], writes=writes, revision=revision

@@ -44,6 +44,7 @@ class MigrationAnswer(Answer):
     skipped_writes = LateKeyAnswer(many=True)
     has_unlisted_writes = described("There are more than `late_writes` lists.")
     is_source_unreadable = described("The source may have writes that are not listed.")
+    replaced_cluster = described("Its reset or restore rules out copying; or empty.")
     certificate_advice = CharField(help_text="Which clients need new certificates.")
 
 

@@ -47,6 +47,7 @@ class CopyOutcome(StrEnum):
     CHANGED_ON_TARGET = "changed_on_target"
     LEASE_MISSING = "lease_missing"
     TOO_LARGE = "too_large"
+    TRANSACTION_SKIPPED = "transaction_skipped"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

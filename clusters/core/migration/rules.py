@@ -1,7 +1,10 @@
 """The rules of a migration that both a request and its operation apply."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
+from clusters.core.backups.history import History
+from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import Problem, advisory_problem
@@ -10,7 +13,7 @@ from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.quantities import parse_integer
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
+from clusters.core.text import NOTHING, say
 from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
@@ -33,6 +36,40 @@ def application_problems(evidence: Evidence) -> Iterator[Problem]:
             "{first} {then}", first=evidence.v2.describe(), then=MIGRATION_ADVICE
         )
         yield Problem(field="name", code="v2_clients", text=text)
+
+
+def reset_problems(
+    name: str, history: History, *, lost_revision: int = 0
+) -> Iterator[Problem]:
+    """Yield an error if the source has lost data, and nobody has accepted that.
+
+    `lost_revision` is that of the rehearsal, if the source now has a lower one.
+    """
+    stored = [one for branch in history.branches for one in branch.snapshots]
+    if history.before_resets:
+        good = history.before_resets[-1].snapshots
+    elif lost_revision:
+        good = [one for one in stored if one.revision >= lost_revision]
+    elif history.state and history.state.has_unaccepted_reset:
+        good = []
+    else:
+        return
+    way_back = NOTHING
+    if good:
+        way_back = say(
+            "Its last snapshot before that is {id}, with {keys} keys. Restore the "
+            "source with the commands of `etcdpanel show-restore-commands {id}`.",
+            id=str(get_snapshot_id(good[-1].key))[:8],
+            keys=f"{good[-1].keys:,}",
+        )
+    text = say(
+        "The data of {name} went back: it was emptied or restored. {way_back} Once it "
+        "has the data that you want to move, run `etcdpanel accept-cluster-id {name}` "
+        "if its page asks for that, and rehearse again.",
+        name=name,
+        way_back=way_back,
+    )
+    yield Problem(field="name", code="source_reset", text=text)
 
 
 def data_problems(
@@ -78,12 +115,16 @@ def read_request_limits(evidence: Evidence) -> dict[str, int]:
     }
 
 
+def get_request_limit(options: Mapping[str, Any], name: str) -> int:
+    return int(options.get(name) or _REQUEST_LIMITS[name])
+
+
 def request_limit_warnings(evidence: Evidence, target: ClusterSpec) -> list[Problem]:
     """Warn if the source is known to accept requests that the target would refuse."""
     lower = [
         f"{name}={limit}"
         for name, limit in read_request_limits(evidence).items()
-        if limit > int(target.options.get(name) or _REQUEST_LIMITS[name])
+        if limit > get_request_limit(target.options, name)
     ]
     text = say(
         "The source accepts larger requests than {name}, so some writes may fail after "

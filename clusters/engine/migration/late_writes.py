@@ -2,13 +2,14 @@
 
 import logging
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from itertools import count
 from typing import Any
 
 from django.db.models import QuerySet
 
 from clusters.core.errors import NotFoundError, PanelError
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire, to_wire
 from clusters.core.migration.late_writes import RecordedWrite
 from clusters.core.text import say
@@ -19,7 +20,12 @@ from clusters.engine.keyspace.requests import refusals_as_conflicts
 from clusters.models import ClusterMigration
 from clusters.models.compiled import compiled_once
 from clusters.models.key_rules import require_keys_writable
-from clusters.models.late_writes import get_checked_revision, store_check
+from clusters.models.late_writes import (
+    get_checked_revision,
+    store_check,
+    store_resets,
+    store_source_reset,
+)
 
 log = logging.getLogger(__name__)
 
@@ -29,9 +35,9 @@ _runs = count()
 
 
 def record_late_writes() -> None:
-    """Check the sources whose last health check saw a new revision."""
+    """Check the sources whose last health check saw a new revision, or a reset."""
     deadline = time.monotonic() + RUN_SECONDS
-    due = [pk for pk, checked, facts in _sources() if _is_ahead(facts, checked)]
+    due = [row[0] for row in _switched() if _is_due(row)]
     first = next(_runs) % max(len(due), 1)  # one that hangs must not always be first
     for pk in due[first:] + due[:first]:
         if time.monotonic() > deadline or shutdown.is_stop_requested():
@@ -42,21 +48,31 @@ def record_late_writes() -> None:
 
 
 @compiled_once
-def _sources() -> QuerySet[ClusterMigration, Any]:
-    rows = ClusterMigration.objects.filter(
-        switched_at__isnull=False, source__observation__isnull=False
+def _switched() -> QuerySet[ClusterMigration, Any]:
+    rows = ClusterMigration.objects.filter(switched_at__isnull=False)
+    return rows.values_list(
+        *("pk", "checked_revision", "is_source_reset", "is_target_reset"),
+        *("source__observation__facts", "target__observation__facts"),
     )
-    return rows.values_list("pk", "checked_revision", "source__observation__facts")
 
 
-def _is_ahead(facts: Mapping[str, Any], checked_revision: int) -> bool:
-    return (facts.get("revision") or 0) > checked_revision
+def _is_due(row: Sequence[Any]) -> bool:
+    _, checked, is_source_reset, is_target_reset, source, target = row
+    is_written = ((source or {}).get("revision") or 0) > checked
+    return (not is_source_reset and (is_written or _went_back(source))) or (
+        not is_target_reset and _went_back(target)
+    )
+
+
+def _went_back(facts: Any) -> bool:
+    return RevisionWatermark.from_facts(facts or {}).went_back
 
 
 def _check(row: ClusterMigration) -> None:
     from clusters.etcd.late_writes import check_source
 
-    if row.source is None:
+    store_resets(row)
+    if row.source is None or row.is_source_reset:
         return
     revision = get_checked_revision(row)
     try:
@@ -65,7 +81,9 @@ def _check(row: ClusterMigration) -> None:
     except PanelError as error:  # the health check reports it
         log.debug("The writes to %s were not read: %s", row.source_name, error)
         return
-    if check.revision >= revision:  # otherwise it was reset, which is reported too
+    if check.revision < revision:
+        store_source_reset(row)
+    else:
         store_check(row, check)
 
 
@@ -87,7 +105,7 @@ def prepare_copy(params: Mapping[str, Any], *, is_preview: bool) -> Callable[[],
         with refusals_as_conflicts(), to_source(b"") as old, to_target(b"") as new:
             source = Side(row.source_name, old, row.source_revision)
             target = Side(row.target.name, new, row.target_revision)
-            copier = LateCopier(source, target, params["revision"])
+            copier = LateCopier(source, target, params["revision"], row.target.options)
             return to_wire(copier.run(writes, is_preview=is_preview))
 
     return call

@@ -9,8 +9,9 @@ from clusters.core.backups.revisions import revision_bump
 from clusters.core.migration.rules import needs_password
 from clusters.core.plan import StepKind
 from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
-from clusters.models import Cluster, ClusterMigration, Operation, StepRecord
+from clusters.models import Cluster, ClusterMigration, Operation, Snapshot, StepRecord
 from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.late_writes import reopen_copies
 from clusters.models.restores import find_last_restore
 from clusters.models.step import StepState
 
@@ -26,8 +27,13 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
         ClusterMigration.objects.filter(operation=operation).update(proof=record.result)
     elif record.kind == StepKind.COMMIT_DATA and "migration" in operation.request:
         _store_switch(operation)
-    elif record.kind == StepKind.COMMIT_DATA and operation.request.get("undo"):
-        _store_undo(Cluster.objects.get(name=operation.cluster_name))
+    elif record.kind == StepKind.COMMIT_DATA:
+        target = Cluster.objects.get(name=operation.cluster_name)
+        last, is_undone = find_last_restore(target)
+        if operation.request.get("undo") and last and last.is_cut_over:
+            _store_undo(target, last, is_undone=is_undone)
+        else:
+            _store_older_data(target)
 
 
 def requeue_source_check(operation: Operation) -> None:
@@ -72,6 +78,8 @@ def _store_switch(operation: Operation) -> None:
         target_revision=copy["stored"] + bump,
         late_writes={},
         has_unlisted_writes=False,
+        is_source_reset=False,
+        is_target_reset=False,
     )
     if row.source and copy["authentication"] and needs_password(row.target.to_spec()):
         with suppress(LoginLostError):  # the health check then asks for credentials
@@ -80,14 +88,24 @@ def _store_switch(operation: Operation) -> None:
                 targets.update(sealed_login=encrypt_login(login))
 
 
-def _store_undo(target: Cluster) -> None:
+def _store_older_data(target: Cluster) -> None:
+    """List the copies again that a restore or recovery of the target has lost."""
+    row = ClusterMigration.objects.filter(
+        target=target, switched_at__isnull=False
+    ).first()
+    if row is None:
+        return
+    restored = Snapshot.objects.filter(key=target.snapshot).first()
+    is_own = restored is not None and restored.cluster_uuid == str(target.pk)
+    revision = restored.revision if restored and is_own else 0
+    reopen_copies(row, revision, is_reset=is_own and revision < row.target_revision)
+
+
+def _store_undo(target: Cluster, last: Operation, *, is_undone: bool) -> None:
     """After the undo of a cut-over, the source has the current data again.
 
     After a redo, its writes are listed again from where that had stopped.
     """
-    last, is_undone = find_last_restore(target)
-    if last is None or not last.is_cut_over:
-        return
     rows = ClusterMigration.objects.filter(target=target)
     if is_undone:
         rows.update(operation=None, switched_at=None, proof=None)

@@ -33,6 +33,7 @@ from clusters.engine.steps.restore_state import get_source_snapshot, get_step_re
 from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
 from clusters.etcd.keyspace.digest import digest_keys, read_pages
 from clusters.models import Cluster, Operation
+from clusters.models.history import load_history
 from clusters.models.operation import OperationKind
 
 if TYPE_CHECKING:
@@ -196,6 +197,7 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
         )
     )
     stored = read_last_revision(path)
+    _require_no_reset(source, max(taken.revision, stored))
     return {
         "key": taken.key,
         "cluster_id": taken.cluster_id,
@@ -204,6 +206,16 @@ def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object
         "stored": stored,
         "authentication": taken.authentication,
     }
+
+
+def _require_no_reset(source: Cluster, revision: int) -> None:
+    """The copy may be the first to show a reset. A new rehearsal replaces the last."""
+    row = source.migration_out
+    is_cut_over = row.operation is not None and row.operation.is_cut_over
+    rehearsed = row.rehearsal["revision"] if row.rehearsal and is_cut_over else 0
+    lost = rehearsed if revision < rehearsed else 0
+    history = load_history(str(source.pk))
+    _raise_first(rules.reset_problems(source.name, history, lost_revision=lost))
 
 
 def _complete_test_restore(job: Job) -> None:

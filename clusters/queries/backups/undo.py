@@ -96,7 +96,8 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
     elif last.request.get("client_ports"):
         text = say(
             "{name} has taken the ports of {source}, whose clients would then use the "
-            "wrong data. To go back, delete {name} and restart the source on them.",
+            "wrong data. To go back, run `etcdpanel delete-cluster {name} --snapshot`, "
+            "and restart the source on those ports.",
             **names,
         )
         yield Problem(field="name", code="undo_of_migration", text=text)

@@ -11,6 +11,7 @@ from clusters.core.migration import rules
 from clusters.core.provisioning.placement import new_client_port_problems
 from clusters.core.text import say
 from clusters.models import CheckupEvidence, Cluster, ClusterMigration
+from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import (
     disabled_authentication_warning,
     may_have_authentication,
@@ -38,6 +39,7 @@ def migration_problems(
         yield from errors
         return
     spec = target.to_spec()
+    yield from rules.reset_problems(source.name, load_history(str(source.pk)))
     yield from restore_problems(spec, spec.version)
     yield from unreachable_host_problems(target)
     yield from _data_problems(source, target)

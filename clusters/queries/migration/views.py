@@ -6,10 +6,12 @@ from datetime import datetime
 
 from django.db.models import Q
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
+from clusters.core.migration.late_writes import history_replaced_error
 from clusters.core.migration.results import (
     CopiedKey,
     CopyOutcome,
@@ -19,13 +21,15 @@ from clusters.core.migration.results import (
     Stage,
 )
 from clusters.core.migration.rules import UNCOPIED
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import ClusterMigration
+from clusters.models.late_writes import find_replaced
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 
 _SKIPPED = (
     CopyOutcome.CHANGED_ON_TARGET,
     CopyOutcome.LEASE_MISSING,
+    CopyOutcome.TRANSACTION_SKIPPED,
     CopyOutcome.TOO_LARGE,  # only as stored by older releases
 )
 
@@ -37,7 +41,8 @@ class MigrationView:
     `revision` is the source's at the cut-over. Going back to the source loses
     `target_writes` revisions, as of the target's last health check and without the
     panel's copies. `late_writes` are the source's that have not been copied; with
-    `has_unlisted_writes`, there are more.
+    `has_unlisted_writes`, there are more. None can be copied once `replaced_cluster`
+    names the source or the target, which was reset or restored.
     """
 
     source: str
@@ -54,6 +59,7 @@ class MigrationView:
     has_unlisted_writes: bool
     skipped_writes: tuple[CopiedKey, ...] = ()
     is_source_unreadable: bool = False
+    replaced_cluster: str = ""
 
 
 def find_migration(name: str) -> ClusterMigration | None:
@@ -95,6 +101,7 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         ),
         has_unlisted_writes=bool(row.switched_at and row.has_unlisted_writes),
         is_source_unreadable=_is_source_unreadable(row),
+        replaced_cluster=find_replaced(row),
         skipped_writes=tuple(
             CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
             for key, one in late
@@ -137,6 +144,14 @@ def uncopied_write_warnings(name: str, *, is_unread: bool = False) -> list[Probl
     else:
         return []
     return [advisory_problem("accept", UNCOPIED, text)]
+
+
+def describe_copy_refusal(view: MigrationView) -> Text:
+    """Say why late writes cannot be copied anymore; empty if they can."""
+    if not view.replaced_cluster:
+        return NOTHING
+    error = history_replaced_error(view.replaced_cluster)
+    return join_sentences(error.text, error.advice)
 
 
 def describe_unreadable_source(view: MigrationView) -> Text:

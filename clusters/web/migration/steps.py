@@ -10,19 +10,17 @@ from django.utils.translation import gettext as _
 
 from clusters import queries
 from clusters.actions.migration.requests import read_migration
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import ConflictError, SpecError
-from clusters.core.migration.late_writes import history_replaced_error
 from clusters.core.migration.results import Stage
 from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED
 from clusters.models import Cluster, ClusterMigration
-from clusters.models.late_writes import is_target_restored
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.migration.links import list_targets
 from clusters.queries.migration.prepare import certificate_advice, target_request
 from clusters.queries.migration.validation import migration_problems, source_problems
 from clusters.queries.migration.views import (
+    describe_copy_refusal,
     describe_unreadable_source,
     find_migration,
     uncopied_write_warnings,
@@ -90,19 +88,12 @@ def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> C
         "step": AFTERWARDS if view.switched_at else step,
         "operation": last and queries.operation_progress(last.pk),
         "unreadable": translate(describe_unreadable_source(view)),
-        "copy_refusal": _describe_copy_refusal(row),
+        "copy_refusal": translate(describe_copy_refusal(view)),
         "end_warnings": [
             (p.code, translate(p.text)) for p in uncopied_write_warnings(name)
         ],
         "pause": format_duration(ceil(seconds)),
     }
-
-
-def _describe_copy_refusal(row: ClusterMigration) -> str:
-    if not is_target_restored(row):
-        return ""
-    error = history_replaced_error(row.target.name)
-    return translate(join_sentences(error.text, error.advice))
 
 
 def _form_context(

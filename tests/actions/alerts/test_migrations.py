@@ -84,7 +84,7 @@ def test_workers_with_outdated_rows_lose_nothing(row):
     settle(row, replace(WRITE, existed=True, copied_revision=50))
     settle(row, WRITE)
     stored = ClusterMigration.objects.get()
-    expected = replace(newer, existed=True, copied_revision=50)
+    expected = replace(newer, existed=True, copied_revision=50, transaction=12)
     assert (stored.checked_revision, load_writes(stored)) == (12, {WRITE.key: expected})
 
 

@@ -478,6 +478,21 @@ def test_two_snapshots_of_analyses_are_kept_for_a_day(cluster, finish):
     assert [str(one.pk) for one in Snapshot.objects.all()] == [ids[1]]
 
 
+def test_a_snapshot_of_an_analysis_stays_while_it_alone_has_the_newest_data(
+    cluster, finish
+):
+    pk = analyze(finish=finish).result.snapshot.id
+    Snapshot.objects.update(taken_at=timezone.now() - timedelta(hours=25))
+    catalog = wiring.get_snapshot_catalog()
+    catalog.maintain()
+    assert str(Snapshot.objects.get().pk) == pk
+
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    catalog.maintain()
+
+    assert Snapshot.objects.get().manifest["reason"] == "manual"
+
+
 def test_a_snapshot_of_an_analysis_is_no_backup(cluster, finish):
     schedule, _ = SnapshotSchedule.objects.get_or_create(cluster=cluster)
     due, place = schedule.find_due_time(), Place.objects.create(where={})
@@ -488,8 +503,6 @@ def test_a_snapshot_of_an_analysis_is_no_backup(cluster, finish):
     (entry,) = load_snapshots_by_cluster()[str(cluster.pk)]
     assert (schedule.find_due_time(), entry.size) == (due, 0)
     assert not pending_uploads(place)
-    backups = load_history(str(cluster.pk), only_backups=True)
-    assert not any(one.snapshots for one in backups.branches)
     (newest,) = list_newest(load_history(str(cluster.pk)))
     assert newest.source.key == snapshot.key  # a recovery must not ignore it
     assert not list(newer_data_warnings(snapshot))

@@ -305,14 +305,18 @@ def test_a_snapshot_does_not_prevent_the_retry_of_a_restore(
     assert get_revision("a") == taken.revision
 
 
+@pytest.mark.parametrize("reason", ["manual", "analysis"])
 def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
-    cluster, world, succeed
+    cluster, world, succeed, reason
 ):
     Cluster.objects.update(hands_off=True)
     driver = MemoryDriver(world.socket)
     driver.stop_instance(driver.find_instance("a-etcd3").id)
     write_keys(world, "a", 5)
-    succeed(actions.take_snapshot(ACTOR, "a"))
+    taking = actions.take_snapshot(ACTOR, "a")
+    Operation.objects.filter(pk=taking.pk).update(request={reason: True})
+    succeed(taking)
+    assert Snapshot.objects.get().manifest["reason"] == reason
     lose_members(world, "etcd1", "etcd2")
     succeed(actions.recover_cluster(ACTOR, "a", confirm="a"))
     assert get_revision("a") == 6

@@ -1,5 +1,6 @@
 """Record and copy the writes to a source after its cut-over, on two real etcds."""
 
+import shutil
 import subprocess
 
 import pytest
@@ -13,7 +14,13 @@ from clusters.core.keyspace.wire import KeyRequest
 from clusters.engine.migration.late_writes import record_late_writes
 from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc, open_client
-from clusters.models import AuditEntry, ClusterMigration, ExternalCluster, Observation
+from clusters.models import (
+    AuditEntry,
+    Cluster,
+    ClusterMigration,
+    ExternalCluster,
+    Observation,
+)
 from clusters.queries.migration.views import migration_view
 from tests import dependencies
 from tests.engine.conftest import ACTOR
@@ -47,6 +54,11 @@ class Etcd:
             else:
                 put = etcdrpc.PutRequest(key=name.encode(), value=value, lease=lease)
                 self.client.kvstub.Put(put)
+
+    def commit(self, *names):
+        """Put the keys in one transaction."""
+        puts = [{"request_put": {"key": n.encode(), "value": b"txn"}} for n in names]
+        self.client.kvstub.Txn(etcdrpc.TxnRequest(success=puts))
 
     def read(self):
         return self.client.kvstub.Range(
@@ -168,14 +180,44 @@ def test_copying_never_overwrites_a_key_that_changed_on_the_target(pair):
     assert (open_keys(), copy()) == ([], {})
 
 
+def test_a_transaction_is_copied_whole_or_not_at_all(pair, monkeypatch):
+    source, target = pair
+    target.write({"both": b"own"})
+    source.commit("both", "bob")
+    source.commit("bob", "carol")
+    source.commit("edited", "new")
+    source.client.delete_prefix("remove")
+    before = target.revision
+    assert copy() == {
+        "both": "changed_on_target",
+        **dict.fromkeys(("bob", "carol"), "transaction_skipped"),
+        **dict.fromkeys(("edited", "new"), "put"),
+        "removed": "delete",
+    }
+    assert (target.revision, {"bob", "carol"} & {*target.values}) == (before + 2, set())
+
+    source.commit("x", "y")
+    revision = preview_late_copy(ACTOR, "old").revision
+    source.write({"y": b"later"})
+    assert copy_late_writes(ACTOR, "old", revision=revision).keys == ()
+    source.commit(*(f"many/{number}" for number in range(100)), "x")
+    source.commit(*(f"more/{number}" for number in range(100)), "x")
+    assert set(copy().values()) == {"too_large"}
+
+    monkeypatch.setattr(late_writes, "MAX_LATE_WRITES", len(open_keys()) + 7)
+    source.commit("listed", "unlisted")
+    assert copy()["listed"] == "transaction_skipped"
+    assert target.revision == before + 2
+
+
 def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
     source, target = pair
     source.write({"edited": b"1", "removed": None, "new": b"1"})
     swap = late_writes.LateCopier._swap
 
-    def write_first(copier, key, *arguments):
-        target.write({key.decode(): b"own"})
-        return swap(copier, key, *arguments)
+    def write_first(copier, keys):
+        target.write({keys[0].write.key: b"own"})
+        return swap(copier, keys)
 
     monkeypatch.setattr(late_writes.LateCopier, "_swap", write_first)
     report = outcomes(copy_late_writes(ACTOR, "old", revision=source.revision))
@@ -192,11 +234,11 @@ def test_a_large_value_is_copied_once_the_target_accepts_it(pair):
         member.flags.append(f"--max-request-bytes={limit}")
         member.start()
         target.running.wait_healthy()
+        Cluster.objects.filter(name="new").update(options={"max_request_bytes": limit})
 
     source.write({"large": b"x" * 5000})
     restart(2000)
-    report = copy_late_writes(ACTOR, "old", revision=source.revision)
-    assert outcomes(report) == {"large": "too_large"}
+    assert copy() == {"large": "too_large"}
     restart(9000)
     assert copy() == {"large": "put"}
 
@@ -269,20 +311,26 @@ def test_the_job_lists_a_bounded_number_of_keys(pair, monkeypatch):
     assert row.checked_revision == row.late_writes["a"]["revision"] == source.revision
 
 
-def test_a_reset_or_stopped_source_changes_nothing(pair):
+def test_a_reset_or_stopped_source_copies_nothing(pair):
     source, target = pair
     source.write({"a": b"1"})
     with pytest.raises(SpecError):
         copy_late_writes(ACTOR, "old", revision=source.revision + 1)
-    ClusterMigration.objects.update(checked_revision=500)
-    stored, before = list(ClusterMigration.objects.values()), target.revision
+    (member,), before = source.running.members, target.revision
+    member.kill()
+    stored = list(ClusterMigration.objects.values())
     Observation.keep("healthy", {"revision": 501}, cluster=source.cluster)
-    record_late_writes()
-    with pytest.raises(ConflictError, match="old has been reset or restored"):
-        copy_late_writes(ACTOR, "old", revision=source.revision)
-    source.running.members[0].kill()
     record_late_writes()
     with pytest.raises(Unavailable):
         preview_late_copy(ACTOR, "old")
     assert list(ClusterMigration.objects.values()) == stored
+
+    shutil.rmtree(member.folder / "data")
+    member.start()
+    source.running.wait_healthy()
+    record_late_writes()
+    for _ in range(20):  # beyond the revision of the cut-over
+        source.running.etcdctl("put", "edited", "factory default")
+    with pytest.raises(ConflictError, match="old has been reset or restored"):
+        copy_late_writes(ACTOR, "old", revision=21)
     assert target.revision == before

@@ -1,6 +1,7 @@
 """Rehearsals and cut-overs from a real etcd to members on a process host."""
 
 import itertools
+import shutil
 import socket
 import threading
 from contextlib import closing, contextmanager, suppress
@@ -18,6 +19,7 @@ from clusters.actions.migration.requests import (
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.migration.results import Proof
 from clusters.core.text import quote
+from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.steps import migration_source
 from clusters.etcd.compat import etcdrpc, grpc, open_client
@@ -264,6 +266,55 @@ def test_a_source_that_is_disconnected_as_the_cut_over_begins_is_named(move):
     Cluster.objects.get(name="old").delete()
     assert move.run(operation) == ("rejected", "source_disconnected")
     assert move.target_state() == before
+
+
+def test_a_source_that_restarted_empty_is_refused_until_that_is_accepted(move):
+    move.start_source()
+    move.connect()
+    source, (member,) = Cluster.objects.get(name="old"), move.etcd.members
+    full_check.observe_cluster(source)
+    assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+    before, good = move.target_state(), Snapshot.objects.get()
+    member.kill()
+    shutil.rmtree(member.folder / "data")
+    member.start()
+    move.etcd.wait_healthy()
+
+    assert move.cut_over() == ("rejected", "source_reset")  # before a health check
+    assert str(good.pk)[:8] in move.explanation
+    full_check.observe_cluster(source)
+    assert refusal(move.request) == "source_reset"
+    assert refusal(rehearse_migration, ACTOR, "old", "shop") == "source_reset"
+    actions.accept_cluster_id(ACTOR, "old")
+    full_check.observe_cluster(source)
+    assert move.cut_over() == ("rejected", "source_reset")  # behind its rehearsal
+    assert move.target_state() == before
+    assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+    assert move.cut_over() == DONE
+
+
+def test_a_target_that_is_lost_at_once_is_recovered_without_its_source(move):
+    move.start_source()
+    move.connect()
+    assert move.run(actions.take_snapshot(ACTOR, "shop")) == DONE
+    assert move.cut_over() == DONE
+    keys, target = move.keys(), Cluster.objects.get(name="shop")
+    assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
+    own = Snapshot.objects.filter(cluster_name="shop")
+    assert not own.filter(manifest__cluster_id=target.etcd_id).exists()
+    driver, spec = (
+        wiring.build_backends(target.to_spec()).drivers["local"],
+        target.to_spec(),
+    )
+    driver.remove_instance(driver.find_instance(spec.instance(spec.members[0])).id)
+    driver.remove_volume(spec.volume(spec.members[0]))
+    full_check.observe_cluster(target)
+
+    accept = ["from_snapshot"]
+    recovery = actions.recover_cluster(ACTOR, "shop", confirm="shop", accept=accept)
+
+    assert move.run(recovery) == DONE
+    assert move.keys() == keys != {}
 
 
 def test_unsuitable_sources_and_targets_are_refused(move):

@@ -10,7 +10,7 @@ from clusters.core.migration.late_writes import history_replaced_error
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import ClusterMigration
 from clusters.models.compiled import compiled_once
-from clusters.models.late_writes import is_target_restored
+from clusters.models.late_writes import find_replaced
 from clusters.queries.alerts.conditions.context import Context, cluster_condition
 
 RULES = (RuleName.SOURCE_WRITTEN,)
@@ -43,8 +43,8 @@ def _describe(row: ClusterMigration, count: int) -> tuple[Text, Text]:
         target=row.target.name,
         count=count,
     )
-    if is_target_restored(row):
-        refusal = history_replaced_error(row.target.name)
+    if replaced := find_replaced(row):
+        refusal = history_replaced_error(replaced)
         move = say("Point the remaining clients at {target}.", target=row.target.name)
         return join_sentences(cause, refusal.text), join_sentences(move, refusal.advice)
     advice = say(

@@ -1,0 +1,184 @@
+"""A migration refuses a source that lost data, and lists the copies that are gone."""
+
+from dataclasses import replace
+from itertools import count
+
+import pytest
+from django.utils import timezone
+
+from clusters.actions.migration.late_writes import preview_late_copy
+from clusters.core.backups.manifest import BranchPosition
+from clusters.core.errors import BackendError, ConflictError
+from clusters.core.migration.late_writes import (
+    INCOMPLETE,
+    RecordedWrite,
+    SourceCheck,
+    join_transactions,
+)
+from clusters.engine.migration.late_writes import record_late_writes
+from clusters.engine.operations.migration_records import store_migration_result
+from clusters.engine.steps.migration_source import _require_no_reset
+from clusters.models import Cluster, ClusterMigration, Operation, RevisionTime
+from clusters.models.late_writes import load_writes, store_check
+from clusters.queries.migration.validation import migration_problems
+from clusters.queries.migration.views import migration_view, uncopied_write_warnings
+from tests.alert_evaluation import ago, check, checked_cluster
+from tests.routes import given
+from tests.stored_channels import PANEL
+from tests.stored_migrations import store_migration
+from tests.stored_snapshots import store_snapshot
+
+pytestmark = [pytest.mark.django_db, pytest.mark.guarantee]
+
+WENT_BACK = {"revision": 301, "fell_to": 1}
+COPIES = {
+    key: {"revision": 8, "is_delete": False, "is_settled": True, **more}
+    for key, more in {
+        "early": {"outcome": "put", "copied_revision": 1001},
+        "late": {"outcome": "put", "copied_revision": 1005},
+        "equal": {"outcome": "equal"},
+    }.items()
+}
+
+
+@pytest.fixture
+def source():
+    given.external({})
+    return Cluster.objects.get(name="external")
+
+
+@pytest.fixture
+def target(source):
+    return checked_cluster("a", etcd_id="2")
+
+
+@pytest.fixture
+def store(settings, tmp_path):
+    settings.PANEL_HOME, minutes = tmp_path, count(10)
+
+    def add(cluster, **known):
+        known |= {"cluster_uuid": str(cluster.pk), "cluster_id": cluster.etcd_id}
+        known |= {"taken_at": f"2026-12-18T14:{next(minutes)}:00Z"}
+        known = {"cluster": cluster.name, "branch": BranchPosition(reset=0), **known}
+        return store_snapshot(tmp_path, **known)
+
+    return add
+
+
+def reset(cluster, *, is_accepted=False):
+    """Store what health checks keep of a reset that has just happened."""
+    now = timezone.now().timestamp()
+    for at, revision in ((now - 3600, 301), (now, 1)):
+        RevisionTime.objects.create(
+            cluster=cluster,
+            etcd_id=cluster.etcd_id,
+            revision=revision,
+            lineage=at,
+            since=at,
+            until=at,
+        )
+    check(cluster, revision=400, reached={} if is_accepted else WENT_BACK)
+
+
+def view():
+    return migration_view(ClusterMigration.objects.get())
+
+
+def test_a_source_with_an_unaccepted_reset_is_refused(source, target, store):
+    good = store(source, revision=301, keys=300)
+    assert "source_reset" not in {p.code for p in migration_problems(source, target)}
+
+    reset(source)
+
+    found = {p.code: str(p.text) for p in migration_problems(source, target)}
+    assert f"show-restore-commands {str(good.pk)[:8]}" in found["source_reset"]
+
+
+def test_a_source_behind_its_rehearsal_is_not_cut_over(source, target, store):
+    good = store(source, revision=5)
+    request = {"migration": source.name}
+    cut_over = Operation.objects.create(cluster=target, kind="restore", request=request)
+    store_migration("external", "a", switched_at=None, operation=cut_over)
+    _require_no_reset(source, 5)
+
+    with pytest.raises(BackendError, match=str(good.pk)[:8]) as refused:
+        _require_no_reset(source, 4)
+
+    assert refused.value.code == "source_reset"
+
+
+@pytest.mark.parametrize("is_accepted", [False, True])
+def test_a_reset_source_is_never_copied_although_its_revision_catches_up(
+    source, target, is_accepted
+):
+    store_migration("external", "a", switched_at=ago(minutes=5))
+    reset(source, is_accepted=is_accepted)
+
+    record_late_writes()
+    RevisionTime.objects.all().delete()
+
+    assert (view().replaced_cluster, view().has_unlisted_writes) == ("external", True)
+    with pytest.raises(ConflictError, match="external has been reset or restored"):
+        preview_late_copy(PANEL, "a")
+
+
+@pytest.mark.parametrize(
+    ("owner", "revision", "lost", "replaced"),
+    [
+        ("a", 1005, ["equal"], ""),
+        ("a", 1001, ["equal", "late"], ""),
+        ("external", 7, ["early", "equal", "late"], ""),
+        ("a", 1, ["early", "equal", "late"], "a"),
+    ],
+    ids=["complete", "older", "of the cut-over", "before the cut-over"],
+)
+def test_the_copies_that_a_recovery_loses_are_listed_again(
+    target, store, owner, revision, lost, replaced
+):
+    store_migration("external", "a", late_writes=COPIES)
+    assert uncopied_write_warnings("a") == []
+    recovered = store(Cluster.objects.get(name=owner), revision=revision)
+    Cluster.objects.filter(name="a").update(snapshot=recovered.key)
+    recovery = Operation.objects.create(
+        cluster=target, cluster_name="a", kind="recover"
+    )
+
+    store_migration_result(recovery, recovery.steps.create(seq=1, kind="keep_data"))
+
+    assert [write.key for write in view().late_writes] == lost
+    assert (view().replaced_cluster, len(uncopied_write_warnings("a"))) == (replaced, 1)
+
+
+def test_a_reset_of_the_target_lists_all_copies_again(target):
+    store_migration("external", "a", late_writes=COPIES, switched_at=ago(minutes=5))
+    reset(target)
+
+    record_late_writes()
+
+    assert (len(view().late_writes), view().replaced_cluster) == (len(COPIES), "a")
+
+
+def written(revision, *keys):
+    return [RecordedWrite(key=k, revision=revision, is_delete=False) for k in keys]
+
+
+def test_transactions_that_share_a_key_are_joined():
+    writes = [*written(1, "a", "b"), *written(2, "c"), *written(3, "d", "e")]
+    writes += [*written(4, "e", "f"), *written(5, "f", "b"), *written(6, "c")]
+    assert join_transactions(writes) == dict.fromkeys("abdef", 1) | {"c": 2}
+    writes.append(replace(writes[-1], transaction=INCOMPLETE))
+    assert join_transactions(writes)["c"] == INCOMPLETE
+
+
+def test_a_later_check_continues_an_open_transaction(target):
+    row = store_migration("external", "a")
+    for writes in (written(8, "a", "b"), written(9, "b", "c"), written(10, "d")):
+        last = writes[0].revision
+        store_check(row, SourceCheck(revision=last, writes=writes, is_complete=True))
+
+    stored = load_writes(ClusterMigration.objects.get())
+
+    assert {key: one.group for key, one in stored.items()} == {
+        **dict.fromkeys("abc", 8),
+        "d": 10,
+    }

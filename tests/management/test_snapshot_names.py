@@ -1,0 +1,132 @@
+"""What a cluster's name selects after a cut-over, a restore or a reset."""
+
+from itertools import count
+
+import pytest
+
+from clusters import actions, queries
+from clusters.core.backups.choice import choose
+from clusters.core.backups.manifest import BranchPosition
+from clusters.core.errors import ConflictError
+from clusters.engine.backups import scheduler
+from clusters.models import Cluster, Operation
+from clusters.models.history import load_history
+from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.lookup import find_snapshot
+from tests import builders
+from tests.stored_channels import PANEL
+from tests.stored_migrations import store_migration
+from tests.stored_snapshots import store_snapshot
+
+pytestmark = pytest.mark.guarantee
+
+
+@pytest.fixture
+def store(db, settings, tmp_path):
+    """Return a function that stores snapshots, each a minute after the last."""
+    settings.PANEL_HOME, minutes = tmp_path / "home", count(10)
+
+    def add(**known):
+        known = {"branch": BranchPosition(reset=0), **known}
+        taken_at = f"2026-12-18T14:{next(minutes)}:00Z"
+        return store_snapshot(settings.PANEL_HOME, taken_at=taken_at, **known)
+
+    return add
+
+
+@pytest.fixture
+def moved(store):
+    """Return the empty snapshot of the target `a`, and the one that it was given."""
+    target = builders.cluster_row("a")
+    empty = store(cluster_uuid=str(target.pk))
+    cut_over = Operation.objects.create(
+        cluster=target, kind="restore", state="succeeded", request={"migration": "old"}
+    )
+    copied = store(
+        cluster="old",
+        cluster_uuid="source",
+        cluster_id="5",
+        keys=453,
+        revision=454,
+        operation=f"{cut_over.pk}/copy_source",
+    )
+    Cluster.objects.update(etcd_id="2", snapshot=copied.key)
+    return empty, copied
+
+
+def store_after_cut_over(store, empty):
+    known = {"cluster_id": "2", "keys": 453, "reason": "after_restore"}
+    return store(cluster_uuid=empty.cluster_uuid, revision=10**9, **known)
+
+
+def test_a_target_is_recovered_from_the_snapshot_of_its_cut_over(moved, store):
+    empty, copied = moved
+    store(cluster="old", cluster_uuid="source", cluster_id="5", revision=500)
+
+    assert choose(load_history(empty.cluster_uuid)).source.key == copied.key
+    (warning,) = newer_data_warnings(empty)
+    assert "`a --at latest`" in str(warning.text)
+
+
+def test_that_snapshot_stays_until_the_target_has_its_own(moved, store):
+    empty, copied = moved
+    with pytest.raises(ConflictError, match="only backup of a migration's target"):
+        actions.delete_snapshot(PANEL, copied.pk)
+
+    store_after_cut_over(store, empty)
+
+    assert actions.delete_snapshot(PANEL, copied.pk).deleted_at
+
+
+def test_a_targets_name_never_selects_its_empty_snapshot(moved, store, manage):
+    empty, _ = moved
+    refused = manage("pin_snapshot", "a")
+    assert refused.code == 2
+    assert f"Snapshot {str(empty.pk)[:8]} has the data from before" in refused.err
+
+    own = store_after_cut_over(store, empty)
+
+    assert find_snapshot("a") == own.pk
+    Cluster.objects.all().delete()
+    assert find_snapshot("a") == own.pk
+
+
+def test_a_targets_empty_snapshot_postpones_no_test_restore(moved, store):
+    empty, _ = moved
+    builders.cluster_row("old", first_port=21_000)
+    store_migration("old", "a")
+    own = store_after_cut_over(store, empty)
+
+    found = scheduler._current_snapshots().filter(cluster_uuid=empty.cluster_uuid)
+
+    assert list(found) == [own]
+
+
+def test_a_name_gives_no_older_data_than_the_last_restore_did(store):
+    store(revision=100)
+    undone = store(revision=900, reason="before_restore")
+    order = undone.taken_at.timestamp()
+    start = BranchPosition(reset=0, parent="1", parent_order=order, fork=900)
+    after = store(cluster_id="2", revision=10**9, reason="after_restore", branch=start)
+
+    assert find_snapshot("a") == after.pk
+
+
+def test_after_a_reset_a_new_panel_restores_nothing_by_name(store, manage, tmp_path):
+    good = store(revision=301, keys=300)
+    reset = good.taken_at.timestamp() + 60
+    empty = store(branch=BranchPosition(reset=reset, in_doubt=True))
+
+    for line in ("restore_cluster a --as b", "restore_keys a --prefix /"):
+        refused = manage(*line.split(), "--json")
+        assert (refused.code, refused.json()["code"]) == (2, "snapshot_after_reset")
+        assert str(good.pk)[:8] in refused.out
+    saved = manage("save_snapshot", "a", str(tmp_path))
+    assert (saved.code, "after its data went back" in saved.err) == (0, True)
+    assert manage("save_snapshot", str(empty.pk), str(tmp_path / "file")).err == ""
+
+
+def test_an_overdue_snapshot_of_an_analysis_says_why_it_is_kept(store):
+    row = store(reason="analysis")
+
+    assert "no longer needed" in queries.snapshot_row(row.pk).expiry_note
