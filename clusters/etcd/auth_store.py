@@ -59,7 +59,7 @@ class EtcdAuthStore(MemberClient):
             users = stub.UserList(etcdrpc.AuthUserListRequest(), timeout=_CALL_SECONDS)
             roles = stub.RoleList(etcdrpc.AuthRoleListRequest(), timeout=_CALL_SECONDS)
             return AuthState(
-                enabled=_is_enabled(stub),
+                enabled=is_auth_enabled(stub, _CALL_SECONDS),
                 users=_get_each(roles_of, users.users),
                 roles=_get_each(permissions_of, roles.roles),
             )
@@ -103,17 +103,18 @@ class EtcdAuthStore(MemberClient):
             client.close()
 
 
-def _is_enabled(stub: Any) -> bool:
+def is_auth_enabled(stub: Any, seconds: float) -> bool:
+    """Ask the Auth service, which needs a quorum; raise RpcError if it fails."""
     from clusters.etcd.compat import etcdrpc, grpc
 
     try:
         request = etcdrpc.AuthStatusRequest()
-        return bool(stub.AuthStatus(request, timeout=_CALL_SECONDS).enabled)
+        return bool(stub.AuthStatus(request, timeout=seconds).enabled)
     except grpc.RpcError as error:
         if error.code() is not grpc.StatusCode.UNIMPLEMENTED:
             raise
     try:  # 3.4 has no AuthStatus, but its answer to a login tells the same
-        stub.Authenticate(etcdrpc.AuthenticateRequest(), timeout=_CALL_SECONDS)
+        stub.Authenticate(etcdrpc.AuthenticateRequest(), timeout=seconds)
     except grpc.RpcError as error:
         if AUTH_DISABLED_MESSAGE in (message := str(error.details())):
             return False

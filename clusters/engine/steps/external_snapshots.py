@@ -84,7 +84,7 @@ def with_source(
 
 def with_authentication(manifest: Manifest, file: Path) -> Manifest:
     """Read it from the file: etcd asks for no login if a certificate names a user."""
-    if not manifest.external or manifest.authentication:
+    if manifest.authentication:
         return manifest
     return replace(manifest, authentication=read_is_auth_enabled(file))
 

@@ -10,6 +10,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep, wiring
+from clusters.engine.steps import external_snapshots
 from clusters.models import Cluster, Snapshot
 from tests.engine.conftest import ACTOR
 
@@ -180,3 +181,9 @@ def test_divergent_member_is_flagged_until_replaced(take, world, finish):
     finish(actions.replace_member(ACTOR, "a", "etcd3", accept=accept))
     sweep.check_clusters()
     assert queries.cluster_page("a").verdict.state == "healthy"
+
+
+def test_authentication_is_read_from_the_file_if_the_probe_missed_it(take, monkeypatch):
+    monkeypatch.setattr(external_snapshots, "read_is_auth_enabled", lambda _file: True)
+    take()
+    assert Snapshot.objects.get().manifest["authentication"]
