@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
+from clusters.actions.backups.continuous import keep_continuous_backup
 from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor
@@ -14,16 +15,8 @@ from clusters.core.backups.restore_settings import (
     RestoreSettings,
 )
 from clusters.core.request import ClusterRequest
-from clusters.models import (
-    ChangeRecorder,
-    ChangeSegment,
-    Cluster,
-    Operation,
-    Snapshot,
-    SnapshotSchedule,
-)
+from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.credentials import encrypt_login
-from clusters.models.history import load_history
 from clusters.queries.backups.newer_data import (
     WRITES_LEFT_BEHIND,
     left_behind_warnings,
@@ -66,23 +59,11 @@ def create_from_snapshot(
     operation = create_cluster(actor, request)
     _copy_credentials(operation, row)
     if takes_over_clients(row):
-        _keep_continuous_backup(operation, row)
+        # A repeated request finds the schedule as a user has saved it since.
+        unsaved = SnapshotSchedule.objects.filter(cluster=operation.cluster, version=0)
+        for schedule in unsaved:
+            keep_continuous_backup(schedule, row.cluster_uuid)
     return operation
-
-
-def _keep_continuous_backup(operation: Operation, row: Snapshot) -> None:
-    """Turn it on for a successor, if the old cluster's last snapshot was a base."""
-    served = [one for b in load_history(row.cluster_uuid).live[:1] for one in b.served]
-    if not (served and served[-1].change_log):
-        return
-    hours = ChangeSegment.get_kept_window(row.cluster_uuid)
-    # A repeated request finds the schedule as a user has saved it since.
-    for schedule in SnapshotSchedule.objects.filter(
-        cluster=operation.cluster, version=0
-    ):
-        schedule.continuous, schedule.window_hours = True, hours
-        schedule.save(update_fields=["continuous", "window_hours"])
-        ChangeRecorder.objects.get_or_create(schedule=schedule)
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:

@@ -10,6 +10,7 @@ from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.backups.continuous import keep_continuous_backup
 from clusters.actions.enqueue import enqueue_credentials_test, enqueue_host_checks
 from clusters.actions.members.adoption import store_definition
 from clusters.actions.policy import Policy, action
@@ -169,7 +170,8 @@ def _save(actor: Actor, found: Survey) -> Cluster:
     delete_unused_authorities(cluster)
     KeyCopy.objects.filter(cluster_uuid=str(cluster.pk)).update(is_foreign=False)
     # A lower version than that in the earlier manifests would suspend retention.
-    SnapshotSchedule.objects.create(cluster=cluster, version=now.timestamp())
+    schedule = SnapshotSchedule.objects.create(cluster=cluster, version=now.timestamp())
+    keep_continuous_backup(schedule, str(cluster.pk))
     for row in cluster.members.all():
         member = spec.member(row.name)
         row.aliases = list(member.aliases)

@@ -1,6 +1,7 @@
 """A cluster with TLS is taken over with the CA keys at a destination."""
 
 import shutil
+import time
 
 import pytest
 
@@ -10,12 +11,14 @@ from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
 )
+from clusters.core.backups.change_log import GapReason, name_log
 from clusters.core.text import say
 from clusters.core.tls.files import CRL_FILE
 from clusters.engine.backups import scheduler
 from clusters.engine.snapshot_catalog.stale_schedules import mark_stale_schedules
 from clusters.engine.tls import delivery
 from clusters.models import (
+    ChangeRecorder,
     ClientCertificate,
     Cluster,
     KeyCopy,
@@ -163,6 +166,24 @@ def test_backups_resume_and_an_earlier_snapshot_is_restored_in_place(
     assert finish(restore).state == "succeeded"
     observe()
     assert_healthy(3)
+
+
+@pytest.mark.parametrize("is_on", [True, False])
+def test_continuous_backup_stays_as_it_was_at_the_last_snapshot(
+    new_panel, finish, is_on
+):
+    for continuous in (not is_on, is_on):
+        actions.change_schedule(ACTOR, "a", {"continuous": continuous})
+        # Fake members have no change stream, so no recorder begins a log.
+        log = name_log(time.time(), Cluster.objects.get().etcd_id, GapReason.ENABLED)
+        ChangeRecorder.objects.update(log=log)
+        assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    new_panel("vault")
+
+    take_over()
+
+    assert SnapshotSchedule.objects.get().continuous == is_on
+    assert ChangeRecorder.objects.exists() == is_on
 
 
 def test_revocations_that_missed_the_destination_stay(
