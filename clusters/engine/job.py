@@ -57,6 +57,7 @@ class Job:
     means the cluster has run before, so its members have data. `waited` is the seconds
     since the step began. `skips_unreachable` is set in a delete that does not wait for
     unreachable hosts, and `is_creating_cluster` while a new cluster is being created.
+    `restores_snapshot` is set if the operation may start members from a snapshot.
     `skips` is set during the rollback of a change.
     """
 
@@ -77,6 +78,7 @@ class Job:
     waited: float = 0.0
     skips_unreachable: bool = False
     is_creating_cluster: bool = False
+    restores_snapshot: bool = False
     skips: RollbackSkips | None = None
 
     @property

@@ -36,7 +36,7 @@ def activate(endpoint, kind, member_id):
         client.maintenancestub.Alarm(request)
 
 
-def verify(site, login=None):
+def verify(site, login=None, *, restores_snapshot=False):
     """Run the write check with these stored credentials and return its outcome."""
 
     class Patient(EtcdConnection):
@@ -54,6 +54,7 @@ def verify(site, login=None):
         guard=lambda: None,
         stop=lambda: False,
         progress=lambda _numbers: None,
+        restores_snapshot=restores_snapshot,
     )
     return until(
         lambda: execute_step(job), holds=lambda outcome: not isinstance(outcome, NotYet)

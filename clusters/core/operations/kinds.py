@@ -188,6 +188,8 @@ class OperationRules:
     removes: bool = False
     # The cluster has already formed, so each member has data that must not be lost.
     has_data: bool = False
+    # Its members may start from a snapshot, with the state that etcd keeps in it.
+    restores_snapshot: bool = False
     can_cancel_once_begun: bool = True
     # It only reads: the panel starts it automatically, and it blocks nothing else.
     is_read_only: bool = False
@@ -243,6 +245,7 @@ OPERATIONS: dict[str, OperationRules] = {
         state=ClusterState.CREATING,
         state_message=say("The cluster is being created."),
         rolls_back=True,
+        restores_snapshot=True,
     ),
     "delete": OperationRules(
         planner=plan_removal,
@@ -600,6 +603,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the restore"),
         success=say("The cluster serves the restored data."),
         has_data=True,
+        restores_snapshot=True,
         rollback=_RESTORE_ROLLBACK,
     ),
     "rehearse": OperationRules(
@@ -646,6 +650,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the recovery"),
         success=say("The cluster is recovered and accepts writes."),
         has_data=True,
+        restores_snapshot=True,
         rollback=_RESTORE_ROLLBACK,
     ),
 }

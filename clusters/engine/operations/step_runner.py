@@ -274,6 +274,7 @@ class StepRunner:
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),
             is_creating_cluster=self.journal.operation.rules.rolls_back,
+            restores_snapshot=self.journal.operation.rules.restores_snapshot,
             skips_unreachable="skip_unreachable" in self.journal.operation.request,
             skips=find_skips(self.journal.operation, self.records),
         )

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.releases import Version
 from clusters.core.health.write_blockers import (
     CORRUPT,
     WRITES_BLOCKED,
@@ -16,6 +17,7 @@ from clusters.core.health.write_blockers import (
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
+from clusters.core.reconfiguration.upgrades import MIN_DOWNGRADE_TARGET
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
@@ -34,6 +36,8 @@ NOT_AUTHORIZED = frozenset(
 # The key in `Job.made` for the result of the test write, and its values.
 _WRITE, _ACCEPTED, _DENIED = "test_write", "accepted", "denied"
 _CLEARED = "cleared"
+# The key for the result of cancelling a downgrade; its values are those of the write.
+_DOWNGRADE = "cancel_downgrade"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -101,7 +105,11 @@ def describe_cleared(job: Job) -> Text:
 
 
 class VerifyWrites(ClearAlarms):
-    """Clear obsolete alarms, then check that the cluster accepts a write."""
+    """Clear obsolete alarms, then check that the cluster accepts a write.
+
+    After a restore, it first cancels a downgrade that came with the snapshot, which
+    would keep the cluster version from ever rising.
+    """
 
     def observe(self, job: Job) -> AlarmState:
         try:
@@ -112,21 +120,19 @@ class VerifyWrites(ClearAlarms):
             raise
 
     def evaluate(self, job: Job, observed: AlarmState) -> Outcome | None:
+        if _must_cancel_downgrade(job):
+            return None
         cleared = super().evaluate(job, observed)
         if not isinstance(cleared, Done):
             return cleared
         if _WRITE not in job.scratch:
             return None
-        if job.scratch[_WRITE] == _ACCEPTED:
-            return Done(message=say("the cluster accepted a test write"))
-        return Done(
-            message=say(
-                "the cluster has a quorum, free space and no alarm; a test write needs "
-                "valid etcd credentials"
-            )
-        )
+        return Done(message=_describe_write_check(job))
 
     def apply(self, job: Job, observed: AlarmState) -> None:
+        if _must_cancel_downgrade(job):
+            job.scratch[_DOWNGRADE] = _cancel_downgrade(observed.calls)
+            return
         if observed.obsolete:
             super().apply(job, observed)
             return
@@ -144,6 +150,40 @@ class VerifyWrites(ClearAlarms):
             job.scratch[_WRITE] = _DENIED
         else:
             job.scratch[_WRITE] = _ACCEPTED
+
+
+def _must_cancel_downgrade(job: Job) -> bool:
+    if not job.restores_snapshot or _DOWNGRADE in job.scratch:
+        return False
+    version = Version.parse(job.spec.version)
+    return version is not None and version.major_minor >= MIN_DOWNGRADE_TARGET
+
+
+def _cancel_downgrade(calls: Maintenance) -> str:
+    """A refusal does not fail the restore: most snapshots have no downgrade."""
+    try:
+        calls.cancel_downgrade()
+    except Unavailable:
+        raise
+    except BackendError:
+        return _DENIED
+    return _ACCEPTED
+
+
+def _describe_write_check(job: Job) -> Text:
+    message = say("the cluster accepted a test write")
+    if job.scratch[_WRITE] != _ACCEPTED:
+        message = say(
+            "the cluster has a quorum, free space and no alarm; a test write needs "
+            "valid etcd credentials"
+        )
+    if job.scratch.get(_DOWNGRADE) != _DENIED:
+        return message
+    note = say(
+        "if the snapshot was taken during a downgrade, run etcdctl downgrade cancel "
+        "as root"
+    )
+    return say("{message}; note: {note}", message=message, note=note)
 
 
 def _restart_interrupted(job: Job) -> None:

@@ -75,3 +75,18 @@ def test_disk_full_during_defragmentation_advises_a_restart(
     done = change("defragment")
     assert done.code == "disk_full"
     assert "etcdpanel restart-member a etcd" in done.advice
+
+
+def test_every_restore_and_no_other_write_check_cancels_a_downgrade(
+    cluster, change, world, finish
+):
+    def count_after(operation):
+        assert operation.state == "succeeded"
+        return called_methods(world).count("member_downgrade")
+
+    finish(actions.take_snapshot(ACTOR, "a"))
+    snapshot = Snapshot.objects.get().pk
+    in_place = actions.restore_in_place(ACTOR, snapshot, confirm="a")
+    assert count_after(finish(in_place)) == 1
+    assert count_after(finish(actions.restore_as_new(ACTOR, snapshot, name="b"))) == 2
+    assert count_after(change("clear_alarms")) == 2
