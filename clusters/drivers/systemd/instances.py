@@ -31,7 +31,7 @@ from clusters.drivers.systemd.shell import (
 
 _PATHS = """
 file=$units/$unit folder=$instances/$name link=$units/multi-user.target.wants/$unit
-drop_in=$units/$unit.d/restart.conf
+drop_in=$units/$unit.d/restart.conf mounts=$units/$unit.d/etcdpanel-mounts.conf
 """
 # Reads the unit, unless it is missing or belongs to another instance of this name.
 _OPEN = (
@@ -83,9 +83,34 @@ sync -d $units $instances
 """,
 )
 
+# systemd follows no link in the unit's RequiresMountsFor, so a drop-in names the
+# target. It is written at each start, because the data may have moved to another disk.
+_AWAIT_LINKED_MOUNT = r"""
+await_linked_mount() {
+    target=$(readlink -m $volumes) wanted=
+    if [ "$target" != $volumes ]; then
+        target=$(printf %s "$target" | sed 's/[\\"]/\\&/g; s/%/%%/g')
+        wanted=$(printf '[Unit]\nRequiresMountsFor="%s"' "$target")
+    fi
+    [ "$wanted" != "$(cat "$mounts" 2>/dev/null)" ] || return 0
+    mkdir -p "${mounts%/*}"
+    if [ -n "$wanted" ]; then
+        write "$mounts.new" "$wanted
+"
+        sync -d "$mounts.new"
+        mv -T "$mounts.new" "$mounts"
+    else
+        rm "$mounts"
+    fi
+    sync -d "${mounts%/*}" $units
+    systemctl daemon-reload
+}
+"""
+
 _START = Script(
     "start-instance",
     _CHANGE
+    + _AWAIT_LINKED_MOUNT
     + """
 [ -d "$data" ] || fail volume_missing "$data"
 [ ! -e "$drop_in" ] || [ -d "$data/proxy" ] || has_wal ||
@@ -107,6 +132,7 @@ esac
 [ "$(readlink -m $volumes)" = $volumes ] ||
     systemctl show -p ProtectHome,PrivateTmp --value "$unit" | grep -q -v -x yes ||
     need_visible $volumes
+await_linked_mount
 fence
 if ! systemctl start "$unit"; then
     explain_unit "$unit" "$program"
@@ -144,6 +170,7 @@ systemctl kill -s KILL "$unit" 2>/dev/null || :
 systemctl stop "$unit" || ! systemctl -q is-active "$unit"
 systemctl reset-failed "$unit" 2>/dev/null || :
 touch -c "${program%/*}" || :
+rm -f "$mounts"*
 remove_drop_in
 rm -rf "$folder"
 rm "$file"
@@ -174,7 +201,7 @@ systemctl daemon-reload
 
 _UNSET_POLICY = Script(
     "unset-restart-policy",
-    _CHANGE + "disable\nremove_drop_in\nsync $units\nsystemctl daemon-reload\n",
+    _CHANGE + "disable\nremove_drop_in\nsync -d $units\nsystemctl daemon-reload\n",
 )
 
 # The arguments are pairs of a name and its content in Base64.

@@ -79,6 +79,34 @@ def test_no_member_is_started_empty_without_its_mount(site, member, machine):
     assert site.await_service(member).revision == revision
 
 
+def test_member_waits_at_boot_for_the_disk_behind_a_link(
+    site, member, machine, open_driver
+):
+    unit, link = unit_name(site.spec.instance(member)), "/srv/link"
+    target = f"{FOLDER}/50% of it"
+    # Without `noauto`, the mount would usually win the race with the member.
+    machine.run(
+        f"mkdir '{target}'; ln -s '{target}' {link};"
+        f" echo /srv/disk {FOLDER} none bind,noauto >/etc/fstab"
+    )
+    site.driver = open_driver(dependencies.etcd_dir("3.6"), data_folder=link)
+    try:
+        site.build()
+        site.driver.set_restart_policy(site.id_of(member))
+        revision = site.host_setup.write(site.endpoint(member))
+
+        machine.reboot()
+
+        assert site.await_service(member).revision == revision
+        site.remove(member)
+        assert not machine.succeeds(f"test -e /etc/systemd/system/{unit}.d")
+    finally:
+        machine.run(f"mountpoint -q {FOLDER} || {MOUNT}")
+        site.clear()
+        machine.run(f"rm {link} {mount_record(link)}")
+        site.driver = site.host_setup.open()
+
+
 def test_blank_disk_is_used_only_after_the_printed_command(driver, machine):
     driver.create_volume("a-data", {})
     machine.run("rm -r /srv/disk/etcdpanel")
