@@ -11,6 +11,9 @@ SUSPENSION_SECONDS = 24 * 3600
 _MAX_DRIFT = 120
 # Between two boots, a longer time may be an outage or a jump.
 _MAX_OUTAGE = 3600
+# An outage of up to a week leaves a running suspension at least this much time, in
+# which a clock that was wrong at boot is corrected.
+_MAX_USUAL_OUTAGE, _MIN_SUSPENSION = 7 * 24 * 3600, 3600
 # More time between two readings means that the panel did not run.
 _MAX_RUNNING_STEP = 600
 
@@ -59,6 +62,9 @@ class ClockReading:
         elapsed = self.time - previous.time
         if self.boot and self.boot == previous.boot:
             has_jumped = abs(elapsed - (self.uptime - previous.uptime)) > _MAX_DRIFT
+        elif previous.suspended and _MAX_OUTAGE < elapsed <= _MAX_USUAL_OUTAGE:
+            # A machine that is off each night would otherwise never finish one.
+            return replace(self, suspended=max(previous.suspended, _MIN_SUSPENSION))
         else:
             has_jumped = not -MAX_SKEW <= elapsed <= _MAX_OUTAGE
         if has_jumped:

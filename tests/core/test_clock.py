@@ -40,5 +40,30 @@ def test_only_running_time_ends_a_suspension():
     assert (reading.suspended, after(reading, 60, 60).suspended) == (60, 0)
 
 
+def test_a_machine_that_is_off_each_night_finishes_a_suspension():
+    reading, free_days = FIRST, set()
+    for day in range(30):
+        reading = after(reading, DAY / 2, -reading.uptime, boot=str(day))
+        assert reading.suspended
+        for _ in range(12 * 60):
+            reading = after(reading, 60, 60, boot=str(day))
+            free_days |= set() if reading.suspended else {day}
+    assert free_days == set(range(1, 30, 2))
+
+
+@pytest.mark.parametrize(
+    ("seconds", "boot", "suspended"),
+    [
+        (3 * DAY, "b", 3600),
+        (8 * DAY, "b", SUSPENSION_SECONDS),
+        (-DAY, "b", SUSPENSION_SECONDS),
+        (3 * DAY, "a", SUSPENSION_SECONDS),
+    ],
+)
+def test_only_an_outage_of_up_to_a_week_starts_no_new_day(seconds, boot, suspended):
+    ending = ClockReading(time=10**9, boot="a", uptime=100, suspended=60)
+    assert after(ending, seconds, 1, boot).suspended == suspended
+
+
 def test_a_wrong_stamp_gives_way_to_the_next_plausible_one():
     assert find_latest_times([10, 10**9, 2, 30, 5], 40) == [10, 30, 30, 30, 40]
