@@ -145,6 +145,13 @@ def test_equally_large_kubernetes_resources_keep_their_rows():
         ("/registry/cilium.io/ciliumnodes/node-1", "ciliumnodes.cilium.io", ""),
         ("/registry/knative.dev/services/shop/", "services.knative.dev", "shop"),
         ("/kubernetes.io/secrets/shop/", "secrets", "shop"),
+        ("/openshift.io/oauth/", "", ""),
+        ("/openshift.io/oauth/accesstokens/sha256~a", "oauthaccesstokens", ""),
+        ("/openshift.io/oauth/authorizetokens/", "oauthauthorizetokens", ""),
+        ("/openshift.io/oauth/clients/console", "oauthclients", ""),
+        ("/openshift.io/oauth/clientauthorizations/", "oauthclientauthorizations", ""),
+        ("/openshift.io/useridentities/", "identities", ""),
+        ("/openshift.io/routes/shop/web", "routes", "shop"),
         ("/app/pods/shop/", "", ""),
     ],
 )
