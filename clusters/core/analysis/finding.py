@@ -77,14 +77,19 @@ class _Cause:
 
 
 def find_cause(
-    result: AnalysisResult, spec: ClusterSpec, *, may_maintain: bool
+    result: AnalysisResult,
+    spec: ClusterSpec,
+    *,
+    may_maintain: bool,
+    has_kubernetes: bool = False,
 ) -> AnalysisResult:
     """Set the finding and the forecast. Viewers see both, so slow requests are unused.
 
     The priority is: a shortage of space, leases, stored data, watchers, and harmless
-    writes. Watchers are also added to any finding that precedes them.
+    writes. Watchers are also added to any finding that precedes them. `has_kubernetes`
+    means that the check-up has found it, perhaps under a prefix that no row shows.
     """
-    load = get_load(result, spec)
+    load = get_load(result, spec, has_kubernetes=has_kubernetes)
     seconds = load.seconds_until_full
     is_urgent = load.is_nearly_full or (seconds or math.inf) < _IMMINENT
     cause, leases = _find_space_cause(result, load), _find_leases(result, load)

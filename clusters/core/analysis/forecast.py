@@ -16,7 +16,7 @@ _KUBERNETES_KEEPS = 600
 # Other programs also write under /registry/, as in /registry/services/.
 _KUBERNETES_RESOURCES = (
     *("configmaps", "pods", "masterleases", "clusterroles", "serviceaccounts"),
-    *("deployments", "replicasets", "apiservices.apiregistration.k8s.io"),
+    *("deployments", "replicasets", "apiservices.apiregistration.k8s.io", "events"),
 )
 # bbolt's page, the part of it that etcd fills, and what it stores with each revision.
 _PAGE, _PAGE_FILL, _REVISION_OVERHEAD = 4096, 0.9, 56
@@ -100,9 +100,11 @@ class Load:
         return max(old, self.in_use) if current is None else current + old
 
 
-def get_load(result: AnalysisResult, spec: ClusterSpec) -> Load:
+def get_load(
+    result: AnalysisResult, spec: ClusterSpec, *, has_kubernetes: bool
+) -> Load:
     resources = {row.resource for row in (*result.history, *result.writes)}
-    is_kubernetes = not resources.isdisjoint(_KUBERNETES_RESOURCES)
+    is_kubernetes = has_kubernetes or not resources.isdisjoint(_KUBERNETES_RESOURCES)
     writes = tuple(row for row in result.writes if row.writes_per_second > 0)
     kept = kept_seconds(spec.options, sum(row.writes_per_second for row in writes))
     kinds = {RowKind.PREFIX, RowKind.KEY, RowKind.OTHER_KEYS}

@@ -64,6 +64,7 @@ class Evidence:
 
     `flags` are the STORED_FLAGS on one member's command line. `quota` is negative if
     it is disabled. `unread_endpoints` use https but presented no certificate.
+    `has_only_compaction_key` means that nothing but that key shows Kubernetes.
     """
 
     history: History | None = None
@@ -71,6 +72,7 @@ class Evidence:
     flags: Mapping[str, str] = field(default_factory=dict)
     has_authentication: bool | None = None
     has_kubernetes: bool | None = None
+    has_only_compaction_key: bool = False
     has_openshift: bool | None = None
     v2: V2Usage | None = None
     requires_certificate: bool | None = None

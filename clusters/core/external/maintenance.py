@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import Problem
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.topology import failures_left, quorum
@@ -43,7 +44,7 @@ def maintenance_problems(
     observed: ObservedMembers,
     request: Mapping[str, Any],
     *,
-    has_kubernetes: bool,
+    evidence: Evidence,
 ) -> Iterator[Problem]:
     """Yield the errors and warnings for a request of `build_maintenance_request`."""
     if any(not spec.member_id(member) for member in spec.members):
@@ -63,8 +64,9 @@ def maintenance_problems(
         if risk and kind in _DEFRAGMENTS:
             code = UNSAFE_DEFRAGMENTATION
             yield Problem(field="members", code=code, text=risk, can_accept=True)
-        if has_kubernetes and kind in _COMPACTS:
-            yield _kubernetes_warning()
+        if evidence.has_kubernetes and kind in _COMPACTS:
+            # Programs of earlier releases compact such a cluster without accepting it.
+            yield _kubernetes_warning(is_advisory=evidence.has_only_compaction_key)
 
 
 def known_fault_tolerance(
@@ -133,10 +135,16 @@ def _skip_warnings(spec: ClusterSpec, skipped: tuple[str, ...]) -> Iterator[Prob
     yield Problem(field="members", code=MEMBERS_SKIPPED, text=text, can_accept=True)
 
 
-def _kubernetes_warning() -> Problem:
+def _kubernetes_warning(*, is_advisory: bool) -> Problem:
     text = say(
         "Kubernetes uses this cluster, and its API server compacts it every 5 minutes. "
         "Compacting now can end watches and paginated lists, which must then start "
         "over. Defragmenting alone is usually enough."
     )
-    return Problem(field="name", code=KUBERNETES_COMPACTS, text=text, can_accept=True)
+    return Problem(
+        field="name",
+        code=KUBERNETES_COMPACTS,
+        text=text,
+        can_accept=True,
+        is_advisory=is_advisory,
+    )

@@ -25,7 +25,7 @@ from clusters.engine.analysis.history import read_history
 from clusters.engine.analysis.slow_requests import find_slow_requests
 from clusters.engine.analysis.writes import measure_writes
 from clusters.engine.lease.owner import current_owner, find_dead_owners
-from clusters.models import Analysis, Observation, Snapshot
+from clusters.models import Analysis, CheckupEvidence, Observation, Snapshot
 from clusters.models.analysis import NONE, AnalysisState
 from clusters.models.operation import ACTIVE_STATES
 
@@ -148,7 +148,13 @@ class _Run:
     def _find_cause(self, result: AnalysisResult) -> AnalysisResult:
         cluster = self._cluster
         may_maintain = cluster.is_managed or cluster.external.allows_maintenance
-        return find_cause(result, cluster.to_spec(), may_maintain=may_maintain)
+        has_kubernetes = bool(CheckupEvidence.read(cluster).has_kubernetes)
+        return find_cause(
+            result,
+            cluster.to_spec(),
+            may_maintain=may_maintain,
+            has_kubernetes=has_kubernetes,
+        )
 
     def _store(self, **values: object) -> None:
         rows = Analysis.pending().filter(pk=self._row.pk)

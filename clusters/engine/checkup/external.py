@@ -16,7 +16,11 @@ from clusters.engine.external.survey import survey_cluster
 from clusters.etcd.certificates import system_roots
 from clusters.etcd.command_line import read_command_line
 from clusters.etcd.connection import Connection, EtcdConnection
-from clusters.etcd.external.kubernetes import has_kubernetes, has_openshift
+from clusters.etcd.external.kubernetes import (
+    has_compaction_key,
+    has_kubernetes,
+    has_openshift,
+)
 from clusters.etcd.external.v2_keys import read_v2_usage
 from clusters.models import Cluster
 
@@ -46,11 +50,9 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
     chosen = max(serving, key=lambda a: a.report.leader_id == a.report.member_id)
     flags = parse_flags(read_command_line(accesses[chosen.url], CALL_SECONDS))
     evidence = replace(
-        evidence,
+        _with_kubernetes(evidence, accesses[chosen.url]),
         history=read_history(accesses[chosen.url], before.history, now),
         flags=flags,
-        has_kubernetes=before.has_kubernetes
-        or has_kubernetes(accesses[chosen.url], CALL_SECONDS),
         has_openshift=before.has_openshift
         or has_openshift(accesses[chosen.url], CALL_SECONDS),
         v2=read_v2_usage(accesses, survey, CALL_SECONDS),
@@ -75,6 +77,18 @@ def _requires_certificate(access: MemberAccess) -> bool | None:
     if report.reachable:
         return False
     return True if report.error == TlsFailure.REFUSED else None
+
+
+def _with_kubernetes(evidence: Evidence, access: MemberAccess) -> Evidence:
+    """Look for Kubernetes. Once it was found, it is remembered."""
+    if evidence.has_kubernetes and not evidence.has_only_compaction_key:
+        return evidence
+    found = has_kubernetes(access, CALL_SECONDS)
+    if not found and (
+        evidence.has_kubernetes or has_compaction_key(access, CALL_SECONDS)
+    ):
+        return replace(evidence, has_kubernetes=True, has_only_compaction_key=True)
+    return replace(evidence, has_kubernetes=found, has_only_compaction_key=False)
 
 
 def _with_certificates(

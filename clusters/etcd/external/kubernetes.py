@@ -8,10 +8,17 @@ from clusters.core.etcd.access import MemberAccess
 # cheap to look up; counting a prefix walks the index.
 _KUBERNETES_KEY = b"/registry/namespaces/kube-system"
 _OPENSHIFT_KEY = b"/kubernetes.io/namespaces/openshift-etcd"
+# API servers write it outside their prefix, in each cluster that they compact.
+_COMPACTION_KEY = b"compact_rev_key"
 
 
 def has_kubernetes(access: MemberAccess, seconds: float) -> bool | None:
     return _has_key(access, _KUBERNETES_KEY, seconds)
+
+
+def has_compaction_key(access: MemberAccess, seconds: float) -> bool | None:
+    """Recognize a cluster for events, or one with another --etcd-prefix."""
+    return _has_key(access, _COMPACTION_KEY, seconds)
 
 
 def has_openshift(access: MemberAccess, seconds: float) -> bool | None:

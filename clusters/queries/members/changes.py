@@ -40,7 +40,7 @@ from clusters.core.reconfiguration.options import apply_option_changes
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
 from clusters.core.tls.stages import Stage
-from clusters.models import Cluster, Observation
+from clusters.models import CheckupEvidence, Cluster, Observation
 from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import (
@@ -57,7 +57,6 @@ from clusters.queries.members.confirmation import (
     setting_changes,
 )
 from clusters.queries.members.external import (
-    is_used_by_kubernetes,
     observed_external_members,
 )
 from clusters.queries.members.lookup import resolve_member_name
@@ -256,7 +255,7 @@ def _external_change(cluster: Cluster, change_request: ChangeRequest) -> MemberC
     request = build_maintenance_request(kind, spec, observed, member)
     problems = tuple(
         maintenance_problems(
-            kind, spec, observed, request, has_kubernetes=is_used_by_kubernetes(cluster)
+            kind, spec, observed, request, evidence=CheckupEvidence.read(cluster)
         )
     )
     steps: Plan = ()

@@ -3,13 +3,8 @@
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.validation import ObservedMembers
 from clusters.core.spec import ClusterSpec, Role
-from clusters.models import CheckupEvidence, Cluster
+from clusters.models import Cluster
 from clusters.queries.members.rows import member_rows
-
-
-def is_used_by_kubernetes(cluster: Cluster) -> bool:
-    """Return whether the check-up has found the keys of Kubernetes."""
-    return bool(CheckupEvidence.read(cluster).has_kubernetes)
 
 
 def observed_external_members(cluster: Cluster, spec: ClusterSpec) -> ObservedMembers:

@@ -80,8 +80,15 @@ def result(*rows, size=None, free=0, quota=2 * GB, age=5, ttl=0, **more):
     )
 
 
-def analyze(given, spec=MANAGED, *, may_maintain=False, **options):
-    return find_cause(given, replace(spec, options=options), may_maintain=may_maintain)
+def analyze(
+    given, spec=MANAGED, *, may_maintain=False, has_kubernetes=False, **options
+):
+    return find_cause(
+        given,
+        replace(spec, options=options),
+        may_maintain=may_maintain,
+        has_kubernetes=has_kubernetes,
+    )
 
 
 def advised(found):

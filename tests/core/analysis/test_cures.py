@@ -134,6 +134,19 @@ def test_kubernetes_gets_no_auto_compaction(rate, options):
 
 
 @pytest.mark.parametrize(
+    ("churn", "has_kubernetes"),
+    [
+        (written("/registry/events/x/", 20, resource="events", namespace="x"), False),
+        (written("/tenant-1/configmaps/x/", 20), True),
+    ],
+    ids=["only events", "another prefix"],
+)
+def test_kubernetes_is_recognized_without_its_usual_keys(churn, has_kubernetes):
+    found = analyze(result(churn, size=9 * MB), has_kubernetes=has_kubernetes)
+    assert "kube-apiserver compacts" in str(found.finding.cures[-1].message)
+
+
+@pytest.mark.parametrize(
     ("quota", "options"), [(2 * GB, {QUOTA: str(4 * GB)}), (8 * GB, {})]
 )
 def test_new_keys_get_only_time(quota, options):

@@ -2,8 +2,10 @@
 
 import json
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.automatic_maintenance import (
@@ -12,6 +14,7 @@ from clusters.actions.automatic_maintenance import (
 )
 from clusters.actions.external.maintenance import set_maintenance_allowed
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.migration.rules import application_problems
 from clusters.core.plan import StepKind
 from clusters.engine import sweep
 from clusters.engine.checkup.collector import collect_due
@@ -19,9 +22,10 @@ from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.engine.steps.external_maintenance import EXTERNAL_HANDLERS
 from clusters.etcd.connection import EtcdConnection
-from clusters.models import Cluster, Operation
+from clusters.models import CheckupEvidence, Cluster, Operation
 from clusters.models.operation import OperationKind
 from clusters.queries import ChangeRequest
+from clusters.queries.members.changes import member_change
 from tests.engine.conftest import ACTOR
 from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
@@ -239,6 +243,26 @@ def test_compacting_under_kubernetes_is_a_warning(tmp_path, finish):
         operation = request("compact", accept=["kubernetes_compacts"])
         assert_succeeded(finish(operation))
         assert "compacted" in etcd._run("get", "--rev=2", "key").stderr
+
+
+def test_the_compaction_key_shows_kubernetes_and_fails_no_program(tmp_path, finish):
+    with running_etcd(tmp_path) as etcd:
+        for key in ("compact_rev_key", "/registry/events/shop/web.1"):
+            etcd.etcdctl("put", key, "1")
+        connect(etcd.settings)
+        assert collect_due() == 1
+        evidence = CheckupEvidence.read(Cluster.objects.get())
+        assert [p.code for p in application_problems(evidence)] == [
+            "kubernetes_cluster"
+        ]
+        change = member_change("prod", ChangeRequest(kind="compact"))
+        assert [p.code for p in change.problems] == ["kubernetes_compacts"]
+        assert_succeeded(finish(request("compact")))
+
+        etcd.etcdctl("put", "/registry/namespaces/kube-system", "1")
+        CheckupEvidence.objects.update(due_at=timezone.now() - timedelta(days=1))
+        assert collect_due() == 1
+        assert refusal("compact").code == "kubernetes_compacts"
 
 
 def test_worker_rejects_an_operation_that_needs_a_host(tmp_path, finish):
