@@ -146,4 +146,7 @@ def test_the_query_count_is_constant(cluster):
     for hours in range(1, 5):
         builders.snapshot_row("large", hours=hours)
     assert Observation.objects.filter(member__cluster=large).count() == 7
-    assert count("large") == count("shop") <= 8
+    # Only a cluster that a spread could help, of 3 or more members, reads the hosts.
+    small = builders.cluster_row("small", members=3, first_port=22_000)
+    builders.record_observations(small)
+    assert count("shop") <= count("small") == count("large") <= 8

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from clusters.core.checkup.evidence import Evidence
+from clusters.core.hosts.failure_domains import DomainLoss
 from clusters.core.text import NOTHING, Text
 
 
@@ -40,6 +41,13 @@ class BackupFacts:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class PlacementFacts:
+    """A host with several voters that the quorum depends on, if any."""
+
+    crowded: DomainLoss | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterFacts:
     """Everything that the rules know about one cluster.
 
@@ -49,6 +57,7 @@ class ClusterFacts:
     `compacts` means that the definition or a schedule of the panel compacts the
     cluster. `issued_certificates` describes those that the panel issued to clients and
     that expire soon. `is_changing` means that an operation is changing the members.
+    `placement` is None if the members cannot be spread, or no spread could help.
     """
 
     name: str
@@ -68,5 +77,6 @@ class ClusterFacts:
     client_urls: tuple[str, ...] = ()
     peer_urls: tuple[str, ...] = ()
     issued_certificates: Text = NOTHING
+    placement: PlacementFacts | None = None
     backups: BackupFacts = field(default_factory=BackupFacts)
     evidence: Evidence = field(default_factory=Evidence)

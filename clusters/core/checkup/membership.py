@@ -106,6 +106,20 @@ def _unseen_members(facts: ClusterFacts) -> Results:
         )
 
 
+def check_placement(facts: ClusterFacts) -> Results:
+    if facts.is_changing:
+        yield Unchecked(CHANGING)
+    elif facts.placement and (loss := facts.placement.crowded):
+        text = say("Spread the members over the usable hosts. They move one at a time.")
+        yield Item(
+            severity=Severity.INFO,
+            title=say("The quorum depends on the host {host}", host=loss.name),
+            evidence=(loss.text,),
+            fix=panel_fix(facts, text, "spread_cluster"),
+            subject=(loss.name,),
+        )
+
+
 def check_size(facts: ClusterFacts) -> Results:
     if facts.is_behind_proxy:
         yield Unchecked(BEHIND_PROXY)

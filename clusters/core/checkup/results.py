@@ -22,6 +22,7 @@ class ItemCode(StrEnum):
     RELEASE_UNSUPPORTED = "release_unsupported"
     MIXED_VERSIONS = "mixed_versions"
     EVEN_SIZE = "even_size"
+    SHARED_HOST = "shared_host"
     NO_COMPACTION = "no_compaction"
     FRAGMENTATION = "fragmentation"
     QUOTA = "quota"

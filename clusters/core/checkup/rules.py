@@ -33,6 +33,7 @@ RULES = {
         say("Member versions"), membership.check_mixed_versions
     ),
     ItemCode.EVEN_SIZE: Rule(say("Number of voters"), membership.check_size),
+    ItemCode.SHARED_HOST: Rule(say("Placement of members"), membership.check_placement),
     ItemCode.NO_COMPACTION: Rule(say("Compaction"), storage.check_compaction),
     ItemCode.FRAGMENTATION: Rule(say("Fragmentation"), storage.check_fragmentation),
     ItemCode.QUOTA: Rule(say("Quota"), storage.check_quota),
@@ -83,6 +84,8 @@ def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
         # The panel renews a managed member's with its server certificate.
         has_tls = any(url.startswith("https:") for url in facts.peer_urls)
         return has_tls and not facts.is_managed
+    if code == ItemCode.SHARED_HOST:
+        return facts.placement is not None
     if code == ItemCode.NO_PANEL_ARCHIVE:
         return facts.is_managed and not facts.is_store
     if code in _ONLY_WITH_TLS:

@@ -86,6 +86,12 @@ def domain_losses(
     )
 
 
+def find_crowded_host(spec: ClusterSpec) -> DomainLoss | None:
+    """Return the loss of a host with several voters that the quorum depends on."""
+    fatal = (loss for loss in domain_losses(spec, {}) if not loss.keeps_quorum)
+    return next((loss for loss in fatal if len(loss.members) > 1), None)
+
+
 def find_new_fatal_loss(
     before: ClusterSpec, after: ClusterSpec, zones: Mapping[str, str]
 ) -> DomainLoss | None:

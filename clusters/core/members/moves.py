@@ -95,7 +95,12 @@ def build_move(request: MoveRequest) -> Move:
 
 def get_target_hosts(request: MoveRequest) -> tuple[str, ...]:
     """Return the hosts that can take a member, those with the fewest members first."""
-    eligible = (
+    return _by_load(request, get_eligible_hosts(request))
+
+
+def get_eligible_hosts(request: MoveRequest) -> list[str]:
+    """Return the hosts that can take a member, by name."""
+    return sorted(
         host
         for host in request.candidates
         if host != request.origin
@@ -103,7 +108,6 @@ def get_target_hosts(request: MoveRequest) -> tuple[str, ...]:
             new_host_problems(spec_for_host(request, host), host, request.candidates)
         )
     )
-    return _by_load(request, sorted(eligible))
 
 
 def _by_load(request: MoveRequest, hosts: Iterable[str]) -> tuple[str, ...]:

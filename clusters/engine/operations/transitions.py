@@ -17,6 +17,7 @@ from clusters.core import epochs
 from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
+from clusters.core.hosts.failure_domains import find_crowded_host
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import TRY_AGAIN
 from clusters.core.operations.transitions import (
@@ -260,6 +261,7 @@ def _build_end_entry(
     elif state == OperationState.SUCCEEDED:
         reason = (
             describe_result(row.kind, row.request)
+            or _advise_spread(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)
@@ -308,6 +310,22 @@ def _summarize_import(row: Operation) -> dict[str, Any]:
         return {}
     counts = row.steps.values_list("result", flat=True).first()
     return summarize_import(row.request, counts or {})
+
+
+def _advise_spread(row: Operation) -> Text:
+    """Return the result of a recovery that had to gather the members on one host."""
+    if row.kind != OperationKind.RECOVER or not row.request.get("places"):
+        return NOTHING
+    spec = get_planned_spec(row)
+    if spec.capabilities.local or (crowded := find_crowded_host(spec)) is None:
+        return NOTHING
+    advice = say(
+        "Its quorum now depends on the host {host}. Once other hosts are usable, run "
+        "etcdpanel spread-cluster {name}.",
+        host=crowded.name,
+        name=spec.name,
+    )
+    return say("{first} {then}", first=row.rules.success, then=advice)
 
 
 def _describe_key_restore(row: Operation) -> Text:

@@ -9,11 +9,20 @@ from django.utils import timezone
 
 from clusters.core.checkup.backups import check_archives
 from clusters.core.checkup.evidence import Certificate, Evidence
-from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
+from clusters.core.checkup.facts import (
+    BackupFacts,
+    ClusterFacts,
+    MemberFacts,
+    PlacementFacts,
+)
 from clusters.core.checkup.results import Item
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.topology import failures_survived
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.hosts.failure_domains import find_crowded_host
+from clusters.core.members.moves import MoveRequest, get_eligible_hosts
+from clusters.core.members.validation import ObservedMembers
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import NOTHING
 from clusters.core.tls_state import TlsMode
@@ -26,6 +35,7 @@ from clusters.queries.health.snapshot_failures import (
     describe_failure,
     snapshot_failures,
 )
+from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.rows import member_rows
 from clusters.queries.tls.expiry import certificate_expiry
 
@@ -158,8 +168,23 @@ def _with_definition(facts: ClusterFacts, spec: ClusterSpec) -> ClusterFacts:
         facts,
         client_urls=tuple(client_urls),
         peer_urls=tuple(peer_urls),
+        placement=_placement(spec),
         evidence=replace(facts.evidence, quota=quota, requires_certificate=True),
     )
+
+
+def _placement(spec: ClusterSpec) -> PlacementFacts | None:
+    survived = failures_survived(spec.size)
+    if spec.serves or spec.capabilities.local or not survived:
+        return None
+    if (crowded := find_crowded_host(spec)) is None:
+        return PlacementFacts()
+    hosts = host_candidates()
+    request = MoveRequest(spec=spec, candidates=hosts, observed=ObservedMembers())
+    machines = {hosts[name].machine for name in get_eligible_hosts(request)}
+    # No machine may get more members than the cluster can lose.
+    has_room = len(machines) * survived >= spec.size
+    return PlacementFacts(crowded=crowded) if has_room else None
 
 
 def _with_certificates(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:

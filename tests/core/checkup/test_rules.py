@@ -10,7 +10,12 @@ from clusters.core.checkup.evidence import (
     parse_flags,
     update_history,
 )
-from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
+from clusters.core.checkup.facts import (
+    BackupFacts,
+    ClusterFacts,
+    MemberFacts,
+    PlacementFacts,
+)
 from clusters.core.checkup.results import DAY, ItemCode, Severity
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.etcd.v2_keys import V2Usage
@@ -74,7 +79,7 @@ def history(*readings):
 
 def test_a_sound_cluster_passes_every_rule():
     managed = tuple(code for code in ItemCode if code != ItemCode.PEER_CERTIFICATE)
-    assert checkup() == ({}, {}, managed)
+    assert checkup(placement=PlacementFacts()) == ({}, {}, managed)
     assert set(RULES) == set(ItemCode)
 
 

@@ -6,8 +6,10 @@ from clusters import actions, queries
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Snapshot
+from clusters.queries.checkup.report import checkup_report
 from tests.engine.backups.test_restore import write_keys
 from tests.engine.conftest import ACTOR
+from tests.engine.machines import power_on
 from tests.engine.members.test_across_machines import (
     assert_settled,
     locations,
@@ -99,3 +101,24 @@ def test_a_recovery_without_a_survivor_uses_the_snapshot(
 
     assert done.state == "succeeded", done
     assert_serves(snapshot.revision, 4, 5, 6)
+
+
+def test_a_recovery_onto_one_host_advises_a_spread(snapshot, spread, world, finish):
+    def items():
+        return {item.code: item for item in checkup_report("a").items}
+
+    assert "shared_host" in {rule.code for rule in checkup_report("a").passed}
+    lose(world, "m2", "m3", "m4", "m5", "m6")
+
+    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
+
+    assert done.explanation.endswith("run etcdpanel spread-cluster a."), done
+    for host in ("m4", "m5"):  # with two hosts, one still has the quorum
+        assert "shared_host" not in items()
+        power_on(world, host)
+        observe()
+    item = items()["shared_host"]
+    assert item.title == "The quorum depends on the host m1"
+    assert (item.commands, item.severity) == (("etcdpanel spread-cluster a",), "info")
+    assert finish(request_move()).state == "succeeded"
+    assert "shared_host" not in items()
