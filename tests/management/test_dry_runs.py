@@ -4,6 +4,7 @@ import pytest
 from django.contrib.auth.models import User
 
 from clusters import actions
+from clusters.actions.accounts.users import set_viewer
 from clusters.engine import sweep
 from clusters.models import Operation, Snapshot
 from clusters.queries.backups import dry_runs
@@ -51,6 +52,24 @@ def test_a_restore_runs_the_steps_of_its_dry_run(manage, read_only_api):
     assert not Operation.objects.filter(kind="restore").exists()
     assert manage(*IN_PLACE, "--confirm", "a", "--wait").code == 0
     assert planned(plan) == steps_of("restore")
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [("snapshots", {}), ("restore", {"in_place": True}), ("restore", {"name": "b"})],
+)
+def test_a_viewer_previews_a_moment_but_cannot_restore_it(path, body):
+    set_viewer(User.objects.create_user("vic"), viewer=True)
+    api = ApiClient(actions.create_token("vic", "test"))
+    path = f"/clusters/a/{path}/"
+    body = {"revision": Snapshot.objects.get().revision, **body}
+    answer = api.post(f"{path}?dry_run=true", body)
+    assert (answer.status_code, answer.json().get("revision")) == (
+        200,
+        body["revision"],
+    )
+    confirm = {"confirm": "a"} if "in_place" in body else {}
+    assert api.post(path, body | confirm).status_code == 403
 
 
 def test_a_raised_revision_is_not_counted_as_lost_writes(manage, monkeypatch):

@@ -67,7 +67,7 @@ def take_past_snapshot(
     return run_idempotent(actor, kind, request, submit)
 
 
-@action("snapshot.rewind", Policy.CHANGE_CLUSTER, cluster="name")
+@action("snapshot.rewind", Policy.VIEW_CLUSTER, cluster="name")
 def preview_past_snapshot(
     actor: Actor,
     name: str,

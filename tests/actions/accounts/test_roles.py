@@ -25,7 +25,7 @@ VIEWER_ACTIONS = {
     *("check_destination", "check_host", "check_store"),
     *("new_api_token", "read_auth", "revoke_api_token", "start_check"),
     *("get_identity", "list_api_tokens", "find_api_token", "preview_restore_in_place"),
-    "preview_apply",
+    *("preview_apply", "preview_past_snapshot"),
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
     *("request_analysis", "read_analysis", "read_migration"),
