@@ -164,6 +164,11 @@ class HostFacts:
     reason: Text = NOTHING
     cure: Text = NOTHING
 
+    @property
+    def lacks_disk(self) -> bool:
+        """Return whether the host answers, but its data folder is not there."""
+        return self.code in {"data_folder_unmounted", "data_folder_missing"}
+
     def as_json(self) -> dict[str, Any]:
         plain = asdict(self)
         return plain | {"reason": self.reason.as_json(), "cure": self.cure.as_json()}

@@ -60,6 +60,10 @@ def diagnose_unreachable_member(
         )
     if host.usable:
         return {}
+    if host.lacks_disk:
+        return build_diagnosis(
+            cause=HOST_UNREACHABLE, why=host.reason, advice=host.cure
+        )
     return build_diagnosis(
         cause=HOST_UNREACHABLE,
         why=say(

@@ -56,7 +56,8 @@ class MemberHealth:
     `is_port_taken` means another program holds its port. `is_emptied` means it still
     runs although its data was deleted. `is_stopped` means a user stopped it. `cause` is
     the code for why it is down. `is_host_new` means that another machine, or a
-    reinstalled one, answers at its host's address.
+    reinstalled one, answers at its host's address. `lacks_disk` means that it is
+    silent, and that its host answers without its data disk.
     """
 
     name: str
@@ -70,6 +71,7 @@ class MemberHealth:
     cause: str = ""
     host: str = ""
     is_host_new: bool = False
+    lacks_disk: bool = False
 
     @property
     def may_be_serving(self) -> bool:
@@ -162,13 +164,17 @@ def summarize_health(
 def _cut_off_summary(
     members: Sequence[MemberHealth], issues: Sequence[HealthIssue]
 ) -> HealthSummary:
-    return HealthSummary(
-        state=ClusterState.UNKNOWN,
-        what=say(
+    what = _describe_missing_disks(members)
+    if silent := [member for member in members if not member.lacks_disk]:
+        unknown = say(
             "The panel cannot reach {hosts}, so it cannot tell whether the cluster "
             "serves.",
-            hosts=_format_hosts(members),
-        ),
+            hosts=_format_hosts(silent),
+        )
+        what = _join_messages(what, unknown)
+    return HealthSummary(
+        state=ClusterState.UNKNOWN,
+        what=what,
         do=_unreachable_advice(members, members),
         code=HOST_UNREACHABLE,
         notes=tuple(issues),
@@ -218,7 +224,9 @@ def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
 
 def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
     sentences = [_describe_not_serving([m for m in down if not m.may_be_serving])]
-    if unreachable := [m for m in down if m.cause == HOST_UNREACHABLE]:
+    sentences.append(_describe_missing_disks(down))
+    unreachable = [m for m in down if m.cause == HOST_UNREACHABLE and not m.lacks_disk]
+    if unreachable:
         sentences.append(
             say(
                 "The panel cannot reach {names} on {hosts}.",
@@ -235,6 +243,16 @@ def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
             )
         )
     return reduce(_join_messages, sentences)
+
+
+def _describe_missing_disks(members: Sequence[MemberHealth]) -> Text:
+    if not (lacking := [member for member in members if member.lacks_disk]):
+        return NOTHING
+    return say(
+        "The data disk is missing on {hosts}, so {names} cannot start.",
+        hosts=_format_hosts(lacking),
+        names=", ".join(member.name for member in lacking),
+    )
 
 
 def _format_hosts(members: Sequence[MemberHealth]) -> str:
@@ -333,8 +351,8 @@ def _describe_blocked_writes(needed: int) -> Text:
 def _unreachable_advice(
     members: Sequence[MemberHealth], unreachable: Sequence[MemberHealth]
 ) -> Text:
-    if new := next((member for member in unreachable if member.is_host_new), None):
-        return new.advice
+    if known := next((m for m in unreachable if m.is_host_new or m.lacks_disk), None):
+        return known.advice
     hosts = _format_hosts(unreachable)
     serving = sum(member.serves for member in members)
     is_connected = all(member.cause == PANEL_CUT_OFF for member in unreachable)

@@ -33,6 +33,7 @@ from clusters.core.health.partitions import (
     link_facts,
 )
 from clusters.core.health.reachability import (
+    HOST_UNREACHABLE,
     diagnose_unreachable_member,
     find_host_warnings,
 )
@@ -278,8 +279,11 @@ def evaluate(
         observations.append(Observation(member=row, status=status.value, facts=facts))
         if member.counts:
             now = _build_member_state(row.name, status, report, facts)
-            is_new = observed.hosts[member.host].facts.code in _NEW_MACHINE_CODES
+            host = observed.hosts[member.host].facts
+            is_new = host.code in _NEW_MACHINE_CODES
             now = replace(now, host=member.host, is_host_new=is_new)
+            lacks_disk = host.lacks_disk and now.cause == HOST_UNREACHABLE
+            now = replace(now, lacks_disk=lacks_disk)
             members.append(replace(now, is_stopped=member.is_stopped))
     links = find_broken_links(spec, verified.reports, active_peers)
     result = _build_result(check, observed, verified, members, links)

@@ -175,6 +175,19 @@ def test_dead_host_is_one_alert_whichever_check_notices_first(alerts, first):
     assert active_alerts() == [("host_down", "firing")]
 
 
+def test_host_without_its_data_disk_is_not_called_unreachable(alerts):
+    cluster = checked_cluster(hosts=SPREAD)
+    check_host("m1", usable=False)
+    row = Observation.objects.get(host__name="m1")
+    row.facts["code"] = "data_folder_unmounted"
+    row.save()
+    check(cluster, CUT_OFF)
+    assert alerts.lasting(60) == [("firing", "host_down", "m1")]
+    event = alerts.events[0]
+    assert str(event.cause).startswith("The data disk of the host m1 is missing.")
+    assert "Bring the host back" not in str(event.next_step)
+
+
 def test_member_that_failed_just_before_its_host_was_noticed_is_not_reported(alerts):
     override("member_down", hold_seconds=1)
     cluster = checked_cluster(hosts=SPREAD)

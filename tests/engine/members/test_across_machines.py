@@ -1,5 +1,6 @@
 """Changes, restores and recovery of a cluster whose members are on several machines."""
 
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
@@ -8,8 +9,11 @@ from django.db.models.functions import Now
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest
+from clusters.core.text import quote
 from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch, planning, timeouts
 from clusters.engine.steps import lost_hosts
 from clusters.engine.steps.pre_restore_snapshots import SaveOfflineSnapshot
@@ -371,3 +375,32 @@ def test_a_delete_can_skip_unreachable_hosts(spanning, world, finish):
     assert finish(operation).state == "succeeded"
     assert not Cluster.objects.exists()
     assert sorted(world.things()["volumes"]) == ["a-etcd2-data", "a-etcd3-data"]
+
+
+@pytest.mark.parametrize("hosts", [("m3",), ("m1", "m2", "m3")])
+def test_a_missing_data_disk_is_not_reported_as_a_dead_host(
+    spanning, world, monkeypatch, hosts
+):
+    unmounted = HostFacts(
+        usable=False,
+        code="data_folder_unmounted",
+        reason=quote("The disk is not mounted."),
+        cure=quote("Mount the disk."),
+    )
+
+    inspect_hosts = full_check.inspect_hosts
+
+    def inspect(*arguments, **keywords):
+        observed = inspect_hosts(*arguments, **keywords)
+        changed = {h: replace(observed.hosts[h], facts=unmounted) for h in hosts}
+        return replace(observed, hosts={**observed.hosts, **changed})
+
+    monkeypatch.setattr(full_check, "inspect_hosts", inspect)
+    lose(world, *hosts)
+
+    page = queries.cluster_page("a")
+    text = f"{page.verdict.what} {page.verdict.why}"
+    assert f"The data disk is missing on {', '.join(hosts)}, so " in text
+    assert "cannot reach" not in text
+    assert page.verdict.do == "Mount the disk."
+    assert "Neither the member" not in str(page.members)

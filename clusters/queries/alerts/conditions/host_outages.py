@@ -16,6 +16,7 @@ from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState
+from clusters.core.observed import HostFacts
 from clusters.core.spec import HostKind
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models import Host, Observation
@@ -159,13 +160,7 @@ class HostOutages:
             clusters=names,
             host_id=host.pk,
             cause=join_sentences(
-                say("The panel cannot reach the host {host}.", host=host.name)
-                if has_outage
-                else say(
-                    "The panel cannot manage the host {host}, but has not found its "
-                    "members down.",
-                    host=host.name,
-                ),
+                _headline(host, has_outage=has_outage),
                 reason,
                 say_count(
                     len(names),
@@ -268,7 +263,26 @@ def _describe_tolerance(clusters: Sequence[ObservedCluster]) -> Text:
     )
 
 
+def _lacks_disk(host: Host) -> bool:
+    observation = getattr(host, "observation", None)
+    return observation is not None and HostFacts.from_json(observation.facts).lacks_disk
+
+
+def _headline(host: Host, *, has_outage: bool) -> Text:
+    if not has_outage:
+        return say(
+            "The panel cannot manage the host {host}, but has not found its "
+            "members down.",
+            host=host.name,
+        )
+    if _lacks_disk(host):
+        return say("The data disk of the host {host} is missing.", host=host.name)
+    return say("The panel cannot reach the host {host}.", host=host.name)
+
+
 def _advice(host: Host, *, has_outage: bool) -> Text:
+    if has_outage and _lacks_disk(host):  # the host's own advice says it all
+        return NOTHING
     if has_outage:
         return say(
             "Bring the host back. If it is gone for good, replace its members on other "
