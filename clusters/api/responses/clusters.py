@@ -68,7 +68,7 @@ class PanelRequestAnswer(Answer):
 
     path = described("Below /api/v1.")
     body = described("It accepts the warnings and confirms the action.")
-    command = described("The same on the command line, which asks first.")
+    command = described("The same on the command line, which may ask first.")
     warnings = described("What the request accepts.")
 
 

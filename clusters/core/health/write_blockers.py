@@ -133,8 +133,8 @@ def _corruption_failure(
             ),
         )
     advice = say(
-        "Replace the member (etcdpanel replace-member {name} {member}), which also "
-        "disarms its alarm.",
+        "Replace the member (etcdpanel replace-member {name} {member} --accept "
+        "member_not_lost), which also disarms its alarm.",
         name=spec.name,
         member=names[0],
     )

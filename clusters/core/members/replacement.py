@@ -12,6 +12,8 @@ from clusters.core.text import Text, say
 _ADDS_WHILE_DOWN_SINCE = {(3, 5): Version(3, 5, 30), (3, 6): Version(3, 6, 11)}
 FIELD = "member"
 
+MEMBER_NOT_LOST = "member_not_lost"
+
 
 def replace_problems(
     spec: ClusterSpec,
@@ -55,7 +57,7 @@ def replace_problems(
         )
     if not is_lost:
         text = _not_lost_message(member, is_host_usable=is_host_usable)
-        yield _problem("member_not_lost", text, can_accept=True)
+        yield _problem(MEMBER_NOT_LOST, text, can_accept=True)
 
 
 def _not_lost_message(member: MemberSpec, *, is_host_usable: bool) -> Text:

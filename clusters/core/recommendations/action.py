@@ -50,7 +50,8 @@ OVERRIDING_ACTIONS = frozenset({ActionKind.REMOVE, ActionKind.NO_WAY_OUT})
 class PanelRequest:
     """A panel action with its arguments, as a REST request and as a command line.
 
-    `body` accepts the `warnings` and confirms the action; `command` asks the user.
+    `body` accepts the `warnings` and confirms the action; `command` asks the user,
+    except whether to replace a member that may still have its data.
     """
 
     method: str

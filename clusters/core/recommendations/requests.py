@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.members.replacement import MEMBER_NOT_LOST
 from clusters.core.recommendations.action import (
     ActionKind,
     ClusterSituation,
@@ -86,6 +87,8 @@ def build_request(
         command += f" --host {checked.host}"
     if checked.problems:
         body["accept"] = list(dict.fromkeys(p.code for p in checked.problems))
+    if MEMBER_NOT_LOST in body.get("accept", ()):  # the advice itself says when
+        command += f" --accept {MEMBER_NOT_LOST}"
     if checked.confirm:
         body["confirm"] = checked.confirm
     request = PanelRequest(

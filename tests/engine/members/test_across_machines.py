@@ -2,9 +2,11 @@
 
 from dataclasses import replace
 from datetime import timedelta
+from io import StringIO
 from pathlib import Path
 
 import pytest
+from django.core.management import call_command
 from django.db.models.functions import Now
 
 from clusters import actions, queries
@@ -375,6 +377,14 @@ def test_a_delete_can_skip_unreachable_hosts(spanning, world, finish):
     assert finish(operation).state == "succeeded"
     assert not Cluster.objects.exists()
     assert sorted(world.things()["volumes"]) == ["a-etcd2-data", "a-etcd3-data"]
+
+
+def test_the_advised_replacement_runs_as_it_is_printed(spanning, world):
+    lose(world, "m3")
+    advised = queries.cluster_page("a").next_act.fallback_request.command
+    _, command, *arguments = advised.split()
+    call_command(command.replace("-", "_"), *arguments, stdout=StringIO())
+    assert Operation.objects.filter(kind="replace").exists()
 
 
 @pytest.mark.parametrize("hosts", [("m3",), ("m1", "m2", "m3")])
