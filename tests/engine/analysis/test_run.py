@@ -100,7 +100,7 @@ def parts(monkeypatch):
             compactable_bytes=2048,
         )
 
-    def find_cause(result, _spec, *, may_maintain):
+    def find_cause(result, _spec, *, may_maintain, has_kubernetes):
         clients = [row.client for row in result.slow_requests]
         cure = Cure(kind=CureKind.QUOTA, message=quote("Raise it."), command="raise a")
         finding = Finding(
