@@ -77,10 +77,10 @@ def load_snapshots_by_cluster() -> SnapshotsByCluster:
 
 def get_keys_in_use() -> set[str]:
     """Return the keys of the snapshots that must not be deleted yet."""
-    return _get_keys_of_operations() | _get_keys_of_cut_overs()
+    return _get_keys_of_operations() | get_keys_of_cut_overs()
 
 
-def _get_keys_of_cut_overs() -> set[str]:
+def get_keys_of_cut_overs() -> set[str]:
     """Return what was copied into targets that have no backup of that data yet."""
     own = Snapshot.taken.filter(deleted_at=None)
     targets = Cluster.objects.filter(

@@ -29,7 +29,7 @@ from clusters.core.text import say
 from clusters.models import Operation, PlaceCopy, Snapshot
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
-from clusters.models.snapshot_capacity import get_keys_in_use
+from clusters.models.snapshot_capacity import get_keys_in_use, get_keys_of_cut_overs
 from clusters.queries.backups.destinations import deletion_warnings
 from clusters.queries.backups.snapshots import get_snapshot
 
@@ -81,16 +81,17 @@ def delete_snapshot(
     actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
     """Mark a snapshot as deleted; a worker then removes its files for good."""
-    if get_snapshot(snapshot_id).key in get_keys_in_use():
+    if (key := get_snapshot(snapshot_id).key) in get_keys_of_cut_overs():
         raise ConflictError(
-            say(
-                "An operation in progress uses this snapshot, or it is the only backup "
-                "of a migration's target."
-            ),
+            say("This snapshot is the only backup of a migration's target."),
             code="snapshot_in_use",
-            advice=say(
-                "Wait for the operation to finish, or take a snapshot of the target."
-            ),
+            advice=say("Take a snapshot of the target first."),
+        )
+    if key in get_keys_in_use():
+        raise ConflictError(
+            say("An operation in progress uses this snapshot."),
+            code="snapshot_in_use",
+            advice=say("Wait for the operation to finish, or cancel it."),
         )
     warnings = deletion_warnings(snapshot_id)
     require_accepted(actor, warnings, accept)
