@@ -217,6 +217,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "late_writes_uncopied": _("some writes may be only on the source"),
     "undoes_cut_over": _("clients must use the source again"),
     "redoes_cut_over": _("the source's later writes are missing"),
+    "continuous_backup_ends": _("the target has no continuous backup"),
     "lower_request_limit": _("the target refuses larger requests"),
     "size_even": _("the cluster has an even number of members"),
     "other_flag": _("members run with flags whose effect the panel does not check"),

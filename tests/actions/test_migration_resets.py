@@ -16,9 +16,19 @@ from clusters.core.migration.late_writes import (
     join_transactions,
 )
 from clusters.engine.migration.late_writes import record_late_writes
-from clusters.engine.operations.migration_records import store_migration_result
+from clusters.engine.operations.migration_records import (
+    _copy_schedule,
+    store_migration_result,
+)
 from clusters.engine.steps.migration_source import _require_no_reset
-from clusters.models import Cluster, ClusterMigration, Operation, RevisionTime
+from clusters.models import (
+    ChangeRecorder,
+    Cluster,
+    ClusterMigration,
+    Operation,
+    RevisionTime,
+    SnapshotSchedule,
+)
 from clusters.models.late_writes import load_writes, store_check
 from clusters.queries.migration.validation import migration_problems
 from clusters.queries.migration.views import migration_view, uncopied_write_warnings
@@ -156,6 +166,20 @@ def test_a_reset_of_the_target_lists_all_copies_again(target):
     record_late_writes()
 
     assert (len(view().late_writes), view().replaced_cluster) == (len(COPIES), "a")
+
+
+@pytest.mark.parametrize("is_saved", [False, True])
+def test_a_cut_over_keeps_continuous_backup_or_warns(source, target, is_saved):
+    rows, settings = SnapshotSchedule.objects, {"continuous": True, "window_hours": 72}
+    rows.update_or_create(cluster=source, defaults=settings)
+    rows.update_or_create(cluster=target, defaults={"version": float(is_saved)})
+    codes = {problem.code for problem in migration_problems(source, target)}
+
+    _copy_schedule(store_migration("external", "a"))
+
+    assert ("continuous_backup_ends" in codes) is is_saved
+    is_recorded = ChangeRecorder.of(str(target.pk)).exists()
+    assert is_recorded == rows.filter(cluster=target, **settings).exists() != is_saved
 
 
 def written(revision, *keys):

@@ -9,11 +9,24 @@ from clusters.core.backups.revisions import revision_bump
 from clusters.core.migration.rules import needs_password
 from clusters.core.plan import StepKind
 from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
-from clusters.models import Cluster, ClusterMigration, Operation, Snapshot, StepRecord
+from clusters.models import (
+    ChangeRecorder,
+    Cluster,
+    ClusterMigration,
+    Operation,
+    Snapshot,
+    SnapshotSchedule,
+    StepRecord,
+)
 from clusters.models.credentials import LoginLostError, encrypt_login
 from clusters.models.late_writes import reopen_copies
 from clusters.models.restores import find_last_restore
 from clusters.models.step import StepState
+
+_SCHEDULE_FIELDS = (
+    *("hours", "hourly", "daily", "weekly"),
+    *("continuous", "window_hours", "upload_seconds"),
+)
 
 
 def store_migration_result(operation: Operation, record: StepRecord) -> None:
@@ -81,11 +94,22 @@ def _store_switch(operation: Operation) -> None:
         is_source_reset=False,
         is_target_reset=False,
     )
+    _copy_schedule(row)
     if row.source and copy["authentication"] and needs_password(row.target.to_spec()):
         with suppress(LoginLostError):  # the health check then asks for credentials
             if login := row.source.external.to_settings().credentials.login:
                 targets = Cluster.objects.filter(pk=row.target_id)
                 targets.update(sealed_login=encrypt_login(login))
+
+
+def _copy_schedule(row: ClusterMigration) -> None:
+    """Back up the target as the source was, unless a user has saved its schedule."""
+    source = SnapshotSchedule.objects.filter(cluster=row.source_id)
+    unsaved = SnapshotSchedule.objects.filter(cluster=row.target, version=0)
+    if (settings := source.values(*_SCHEDULE_FIELDS).first()) is None:
+        return
+    if unsaved.update(**settings) and settings["continuous"]:
+        ChangeRecorder.objects.get_or_create(schedule=unsaved.get())
 
 
 def _store_older_data(target: Cluster) -> None:

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Sequence
 
 from django.db.models import Q
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.migration import rules
 from clusters.core.provisioning.placement import new_client_port_problems
 from clusters.core.text import say
-from clusters.models import CheckupEvidence, Cluster, ClusterMigration
+from clusters.models import CheckupEvidence, Cluster, ClusterMigration, SnapshotSchedule
 from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import (
     disabled_authentication_warning,
@@ -44,6 +44,7 @@ def migration_problems(
     yield from unreachable_host_problems(target)
     yield from _data_problems(source, target)
     yield from rules.request_limit_warnings(CheckupEvidence.read(source), spec)
+    yield from _schedule_warnings(source, target)
     if client_ports:
         yield from new_client_port_problems(spec, client_ports, host_candidates())
     if RevisionWatermark.from_facts(observed_facts(target)).revision > 1:
@@ -66,6 +67,20 @@ def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
             )
             code = "target_taken" if row.target == target else "source_taken"
             yield Problem(field="to", code=code, text=text)
+
+
+def _schedule_warnings(source: Cluster, target: Cluster) -> Iterator[Problem]:
+    """The cut-over copies the source's schedule only to one that no user has saved."""
+    rows = SnapshotSchedule.objects
+    keeps_it = rows.filter(Q(continuous=True) | Q(version=0), cluster=target).exists()
+    if not keeps_it and rows.filter(cluster=source, continuous=True).exists():
+        text = say(
+            "{source} has continuous backup, and {name} does not. To keep it, run "
+            "`etcdpanel schedule-snapshots {name} --continuous`.",
+            source=source.name,
+            name=target.name,
+        )
+        yield advisory_problem("accept", "continuous_backup_ends", text)
 
 
 def _data_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:

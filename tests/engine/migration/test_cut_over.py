@@ -23,7 +23,14 @@ from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.steps import migration_source
 from clusters.etcd.compat import etcdrpc, grpc, open_client
-from clusters.models import AuditEntry, Cluster, Operation, PortLease, Snapshot
+from clusters.models import (
+    AuditEntry,
+    Cluster,
+    Operation,
+    PortLease,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.operations.progress import operation_row
 from tests.engine.conftest import ACTOR
@@ -297,7 +304,9 @@ def test_a_target_that_is_lost_at_once_is_recovered_without_its_source(move):
     move.start_source()
     move.connect()
     assert move.run(actions.take_snapshot(ACTOR, "shop")) == DONE
+    actions.change_schedule(ACTOR, "old", {"hours": 3})
     assert move.cut_over() == DONE
+    assert SnapshotSchedule.objects.get(cluster__name="shop").hours == 3
     keys, target = move.keys(), Cluster.objects.get(name="shop")
     assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
     own = Snapshot.objects.filter(cluster_name="shop")
