@@ -25,11 +25,19 @@ def load_history(cluster_uuid: str) -> History:
     with suppress(ValueError):  # manifests and folders may have any name
         cluster = Cluster.objects.filter(pk=uuid.UUID(cluster_uuid)).first()
     rows = list(Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None))
+    times, state = RevisionTimes(()), None
+    if cluster:
+        observed = Observation.objects.filter(cluster=cluster).first()
+        reached = RevisionWatermark.from_facts(
+            observed.cluster_facts if observed else {}
+        )
+        times = RevisionTime.read(cluster).with_reset(cluster.etcd_id, reached)
+        state = _load_state(cluster, reached)
     history = History(
         (Manifest.from_json(row.manifest) for row in rows if not row.is_point_in_time),
         load_window(cluster_uuid),
-        RevisionTime.read(cluster) if cluster else RevisionTimes(()),
-        _load_state(cluster) if cluster else None,
+        times,
+        state,
     )
     history.remote = {row.key for row in rows if not row.is_here}
     history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
@@ -38,9 +46,7 @@ def load_history(cluster_uuid: str) -> History:
     return history
 
 
-def _load_state(cluster: Cluster) -> RunningState:
-    observed = Observation.objects.filter(cluster=cluster).first()
-    reached = RevisionWatermark.from_facts(observed.cluster_facts if observed else {})
+def _load_state(cluster: Cluster, reached: RevisionWatermark) -> RunningState:
     rows = Snapshot.objects.filter(key=cluster.snapshot, deleted_at=None)
     row = rows.first() if cluster.snapshot else None
     start = Manifest.from_json(row.manifest) if row else None

@@ -6,9 +6,11 @@ All times are Unix timestamps by the database's clock.
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from itertools import zip_longest
 
 from clusters.core.clock import MAX_SKEW
+from clusters.core.health.watermark import RevisionWatermark
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86_400
 # One sighting in each period of this many seconds is kept for this long.
@@ -54,6 +56,33 @@ class RevisionTimes:
     def __init__(self, sightings: Sequence[Sighting]) -> None:
         self.sightings = sightings
         self.lineages = list(dict.fromkeys((s.lineage, s.etcd_id) for s in sightings))
+
+    def with_reset(self, etcd_id: str, reached: RevisionWatermark) -> "RevisionTimes":
+        """Add the two checks around an unaccepted reset, if it precedes the sightings.
+
+        Sightings expire, and releases before 0.4 stored none.
+        """
+        own = [start for start, one in self.lineages if one == etcd_id]
+        if len(own) > 1 or not (
+            reached.went_back and reached.seen_at and reached.fell_at
+        ):
+            return self
+
+        def build(revision: int, time: str, lineage: float = 0) -> Sighting:
+            at = datetime.fromisoformat(time).timestamp()
+            return Sighting(
+                etcd_id=etcd_id,
+                lineage=lineage or at,
+                revision=revision,
+                since=at,
+                until=at,
+            )
+
+        before = build(reached.revision, reached.seen_at)
+        after = build(reached.fell_to, reached.fell_at, *own)
+        if after.lineage <= before.lineage:
+            return self
+        return RevisionTimes([before, after, *self.sightings])
 
     def find_next(self, lineage: float) -> float:
         """Return the lineage after this one, or the same if there is none yet."""

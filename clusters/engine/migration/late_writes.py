@@ -65,7 +65,7 @@ def _is_due(row: Sequence[Any]) -> bool:
 
 
 def _went_back(facts: Any) -> bool:
-    return RevisionWatermark.from_facts(facts or {}).went_back
+    return facts is not None and RevisionWatermark.from_facts(facts).went_back
 
 
 def _check(row: ClusterMigration) -> None:
