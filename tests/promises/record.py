@@ -5,9 +5,10 @@ recordings stay, and the tests beside this file check all of them.
 """
 
 import os
-import sys
 
 import django
+
+from tests.promises import stored
 
 
 def main(commit: str) -> None:
@@ -15,7 +16,7 @@ def main(commit: str) -> None:
     django.setup()
     # Imported late because these modules read settings on import.
     from clusters.api.schema import get_openapi_schema
-    from tests.promises import classes, exports, flags, stored
+    from tests.promises import classes, exports, flags
 
     stored.write_recording(f"openapi-{commit}", get_openapi_schema())
     stored.write_recording(f"command-line-{commit}", flags.command_line())
@@ -24,4 +25,4 @@ def main(commit: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(stored.parse_commit("openapi"))

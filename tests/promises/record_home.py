@@ -1,4 +1,4 @@
-"""Recorder of a panel home: `python -m tests.promises.record_home NAME`.
+"""Recorder of a panel home: `python -m tests.promises.record_home COMMIT`.
 
 Creates a home with clusters, a discovery store, tokens, backups, history and what the
 other `record_*` modules add, stops it cleanly, and archives it with the other
@@ -11,7 +11,6 @@ import shutil
 import signal
 import sqlite3
 import subprocess
-import sys
 from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
@@ -41,7 +40,7 @@ from tests.promises.record_change_log import describe_segments, record_change_lo
 from tests.promises.record_epoch import record_epoch, restore_and_take_over
 from tests.promises.record_migrations import record_migrations
 from tests.promises.record_rollouts import finish_rollout, record_rollouts
-from tests.promises.stored import RECORDINGS_DIR, write_recording
+from tests.promises.stored import RECORDINGS_DIR, parse_commit, write_recording
 from tests.scenarios.panels import PanelClient
 from tests.up.panels import until
 from tests.webhook_receiver import WebhookReceiver
@@ -262,4 +261,4 @@ def _pack(name: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(parse_commit("home"))

@@ -1,7 +1,9 @@
 """Location of the compatibility recordings, and helpers to read and write them."""
 
+import argparse
 import json
 import lzma
+import subprocess
 import tarfile
 from pathlib import Path
 from typing import Any
@@ -25,6 +27,20 @@ def write_recording(name: str, content: Any) -> None:
     RECORDINGS_DIR.mkdir(exist_ok=True)
     text = json.dumps(content, indent=1, ensure_ascii=False) + "\n"
     recording_path(name).write_bytes(lzma.compress(text.encode()))
+
+
+def parse_commit(kind: str) -> str:
+    """Return a recorder's argument: the checked-out commit, which has no such file."""
+    parser = argparse.ArgumentParser(description=f"Record the {kind} of a release.")
+    parser.add_argument("commit", help="the hash of HEAD, with at least 7 characters")
+    commit: str = parser.parse_args().commit
+    git = ["git", "rev-parse", "HEAD"]
+    head = subprocess.check_output(git, cwd=RECORDINGS_DIR, text=True)
+    if len(commit) < 7 or not head.startswith(commit):
+        parser.error(f"{commit} is not the commit of this checkout, {head[:8]}")
+    if (path := recording_path(f"{kind}-{commit}")).exists():
+        parser.error(f"{path} exists, and a released recording must never change")
+    return commit
 
 
 def recordings(kind: str) -> list[str]:
