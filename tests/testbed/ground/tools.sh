@@ -8,8 +8,11 @@ check_tools() { # parts…
   # shellcheck disable=SC1091 # a file of the system
   [ "$(source /etc/os-release 2>/dev/null && echo "$ID $VERSION_ID")" = "debian 12" ] ||
     die "the test bed needs Debian 12, whose packages it installs by name and version"
-  if has_any "$*" "${parts_built_with_go[@]}"; then check_go; fi
-  if has_any "$*" "${parts_from_conda[@]}"; then check_micromamba; fi
+  local failed=0
+  if has_any "$*" "${parts_built_with_go[@]}"; then check_go || failed=1; fi
+  if has_any "$*" "${parts_from_conda[@]}"; then check_micromamba || failed=1; fi
+  [ "$failed" = 0 ] || die "a tool is missing or too old, see above"
+  say "this machine has the tools for these parts"
 }
 
 has_any() { # words, candidates…
@@ -21,20 +24,24 @@ has_any() { # words, candidates…
 }
 
 check_go() {
-  local needed found
+  local needed
   needed=$(find "$here" -name go.mod -exec awk '$1 == "go" { print $2 }' {} + | sort -V | tail -n 1)
-  found=$(GOTOOLCHAIN=local go version 2>/dev/null | awk '{ print substr($3, 3) }') || true
-  check_version go "$found" "$needed" "etcd, CoreDNS and the newest Docker Engine are built with it"
+  check_version go "$(GOTOOLCHAIN=local go version)" "$needed" \
+    "etcd, CoreDNS and the newest Docker Engine are built with it"
 }
 
 check_micromamba() {
-  local found
-  found=$(micromamba --version 2>/dev/null) || true
-  check_version micromamba "$found" 2.0 "SeaweedFS, Docker Compose and kube-apiserver come from conda-forge"
+  check_version micromamba "$(micromamba --version)" 2.0 \
+    "SeaweedFS, Docker Compose and kube-apiserver come from conda-forge"
 }
 
-check_version() { # program, its version or nothing, the oldest that works, why it is needed
-  printf '%s\n' "$3" "${2:-0}" | sort --version-sort --check=quiet ||
-    die "put $1 $3 or newer on PATH (found: ${2:-none}): $4"
-  say "found $1 $2"
+check_version() { # program, what it prints as its version, the oldest that works, its use
+  local found=0
+  if [[ $2 =~ [0-9]+(\.[0-9]+)+ ]]; then found=${BASH_REMATCH[0]}; fi
+  if printf '%s\n' "$3" "$found" | sort --version-sort --check=quiet; then
+    say "found $1 $found"
+  else
+    say "put $1 $3 or newer on PATH (found: ${2:-none}): $4"
+    return 1
+  fi
 }
