@@ -96,12 +96,13 @@ def test_fixtures_of_an_interrupted_run_still_have_their_folders(
 
 def test_a_resumed_run_repeats_only_what_has_not_passed(run):
     core = "tests/test_one.py::test_that_passes"
-    assert run(FAILS_ONCE + PASSES)[0] == 1
+    source = f"import pytest\n{FAILS_ONCE}\n@pytest.mark.real\n{PASSES}"
+    assert run(source, core=core)[0] == 1
     assert (
         run(PASSES, "one")[0] == 0
     )  # a run of other subjects is not the one to resume
     for count in (1, 0):
-        code, kept = run(FAILS_ONCE + PASSES, "--resume", core=core)
+        code, kept = run(source, "--resume", core=core)
         assert code == 0
         assert f"\n{2 - count} more tests passed in " in kept["summary.txt"]
         assert f"\n{count} passed, 0 failed" in kept["summary.txt"]
@@ -126,7 +127,8 @@ def test_a_resumed_run_repeats_a_changed_file_and_ignores_an_empty_run(run):
     ids=["renamed", "skipped", "deleted", "no such case"],
 )
 def test_a_core_test_that_did_not_run_fails_the_run(run, missing):
-    code, kept = run(f"{SKIPS}\n{PASSES}", core=missing)
+    source = SKIPS.replace("\ndef", "\n@pytest.mark.real\ndef")
+    code, kept = run(f"{source}\n{PASSES}", core=missing)
     assert code == 1
     assert kept["summary.txt"].endswith(f"  {missing}\n")
 
@@ -164,6 +166,12 @@ def test_an_unknown_subject_fails_before_anything_runs(run, capsys):
         run(PASSES, "one", "brwoser")
     assert "has no suite or file 'brwoser'" in capsys.readouterr().err
     assert not reports.REPORTS.exists()
+
+
+def test_a_subject_of_another_tier_is_told_apart_from_an_unknown_one(capsys):
+    with pytest.raises(SystemExit, match="2"):
+        runner._parse(["ci", "test_docs"])
+    assert "`make test-all SUBJECT=test_docs` does" in capsys.readouterr().err
 
 
 def test_subjects_may_have_commas_capitals_and_longer_paths():

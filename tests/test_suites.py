@@ -8,6 +8,7 @@ import pytest
 
 from clusters.core.spec import BootstrapMode, HostKind
 from tests import dependencies
+from tests.promises.stored import RECORDINGS_DIR
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, SUITES, Suite, choose_next, select_suites
 from tests.tiers import (
@@ -23,6 +24,10 @@ pytestmark = pytest.mark.quick
 
 MAX_CORE_TESTS = 40
 WITHOUT_REAL_DRIVER = {HostKind.MEMORY, HostKind.EXTERNAL}
+
+
+def newest_release():
+    return re.search(r"\n## \d.*commit (\w+)", (ROOT / "CHANGELOG.md").read_text())[1]
 
 
 def files_of(tier, *subjects):
@@ -61,7 +66,8 @@ def test_a_subject_is_a_suite_or_part_of_a_path():
 
 def test_the_core_is_short_and_each_case_has_a_reason():
     tests, text = core_tests(ROOT), (ROOT / CORE_FILE).read_text()
-    assert len(tests) == len(set(tests)) <= MAX_CORE_TESTS
+    assert [test for test in tests if tests.count(test) > 1] == []
+    assert len(tests) <= MAX_CORE_TESTS
     assert re.findall(r"^# .*\n(tests/.*)", text, re.MULTILINE) == tests
 
 
@@ -81,14 +87,20 @@ def test_the_core_names_each_data_safety_guarantee():
 
 
 def test_the_core_has_each_bootstrap_mode_and_driver_and_the_newest_home():
-    newest = re.search(r"\n## \d.*commit (\w+)", (ROOT / "CHANGELOG.md").read_text())
     wanted = {
         *(f"[{mode}-" for mode in BootstrapMode),
         *(f"[{kind}-" for kind in set(HostKind) - WITHOUT_REAL_DRIVER),
-        f"[home-{newest[1]}]",
+        f"[home-{newest_release()}]",
     }
     listed = "".join(core_tests(ROOT))
     assert {case for case in wanted if case not in listed} == set()
+
+
+def test_the_newest_release_is_recorded_completely():
+    kinds = ("openapi", "command-line", "exports", "classes", "journals", "home")
+    names = [f"{kind}-{newest_release()}.json.xz" for kind in kinds]
+    names += [f"home-{newest_release()}.{suffix}" for suffix in ("tar.xz", "archive")]
+    assert [name for name in names if not (RECORDINGS_DIR / name).exists()] == []
 
 
 def test_only_the_tests_of_make_test_have_a_short_timeout(request):

@@ -80,6 +80,14 @@ def test_ci_runs_only_the_real_cases_that_are_listed(run):
     assert cases(run(Tier.CI), "real") == ["y"]
 
 
+@pytest.mark.parametrize("marks", ["", "@pytest.mark.real\n"])
+def test_a_core_test_must_be_a_real_case_of_its_file(run, marks):
+    host = "x" if marks else "y"
+    source = f"@pytest.mark.parametrize('host', '{host}')\ndef test_real(host): pass"
+    output = run(Tier.CI, marks + source)
+    assert "no real case is named tests/test_file.py::test_real[y]" in output
+
+
 def test_a_test_in_a_real_folder_needs_no_mark(run):
     source = "def test_core(): pass\ndef test_other(): pass"
     output = run(Tier.CI, source, "tests/scenarios")
@@ -92,7 +100,7 @@ def test_a_test_in_a_real_folder_needs_no_mark(run):
 )
 def test_an_unmarked_test_cannot_use_the_test_bed_or_a_panel(run, call):
     imports = "from tests import dependencies\nfrom tests.up.panels import Panel\n"
-    output = run(Tier.CI, f"{imports}def test_unmarked(): {call}")
+    output = run(Tier.CI, f"{imports}def test_unmarked(): {call}", "tests/other")
     assert "mark it with `pytest.mark.real`" in output
     assert "1 failed" in output
 
@@ -116,7 +124,7 @@ def test_other_runs_leave_out_nothing(run, tier):
 )
 def test_a_mistaken_mark_is_refused(run, mark, error):
     source = f"@pytest.mark.{mark}\n@pytest.mark.parametrize('mode', 'ab')\n"
-    assert error in run(Tier.CI, source + "def test_modes(mode): pass")
+    assert error in run(Tier.CI, source + "def test_modes(mode): pass", "tests/other")
 
 
 @pytest.mark.parametrize(
@@ -124,8 +132,10 @@ def test_a_mistaken_mark_is_refused(run, mark, error):
     [
         ("pytestmark = pytest.mark.quick", True),
         ("pytestmark = [\n    pytest.mark.django_db,\n    pytest.mark.quick,\n]", True),
-        ("pytestmark = pytest.mark.django_db\n\n\n@pytest.mark.quick", False),
+        ("pytestmark = pytest.mark.django_db\n@pytest.mark.quick\ndef f(): 1", False),
         ("pytestmark = each(pytest.param(1, marks=pytest.mark.quick))", False),
+        ("pytestmark = [\n    # pytest.mark.quick,\n]", False),
+        ("pytestmark: list = [pytest.mark.quick]", True),
         ("", False),
     ],
 )

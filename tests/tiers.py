@@ -6,11 +6,12 @@ tests that are not `extended`, and the real cases of tests/data/core_tests.txt.
 pytest runs every test that it is given.
 """
 
+import ast
 import os
-import re
 from collections import defaultdict
 from collections.abc import Callable, Generator, Mapping
 from enum import StrEnum
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -69,15 +70,26 @@ def is_real_file(root: Path, file: str) -> bool:
 
 
 def _has_file_mark(file: Path, name: str) -> bool:
-    """Read the mark from the text, so that a tier imports only its own files."""
-    _, _, marks = file.read_text().partition("\npytestmark = ")
-    of_file = rf"(?<!marks=)pytest\.mark\.{name}\b"  # not that of one parameter
-    return bool(re.search(of_file, marks.partition("\n\n")[0]))
+    """Read the mark from the source, so that a tier imports only its own files."""
+    mark, source = f"pytest.mark.{name}", file.read_text()
+    return mark in source and mark in _read_file_marks(source, file)
+
+
+@cache
+def _read_file_marks(source: str, file: Path) -> list[str]:
+    for statement in ast.parse(source, file).body:
+        match statement:
+            case (
+                ast.Assign(targets=[ast.Name(id="pytestmark")], value=marks)
+                | ast.AnnAssign(target=ast.Name(id="pytestmark"), value=marks)
+            ) if marks:
+                return list(map(ast.unparse, getattr(marks, "elts", [marks])))
+    return []
 
 
 def core_tests(root: Path) -> list[str]:
     """Return the node IDs of the real cases that `make test-ci` runs."""
-    lines = (root / CORE_FILE).read_text().splitlines()
+    lines = map(str.strip, (root / CORE_FILE).read_text("utf-8-sig").splitlines())
     return [line for line in lines if line and not line.startswith("#")]
 
 
@@ -126,13 +138,18 @@ def pytest_collection_modifyitems(
         if mark := item.get_closest_marker("extended"):
             _check_extended(item, mark)
             tests[function_id(item.nodeid)].append(item)
-    if current_tier() not in {Tier.QUICK, Tier.CI}:
+    if current_tier() is None:
         return
-    left_out = {item for cases in tests.values() for item in _extended(cases)}
     real = {item for item in items if item.get_closest_marker("real")}
     core = core_tests(config.rootpath)
-    left_out |= {item for item in real if item.nodeid not in core}
-    deselect(config, items, left_out)
+    files = {item.nodeid.partition("::")[0] for item in items}
+    for test in set(core) - {item.nodeid for item in real}:
+        if test.partition("::")[0] in files:
+            raise pytest.UsageError(f"{CORE_FILE}: no real case is named {test}")
+    if current_tier() is not Tier.ALL:
+        left_out = {item for cases in tests.values() for item in _extended(cases)}
+        left_out |= {item for item in real if item.nodeid not in core}
+        deselect(config, items, left_out)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -30,6 +30,7 @@ from tests.run.summary import is_green, lines, progress
 from tests.seed import seed
 from tests.tiers import Tier, core_tests
 
+OTHER_TIER = "Real and extended tests may run only in `make test-all`."
 # Tuned for two cores. Panels and members use CPU time even while their tests wait, so
 # more suites at once make a run slower.
 MAX_PARALLEL = 3
@@ -55,7 +56,10 @@ def main(arguments: list[str]) -> int:
     previous = latest_report_folder(kind) if options.resume else None
     reports = create_report_folder(kind)
     print(f"The JUnit files and the summary are kept in {reports}", flush=True)
-    write_digests(reports, {path for suite in suites for path in suite.paths})
+    files = {path for suite in suites for path in suite.paths}
+    subjects = " ".join(options.subjects) or "all"
+    print(f"Subjects: {subjects}. Test files: {len(files)}.", flush=True)
+    write_digests(reports, files)
     earlier = copy_passed_tests(previous, reports) if previous else 0
     if options.resume:
         print(
@@ -65,7 +69,7 @@ def main(arguments: list[str]) -> int:
         results = _run(suites, tier, Path(folder), reports)
     records = (read_record(record_file(reports, suite)) for suite in suites)
     passed = [test for record in records for test in record.tests(PASSED)]
-    notes = [] if passed else [f"`{tier.command}` has passed no test."]
+    notes = [] if passed else [f"`{tier.command}` has passed no test. {OTHER_TIER}"]
     required = [] if options.subjects or tier is Tier.QUICK else core_tests(ROOT)
     missing = [test for test in required if test not in passed]
     notes += lines(tier, results, time.monotonic() - began, missing)
@@ -101,13 +105,19 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
         for word in " ".join(options.subjects).replace(",", " ").split()
     ]
     for subject in options.subjects:
-        if not select_suites(options.tier, [subject]):
+        if not select_suites(Tier.ALL, [subject]):
             names = ", ".join(suite.name for suite in select_suites(options.tier))
             parser.exit(
                 2,
                 f"`{options.tier.command}` has no suite or file {subject!r}. Give part "
                 "of a test file's path, or use pytest for a single test. The suites "
                 f"are: {names}.\n",
+            )
+        if not select_suites(options.tier, [subject]):
+            parser.exit(
+                2,
+                f"`{options.tier.command}` runs no test of {subject!r}, but "
+                f"`make test-all SUBJECT={subject}` does.\n",
             )
     return options
 
