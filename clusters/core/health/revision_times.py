@@ -6,10 +6,9 @@ All times are Unix timestamps by the database's clock.
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
 from itertools import zip_longest
 
-from clusters.core.clock import MAX_SKEW
+from clusters.core.clock import MAX_SKEW, parse_time
 from clusters.core.health.watermark import RevisionWatermark
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86_400
@@ -69,7 +68,7 @@ class RevisionTimes:
             return self
 
         def build(revision: int, time: str, lineage: float = 0) -> Sighting:
-            at = datetime.fromisoformat(time).timestamp()
+            at = parse_time(time)
             return Sighting(
                 etcd_id=etcd_id,
                 lineage=lineage or at,
