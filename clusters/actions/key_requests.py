@@ -6,6 +6,7 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.closing import Closing
+from clusters.core.errors import PanelError
 from clusters.core.keyspace.errors import unconfirmed_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.live_reads import errors
@@ -15,6 +16,8 @@ from clusters.models import Cluster, Installation
 ResultT = TypeVar("ResultT")
 
 _NO_OUTCOME_CODES = (*errors.CODES, "live_read_failed")
+_WAIT_SECONDS = 2 * (FIND_SECONDS + RESULT_SECONDS)
+BRIEF_WAIT_SECONDS = 4.0
 
 
 def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
@@ -29,7 +32,8 @@ def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
 class KeyspaceClient(Closing):
     """The requests for one cluster, over one broker connection. Close it after use."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, seconds: float = _WAIT_SECONDS) -> None:
+        self._seconds = seconds
         self._cluster_id = str(cluster.pk)
         # Only some workers can reach the members of a process host.
         self._host = cluster.members.values_list("host__name", flat=True).first() or ""
@@ -42,7 +46,7 @@ class KeyspaceClient(Closing):
         params = {name: to_wire(value) for name, value in arguments.items()}
         params["cluster"] = self._cluster_id
         read = self._reader.start(kind, self._host, params, uses_host=False)
-        self._reader.wait(2 * (FIND_SECONDS + RESULT_SECONDS))
+        self._reader.wait(self._seconds)
         error = read.error if read.is_done else errors.no_worker_error()
         if error is None:
             return from_wire(result, read.result)
@@ -62,3 +66,17 @@ def request_once(
 ) -> ResultT:
     with count_waiting_read(), KeyspaceClient(cluster) as client:
         return client.request(kind, result, **arguments)
+
+
+def request_briefly(
+    cluster: Cluster, kind: KeyRequest, result: type[ResultT], **arguments: object
+) -> ResultT | None:
+    """Read what a preview can do without; return None on any failure or delay."""
+    try:
+        with (
+            count_waiting_read(),
+            KeyspaceClient(cluster, BRIEF_WAIT_SECONDS) as client,
+        ):
+            return client.request(kind, result, **arguments)
+    except PanelError:
+        return None

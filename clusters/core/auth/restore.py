@@ -12,6 +12,13 @@ from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
 from clusters.core.text import say
 
+# A token ends with a Raft index, which etcd awaits before it judges the token. Restored
+# data starts that index again, and clients log in again only after a rejection.
+RESTART_PASSWORD_CLIENTS = say(
+    "Authentication is on: clients that log in with a password hang once the data is "
+    "replaced, until you restart them."
+)
+
 
 def restore_warnings(
     now: AuthState, then: AuthState, clients: Clients, new_passwords: Collection[str]
