@@ -3,6 +3,7 @@
 import re
 import uuid
 from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from typing import Any, ClassVar, cast
 
 from django.contrib.auth.models import User
@@ -32,6 +33,7 @@ from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.core.errors import Problem
 from clusters.models import ApiToken
 from clusters.queries.advisory import collect_advisory
+from clusters.queries.texts import showing_details
 
 READ_METHODS = ("GET", "HEAD")
 _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
@@ -65,7 +67,7 @@ class ApiView(EntryPoint, APIView):
     def dispatch(
         self, request: HttpRequest, *args: Any, **kwargs: Any
     ) -> HttpResponseBase:
-        with collect_advisory() as self.advisory:
+        with collect_advisory() as self.advisory, ExitStack() as self._contexts:
             return super().dispatch(request, *args, **kwargs)
 
     def check_permissions(self, request: Request) -> None:
@@ -75,6 +77,8 @@ class ApiView(EntryPoint, APIView):
             parameter = TARGET_PARAMETERS.get(rule)
             target = self.kwargs[parameter] if parameter else ""
             require_token_scope(self.get_actor(), rule, target)
+        is_limited = isinstance(request.auth, ApiToken) and request.auth.is_limited
+        self._contexts.enter_context(showing_details(is_allowed=not is_limited))
 
     @classmethod
     def get_token_scope(cls, method: str) -> TokenScope:

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from typing import Any, Self, Union
 
 Value = Union[str, int, float, "Text"]
+# The parameter of `with_details`, which no template uses.
+DETAILS = "_details"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +54,14 @@ def say(template: str, /, **params: Value) -> Text:
 def say_count(count: int, one: str, many: str, /, **params: Value) -> Text:
     """Create a singular or plural message; both templates can use {count}."""
     return Text(one if count == 1 else many, {"count": count, **params})
+
+
+def with_details(public: Text, detailed: Text) -> Text:
+    """Create a message with a second wording that names another cluster or its keys.
+
+    Only readers who may see all clusters get that one.
+    """
+    return Text(public.template, {**public.params, DETAILS: detailed})
 
 
 def quote(raw: str, limit: int = 400) -> Text:

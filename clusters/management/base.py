@@ -45,7 +45,7 @@ from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.lookup import find_operation, find_snapshot
-from clusters.queries.texts import translate
+from clusters.queries.texts import showing_details, translate
 
 MAX_LIMIT = 1000
 
@@ -201,7 +201,10 @@ class PanelCommand(EntryPoint, BaseCommand):
             return super().execute(*args, **options)
 
     def handle(self, *_args: Any, **options: Any) -> None:
-        parsed = Namespace(**options)
+        with showing_details(is_allowed=not self.actor.is_cluster_limited):
+            self._handle(Namespace(**options))
+
+    def _handle(self, parsed: Namespace) -> None:
         try:
             if self.actor.user is not None:
                 self._authorize_and_audit(parsed)

@@ -6,14 +6,16 @@ translatable.
 """
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 from django.utils.translation import gettext
 
-from clusters.core.text import Text, Value
+from clusters.core.text import DETAILS, Text, Value
 from clusters.queries import codes
 from clusters.queries.step_titles import format_step_key
 
@@ -31,10 +33,25 @@ _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
 }
 
 
+_shows_details = ContextVar("shows_details", default=False)
+
+
+@contextmanager
+def showing_details(*, is_allowed: bool = True) -> Iterator[None]:
+    """Translate messages `with_details` for a reader who may see all clusters."""
+    token = _shows_details.set(is_allowed)
+    try:
+        yield
+    finally:
+        _shows_details.reset(token)
+
+
 def translate(text: Text) -> str:
     """Translate a message and fill in its parameters."""
     if not text:
         return ""
+    if isinstance(detailed := text.params.get(DETAILS), Text) and _shows_details.get():
+        return translate(detailed)
     params = {name: _value(name, value) for name, value in text.params.items()}
     template = gettext(current_template(text.template))
     return template.format(**params) if params else template

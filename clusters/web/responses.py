@@ -21,7 +21,7 @@ from clusters.core.errors import (
 )
 from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
-from clusters.queries.texts import translate
+from clusters.queries.texts import showing_details, translate
 
 Params = ParamSpec("Params")
 View = Callable[Concatenate[HttpRequest, Params], HttpResponse]
@@ -46,10 +46,11 @@ def handle_panel_errors(
     def wrapper(
         request: HttpRequest, /, *args: Params.args, **kwargs: Params.kwargs
     ) -> HttpResponse:
-        try:
-            return view(request, *args, **kwargs)
-        except PanelError as error:
-            return render_error(request, error, (get_status or error_status)(error))
+        with showing_details():  # only API tokens can be limited to clusters
+            try:
+                return view(request, *args, **kwargs)
+            except PanelError as error:
+                return render_error(request, error, (get_status or error_status)(error))
 
     return wrapper
 

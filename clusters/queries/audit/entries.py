@@ -4,7 +4,7 @@ import json
 import re
 import uuid
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple, Protocol
 
@@ -16,6 +16,7 @@ from clusters.queries.audit.filters import INTERFACES, AuditFilter
 
 CURSOR = re.compile(r"^([0-9]{1,17})-([0-9]{1,18})$")
 
+_MIGRATION = "migration."
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 _INTERFACE_NAMES: Mapping[str, str] = {via: name for name, via in INTERFACES.items()}
@@ -76,6 +77,8 @@ def audit_list(
 ) -> tuple[list[AuditRow], str | None]:
     """Return the page after the cursor `before`, and the cursor of the next page."""
     entries = _visible_entries(reader).filter(selection.as_condition())
+    if selection.target and _is_limited(reader):
+        entries = entries.exclude(action__startswith=_MIGRATION)
     if position := CURSOR.fullmatch(before):
         moment = _EPOCH + int(position[1]) * _MICROSECOND
         # A range and an exclusion use the index; the equivalent OR would not.
@@ -114,7 +117,7 @@ def _build_rows(reader: Reader, entries: Sequence[AuditEntry]) -> list[AuditRow]
     ids = {entry.cluster_id for entry in entries if entry.cluster_id}
     deleted = ids - set(Cluster.objects.filter(pk__in=ids).values_list("pk", flat=True))
     own_id = reader.user.pk if reader.user else None
-    return [
+    rows = [
         AuditRow(
             id=entry.pk,
             time=entry.at,
@@ -135,6 +138,20 @@ def _build_rows(reader: Reader, entries: Sequence[AuditEntry]) -> list[AuditRow]
         )
         for entry in entries
     ]
+    return list(map(_hide_other_cluster, rows)) if _is_limited(reader) else rows
+
+
+def _is_limited(reader: Reader) -> bool:
+    return reader.token is not None and reader.token.is_limited
+
+
+def _hide_other_cluster(row: AuditRow) -> AuditRow:
+    """An entry about one cluster of a migration names the other."""
+    return replace(
+        row,
+        target="" if row.action.startswith(_MIGRATION) else row.target,
+        new={name: value for name, value in row.new.items() if name != "migration"},
+    )
 
 
 def _format(settings: Mapping[str, Any], name: str) -> str:
