@@ -1,7 +1,7 @@
 """etcd clusters that run without the panel."""
 
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -29,11 +29,14 @@ class EtcdProcess:
     folder: Path
     flags: list[str]
     process: subprocess.Popen[bytes] | None = None
+    variables: Mapping[str, str] = field(default_factory=dict)
 
     def start(self) -> None:
         with (self.folder / "etcd.log").open("ab") as log:
             command = [self.binary, *self.flags]
-            self.process = subprocess.Popen(command, env={}, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                command, env=self.variables, stdout=log, stderr=log
+            )
 
     def kill(self) -> None:
         if self.process is not None:
@@ -89,7 +92,7 @@ class ExternalEtcd:
 
 
 @contextmanager
-def running_etcd(
+def running_etcd(  # noqa: PLR0913 (all but the folder are optional)
     folder: Path,
     size: int = 1,
     line: str = "3.6",
@@ -97,6 +100,7 @@ def running_etcd(
     tls: bool = False,
     names: Sequence[str] = (),
     flags: Sequence[str] = (),
+    variables: Mapping[str, str] | None = None,
 ) -> Iterator[ExternalEtcd]:
     """Run a cluster on loopback; `flags` override the defaults of every member."""
     files = write_certificates(folder / "pki") if tls else None
@@ -108,6 +112,7 @@ def running_etcd(
     try:
         for member in members:
             member.flags += [f"--initial-cluster={peers}", *flags]
+            member.variables = variables or {}
             member.start()
         cluster = ExternalEtcd(line, members, files)
         cluster.wait_healthy()

@@ -56,6 +56,7 @@ class Policy(Enum):
     VIEW_CLUSTER = AccessLevel.VIEW, TokenScope.CLUSTER
     READ_LOGS = AccessLevel.READ_LOGS, TokenScope.CLUSTER, True
     READ_VALUES = AccessLevel.READ_VALUES, TokenScope.CLUSTER
+    READ_ALL_VALUES = AccessLevel.READ_VALUES, TokenScope.REFUSED
     DOWNLOAD_SNAPSHOT = AccessLevel.DOWNLOAD_SNAPSHOTS, TokenScope.SNAPSHOT
     MANAGE_OWN_ACCOUNT = AccessLevel.MANAGE_TOKENS, TokenScope.REFUSED
     MANAGE_HOSTS = AccessLevel.MANAGE_HOSTS, TokenScope.REFUSED

@@ -209,7 +209,7 @@ def _require_not_superseded(old: Operation) -> None:
         raise ConflictError(
             say(
                 "A later {kind} of {name} succeeded, so there is nothing to retry.",
-                kind=later.kind,
+                kind=later.variant,
                 name=old.cluster_name,
             ),
             code="superseded",

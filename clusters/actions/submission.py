@@ -312,7 +312,7 @@ def _build_requested_line(actor: Actor, operation: Operation) -> LogLine:
         text=say(
             "{who} requested {kind} of {cluster}",
             who=actor.name,
-            kind=operation.kind,
+            kind=operation.variant,
             cluster=operation.cluster_name,
         ),
     )
@@ -329,7 +329,7 @@ def require_idle(cluster_name: str) -> None:
     text = say(
         "{who} started {kind} of {cluster} at {when}; {done} of {total} steps done.",
         who=running.actor_name,
-        kind=running.kind,
+        kind=running.variant,
         cluster=cluster_name,
         when=running.created_at.strftime("%H:%M:%S UTC"),
         done=done,
@@ -342,7 +342,7 @@ def require_idle(cluster_name: str) -> None:
         text = say(
             "{who} has paused {kind} of {cluster}; {done} of {total} steps done.",
             who=running.pause_actor,
-            kind=running.kind,
+            kind=running.variant,
             cluster=cluster_name,
             done=done,
             total=total,

@@ -79,7 +79,7 @@ def _with_operation_link(message: str, operation_id: object) -> SafeString:
 def format_started(operation: Operation) -> SafeString:
     message = _("Requested: %(kind)s of %(cluster)s.") % {
         "cluster": operation.cluster_name,
-        "kind": operation.get_kind_display(),
+        "kind": operation.kind_label,
     }
     return _with_operation_link(message, operation.pk)
 

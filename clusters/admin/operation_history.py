@@ -18,7 +18,7 @@ from clusters.queries.texts import translate
 
 
 def _operation_link(operation: Operation) -> str:
-    label = f"{operation.get_kind_display()} {operation.cluster_name}"
+    label = f"{operation.kind_label} {operation.cluster_name}"
     return row_link(operation, label)
 
 

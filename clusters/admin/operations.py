@@ -166,7 +166,7 @@ class OperationAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("operation"), ordering="cluster_name")
     def what(self, operation: Operation) -> str:
-        return f"{operation.get_kind_display()} {operation.cluster_name}"
+        return f"{operation.kind_label} {operation.cluster_name}"
 
     @admin.display(description=_("steps done"))
     def steps_done(self, operation: Operation) -> str:

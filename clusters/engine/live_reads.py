@@ -21,13 +21,15 @@ from clusters.engine.worker_identity import worker_absent_error
 from clusters.live_reads.server import Call, LiveReadServer
 from clusters.models import Installation
 
+_TWO_CLUSTERS = (
+    *(KeyRequest.PREVIEW_COPY, KeyRequest.COPY),
+    *(KeyRequest.CONFLICT, KeyRequest.OVERWRITE),
+)
 # Each function may use the database; the call that it returns must not.
 KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     READ_LOG: prepare_log_read,
     **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
-    # These two need a second cluster.
-    KeyRequest.PREVIEW_COPY: partial(prepare_copy, is_preview=True),
-    KeyRequest.COPY: partial(prepare_copy, is_preview=False),
+    **{kind: partial(prepare_copy, kind) for kind in _TWO_CLUSTERS},
     COMPARE_KEYS: partial(prepare_comparison, COMPARE_KEYS),
     COMPARE_VALUES: partial(prepare_comparison, COMPARE_VALUES),
 }

@@ -19,9 +19,9 @@ from clusters.core.migration.late_writes import (
     history_replaced_error,
     join_transactions,
 )
+from clusters.core.migration.options import get_limit
 from clusters.core.migration.results import MAX_LATE_WRITES, CopyOutcome
-from clusters.core.migration.rules import get_request_limit
-from clusters.etcd.keyspace.changes import read_changes
+from clusters.etcd.keyspace.changes import Changes, read_changes
 from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import (
     ConditionalPut,
@@ -82,8 +82,20 @@ class Side(NamedTuple):
     session: KeySession
     revision: int
 
-    def read(self, key: bytes) -> Any:
-        return next(iter(self.session.range(key).kvs), None)
+    def read(self, key: bytes, revision: int = 0) -> Any:
+        return next(iter(self.session.range(key, revision=revision).kvs), None)
+
+
+def swap_keys(keys: RevisionKeys, changes: Sequence[tuple[str, Any, Any]]) -> PutResult:
+    """Give each key its second state, if all of them still have their third."""
+    puts, deletes = [], {}
+    for key, kv, old in changes:
+        revision = old.mod_revision if old else 0
+        if kv:
+            puts.append(ConditionalPut(kv.key, kv.value, kv.lease, revision))
+        else:
+            deletes[key_from_text(key)] = revision
+    return keys.change_all(puts, deletes)
 
 
 class _Key(NamedTuple):
@@ -142,7 +154,8 @@ class LateCopier:
         elif is_preview:
             refusal = CopyOutcome.TOO_LARGE if self._exceeds_limits(changed) else None
         elif changed:
-            refusal = _REFUSALS.get(self._swap(changed))
+            swaps = [(write.key, wanted, found) for write, wanted, found in changed]
+            refusal = _REFUSALS.get(swap_keys(self._keys, swaps))
         handled = []
         for (write, wanted, found), outcome in zip(keys, outcomes, strict=True):
             done = replace(write, existed=True) if found else write
@@ -150,7 +163,11 @@ class LateCopier:
                 copied = self._keys.written_revision
                 done = replace(write, existed=bool(wanted), copied_revision=copied)
             result = refusal if refusal and outcome in _CHANGES else outcome
-            handled.append(HandledWrite(write=done, outcome=result))
+            is_new = result == CopyOutcome.PUT and not found
+            is_unsure = is_new and not self._target_changes.is_complete
+            handled.append(
+                HandledWrite(write=done, outcome=result, may_recreate=is_unsure)
+            )
         return handled
 
     def _read(self, write: RecordedWrite) -> _Key:
@@ -175,16 +192,7 @@ class LateCopier:
     def _exceeds_limits(self, keys: Sequence[_Key]) -> bool:
         size = sum(len(kv.key) + len(kv.value) for _, kv, _ in keys if kv)
         needed = {"max_txn_ops": len(keys), "max_request_bytes": size}
-        return any(n > get_request_limit(self._options, o) for o, n in needed.items())
-
-    def _swap(self, keys: Sequence[_Key]) -> PutResult:
-        puts = [
-            ConditionalPut(kv.key, kv.value, kv.lease, old.mod_revision if old else 0)
-            for _, kv, old in keys
-            if kv
-        ]
-        deletes = {old.key: old.mod_revision for _, kv, old in keys if not kv}
-        return self._keys.change_all(puts, deletes)
+        return any(n > get_limit(self._options, o) for o, n in needed.items())
 
     def _was_deleted(self, write: RecordedWrite, since: int) -> bool:
         """Return whether the target has had a key that it lacks now."""
@@ -209,10 +217,13 @@ class LateCopier:
         return write.existed is None
 
     @cached_property
+    def _target_changes(self) -> Changes:
+        return read_changes(self._target.session, self._target.revision)
+
+    @cached_property
     def _target_writes(self) -> dict[bytes, int]:
         """Return each key's last revision, as far as the target's history is read."""
-        changes = read_changes(self._target.session, self._target.revision)
-        return {change.key: change.revision for change in changes.writes}
+        return {change.key: change.revision for change in self._target_changes.writes}
 
 
 def _content(kv: Any) -> tuple[bytes, int] | None:

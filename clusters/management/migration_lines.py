@@ -1,7 +1,8 @@
 """A migration as commands print it, with the next step."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict
+from typing import Any
 
 from django.utils.translation import gettext as _
 
@@ -27,6 +28,8 @@ def migration_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]
             "keys": view.rehearsal.keys,
             "pause": view.rehearsal.pause_seconds,
         }
+        if view.rehearsal.is_outdated:
+            yield _("The target has other members or hosts since. Rehearse again.")
     if view.proof:
         template = _(
             "Equal at revision %(revision)s: keys %(keys)s, leases %(leases)s, "
@@ -37,11 +40,24 @@ def migration_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]
         yield _("%s has the data, but it is not proven equal.") % view.target
     urls = ",".join(queries.cluster_page(view.target).client_urls)
     yield _("Endpoints of %(target)s: %(urls)s") % (fields | {"urls": urls})
-    if fields["certificate_advice"]:
-        yield fields["certificate_advice"]
+    yield from pair_lines(fields)
     if view.switched_at:
         yield from _later_lines(command, view)
+    elif rate := view.source_writes_per_second:
+        yield _("The source gets %.1f writes per second.") % rate
     yield from _next_step(command, view)
+
+
+def pair_lines(fields: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the result of `summarize_pair`."""
+    if fields["certificate_advice"]:
+        yield fields["certificate_advice"]
+    if fields["carried"]:
+        template = _("The cut-over gives the target these settings of the source: %s")
+        yield template % ", ".join(fields["carried"])
+    if fields["differences"]:
+        yield _("Differences from the source:")
+        yield from (f"  - {each['message']}" for each in fields["differences"])
 
 
 def _later_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]:
@@ -57,6 +73,9 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
     """Yield the source's writes that the target lacks."""
     if keys := ", ".join(each.key for each in view.skipped_writes):
         yield _("Late writes that were skipped, and are only on the source: %s") % keys
+        if view.is_source_connected:
+            line = command.command_line("resolve_late_write", view.source, "KEY")
+            yield _("To compare one, and keep or overwrite the target's: %s") % line
     if view.late_writes:
         yield _("Written to %s since the cut-over, and not copied:") % view.source
         rows = [
@@ -73,6 +92,13 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
     elif view.late_writes and view.is_source_connected:
         line = command.command_line("copy_late_writes", view.source, "--dry-run")
         yield _("To preview copying them: %s") % line
+
+
+def describe_recreated_keys() -> str:
+    return _(
+        "The target has compacted its history. A key that it has created and deleted "
+        "since the cut-over counts as new, and is written."
+    )
 
 
 def describe_unlisted_writes() -> str:

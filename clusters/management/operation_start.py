@@ -17,7 +17,6 @@ from clusters.models import Operation
 from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress
 from clusters.queries.codes import translate_code
-from clusters.queries.operations.progress import operation_row
 
 WAIT_SECONDS = 900
 
@@ -86,10 +85,7 @@ class OperationStartCommand(PanelCommand):
         if args.json:
             self.print_json(_operation_json(operation))
         else:
-            kind = operation.get_kind_display()
-            if operation.is_rename or operation.is_cut_over:
-                kind = operation_row(operation).kind_label
-            params = {"kind": kind, "cluster": operation.cluster_name}
+            params = {"kind": operation.kind_label, "cluster": operation.cluster_name}
             self.print_line(self.started_message() % params)
             self.print_line(_("operation %s") % operation.pk)
 

@@ -8,6 +8,7 @@ from typing import Any
 from django.db import transaction
 from django.db.models import QuerySet
 
+from clusters.core.keyspace.wire import from_wire
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
     HandledWrite,
@@ -23,7 +24,8 @@ from clusters.models.restores import committed_restores
 
 
 def load_writes(row: ClusterMigration) -> dict[str, RecordedWrite]:
-    return {key: RecordedWrite(key=key, **one) for key, one in row.late_writes.items()}
+    stored = row.late_writes.items()
+    return {key: from_wire(RecordedWrite, {"key": key, **one}) for key, one in stored}
 
 
 def get_checked_revision(row: ClusterMigration) -> int:
@@ -91,7 +93,7 @@ def store_check(read: ClusterMigration, check: SourceCheck) -> None:
     if (row := rows.select_for_update().first()) is None:
         return
     writes, has_unlisted = load_writes(row), not check.is_complete
-    still_open = [write for write in writes.values() if not write.is_settled]
+    still_open = [write for write in writes.values() if write.is_open]
     for new in check.writes:
         old = writes.get(new.key)
         if old is None and len(writes) >= MAX_LATE_WRITES:
@@ -103,13 +105,24 @@ def store_check(read: ClusterMigration, check: SourceCheck) -> None:
             writes[new.key] = new if is_first else replace(new, existed=None)
         elif new.revision > old.revision:
             still_open.append(new)
-            copied = old.copied_revision
-            writes[new.key] = replace(new, existed=old.existed, copied_revision=copied)
+            writes[new.key] = replace(
+                new,
+                existed=old.existed,
+                copied_revision=old.copied_revision,
+                earlier_copies=old.earlier_copies,
+            )
     transactions = join_transactions(still_open)
+    for key, group in transactions.items():
+        if key in writes:
+            writes[key] = replace(writes[key], transaction=group)
+    # A skipped write is judged again with a later transaction that builds on it.
+    waiting = {write.group for write in writes.values() if not write.is_settled}
     rows.update(
         late_writes=_dump(
-            replace(write, transaction=transactions.get(key, write.transaction))
-            for key, write in writes.items()
+            replace(write, is_settled=False, outcome="")
+            if write.is_open and write.group in waiting
+            else write
+            for write in writes.values()
         ),
         checked_revision=check.revision,
         has_unlisted_writes=row.has_unlisted_writes or has_unlisted,
@@ -127,12 +140,14 @@ def settle_writes(read: ClusterMigration, handled: Iterable[HandledWrite]) -> No
         done, old = each.write, writes[each.write.key]
         outcome = str(each.outcome) if old.revision == done.revision else ""
         latest = max(done, old, key=lambda write: write.copied_revision)
+        copies = {old.copied_revision, done.copied_revision, *old.earlier_copies}
         writes[done.key] = replace(
             old,
             is_settled=old.is_settled or old.revision == done.revision,
-            outcome=old.outcome or outcome,
+            outcome=(outcome or old.outcome) if old.is_open else old.outcome,
             existed=latest.existed,
             copied_revision=latest.copied_revision,
+            earlier_copies=tuple(sorted(copies - {0, latest.copied_revision})),
         )
     rows.update(late_writes=_dump(writes.values()))
 

@@ -11,13 +11,14 @@ from django.db.models import F, Q
 from django.db.models.functions import Coalesce, Now
 from django.db.models.lookups import In
 from django.utils import timezone
+from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.operations.kinds import (
-    CUT_OVER_RULES,
     OPERATIONS,
     OperationRules,
+    get_variant,
     select_kinds,
 )
 from clusters.core.plan import PLAN_VERSION, StepKind
@@ -214,8 +215,17 @@ class Operation(models.Model):
         ]
 
     def __str__(self) -> str:
-        kind, state = self.get_kind_display(), self.get_state_display()
-        return f"{kind} {self.cluster_name}: {state}"
+        return f"{self.kind_label} {self.cluster_name}: {self.get_state_display()}"
+
+    @property
+    def variant(self) -> str:
+        """Return its row in `OPERATIONS`, by which messages also name it."""
+        return get_variant(self.kind, self.request)
+
+    @property
+    def kind_label(self) -> str:
+        is_variant = self.variant != self.kind
+        return gettext(self.variant) if is_variant else self.get_kind_display()
 
     @property
     def is_preemptible(self) -> bool:
@@ -226,16 +236,15 @@ class Operation(models.Model):
     @property
     def rules(self) -> OperationRules:
         """Return the rules for this kind of operation."""
-        return CUT_OVER_RULES if self.is_cut_over else OPERATIONS[self.kind]
+        return OPERATIONS[self.variant]
 
     @property
     def is_cut_over(self) -> bool:
-        return self.kind == OperationKind.RESTORE and "migration" in self.request
+        return self.variant in {"cut-over", "proof"}
 
     @property
     def is_rename(self) -> bool:
-        is_import = self.kind == OperationKind.IMPORT_KEYS
-        return is_import and bool(self.request.get("options", {}).get("rename"))
+        return self.variant == "rename"
 
     @property
     def is_over(self) -> bool:

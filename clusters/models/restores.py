@@ -28,6 +28,10 @@ def committed_restores(cluster: Cluster) -> QuerySet[Operation]:
     return restores.distinct().defer("plan", "evidence").order_by("-created_at")
 
 
+def find_last_cut_over(cluster: Cluster) -> Operation | None:
+    return committed_restores(cluster).filter(request__has_key="migration").first()
+
+
 def find_last_restore(cluster: Cluster) -> LastRestore:
     is_undone = False
     for operation in committed_restores(cluster):

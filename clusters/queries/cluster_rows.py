@@ -83,6 +83,7 @@ class ClusterRow:
     server_names: tuple[str, ...] = ()
     is_managed: bool = True
     unchecked: int = 0
+    operation_variant: str | None = None
 
     @property
     def can_upgrade(self) -> bool:
@@ -212,6 +213,7 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "created_at": cluster.created_at,
         "operation": str(running.pk) if running else None,
         "operation_kind": running.kind if running else None,
+        "operation_variant": running.variant if running else None,
         "is_held": running is not None and running.paused_at is not None,
         "server_names": tuple(cluster.server_names),
         "is_managed": cluster.is_managed,

@@ -91,7 +91,11 @@ def translate_code(code: str) -> str:
 
 def format_kind(kind: str) -> str:
     """Translate an operation's kind, using the current name of a renamed one."""
-    renamed = {"prove": gettext("verify"), "align": gettext("sync")}
+    renamed = {
+        "prove": gettext("verify"),
+        "align": gettext("sync"),
+        "rename": gettext("rename keys"),
+    }
     return renamed.get(kind) or translate_code(kind)
 
 

@@ -201,6 +201,7 @@ COPY_OUTCOMES: Mapping[str, LazyText] = {
     CopyOutcome.TOO_LARGE: _(
         "skip: its transaction exceeds the target's max_request_bytes or max_txn_ops"
     ),
+    CopyOutcome.KEPT: _("the target keeps its own"),
     CopyOutcome.TRANSACTION_SKIPPED: _(
         "skip: another key of its transaction is skipped"
     ),
@@ -219,6 +220,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "redoes_cut_over": _("the source's later writes are missing"),
     "continuous_backup_ends": _("the target has no continuous backup"),
     "lower_request_limit": _("the target refuses larger requests"),
+    "stored_value_too_large": _("the target refuses to write that value again"),
     "size_even": _("the cluster has an even number of members"),
     "other_flag": _("members run with flags whose effect the panel does not check"),
     "release_corrupting": _("this version can corrupt data"),

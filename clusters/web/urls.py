@@ -42,6 +42,7 @@ from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
 from clusters.web.keyspace import urls as keys
 from clusters.web.members import changes
+from clusters.web.migration import conflicts as late_conflicts
 from clusters.web.migration import views as migration
 from clusters.web.notifications import urls as notifications
 from clusters.web.old_paths import old_paths
@@ -94,6 +95,7 @@ urlpatterns = [
             ("rehearse", "migration_rehearse", migration.rehearse),
             ("cut-over", "migration_cut_over", migration.cut_over),
             ("copy-writes", "migration_copy", migration.copy),
+            ("conflict", "migration_conflict", late_conflicts.resolve),
             ("end", "migration_end", migration.end),
         )
     ),

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.actions.migration.late_writes import preview_late_copy
 from clusters.core.backups.manifest import BranchPosition
 from clusters.core.errors import BackendError, ConflictError
+from clusters.core.etcd.ids import as_hex
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
     RecordedWrite,
@@ -16,10 +17,7 @@ from clusters.core.migration.late_writes import (
     join_transactions,
 )
 from clusters.engine.migration.late_writes import record_late_writes
-from clusters.engine.operations.migration_records import (
-    _copy_schedule,
-    store_migration_result,
-)
+from clusters.engine.operations.migration_records import store_migration_result
 from clusters.engine.steps.migration_source import _require_no_reset
 from clusters.models import (
     ChangeRecorder,
@@ -30,6 +28,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.late_writes import load_writes, store_check
+from clusters.models.migrated_settings import carry_settings
 from clusters.queries.migration.validation import migration_problems
 from clusters.queries.migration.views import migration_view, uncopied_write_warnings
 from tests.alert_evaluation import ago, check, checked_cluster
@@ -175,11 +174,36 @@ def test_a_cut_over_keeps_continuous_backup_or_warns(source, target, is_saved):
     rows.update_or_create(cluster=target, defaults={"version": float(is_saved)})
     codes = {problem.code for problem in migration_problems(source, target)}
 
-    _copy_schedule(store_migration("external", "a"))
+    carry_settings(source, target)
 
     assert ("continuous_backup_ends" in codes) is is_saved
     is_recorded = ChangeRecorder.of(str(target.pk)).exists()
     assert is_recorded == rows.filter(cluster=target, **settings).exists() != is_saved
+
+
+@pytest.mark.parametrize("is_descendant", [False, True])
+def test_restoring_the_data_of_an_undone_cut_over_switches_again(
+    target, store, is_descendant
+):
+    spec = replace(target.to_spec(), token="a-cut-over")
+    cut_over = Operation.objects.create(
+        cluster=target,
+        cluster_name="a",
+        kind="restore",
+        state="succeeded",
+        finished_at=ago(minutes=9),
+        request={"migration": "external"},
+        plan={"spec": spec.as_json()},
+    )
+    cut_over.steps.create(seq=1, kind="keep_data", state="succeeded")
+    store_migration("external", "a", switched_at=None, proof=None)
+    target.etcd_id = as_hex(spec.predicted_cluster_id()) if is_descendant else "2"
+    Cluster.objects.filter(name="a").update(snapshot=store(target).key)
+    restore = Operation.objects.create(cluster=target, cluster_name="a", kind="restore")
+
+    store_migration_result(restore, restore.steps.create(seq=1, kind="keep_data"))
+
+    assert view().stage == ("switched" if is_descendant else "rehearsed")
 
 
 def written(revision, *keys):

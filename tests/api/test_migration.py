@@ -3,6 +3,7 @@
 import pytest
 
 from clusters import actions
+from clusters.core.text import quote, say, with_details
 from clusters.models import Cluster, ClusterMigration, Operation
 from tests import builders
 from tests.api.conftest import ApiClient
@@ -27,7 +28,10 @@ def test_source_and_target_show_the_same_migration(api):
 
     assert found == api.found("/clusters/a/migration/")
     assert (found["stage"], found["revision"]) == ("finished", 7)
-    assert (found["rehearsal"], found["proof"]) == (REHEARSAL, PROOF)
+    assert (found["rehearsal"], found["proof"]) == (
+        REHEARSAL | {"largest_value": 0, "is_outdated": False},
+        PROOF,
+    )
     assert found["late_writes"] == [{"key": "/a", "revision": 9, "is_delete": True}]
     assert api.get(PATH).headers["Cache-Control"] == "no-store"
 
@@ -39,8 +43,47 @@ def test_a_limited_token_reads_a_migration_only_with_both_clusters(user):
         for names in (["external"], ["external", "a"])
     )
 
-    assert (one.get(PATH).status_code, both.get(PATH).status_code) == (404, 200)
+    assert (one.get(PATH).json()["code"], both.get(PATH).status_code) == (
+        "token_limited",
+        200,
+    )
     assert both.send("DELETE", PATH).json()["code"] == "token_limited"
+
+
+def test_a_token_for_the_target_learns_nothing_of_the_source(api, user):
+    api.send("POST", f"{PATH}cut-over/", CUT_OVER)
+    text = with_details(say("The source still changes."), quote("external: /secret/"))
+    operation = builders.end(
+        Operation.objects.get(), "rejected", explanation=text.as_json()
+    )
+    api.send("DELETE", PATH)
+    limited = ApiClient(actions.create_token("ann", "target", clusters=["a"]))
+    paths = ("/audit/", "/operations/", f"/operations/{operation.pk}/", "/clusters/a/")
+
+    shown = " ".join(limited.get(path).content.decode() for path in paths)
+
+    assert ("migration.cut_over" in shown, "still changes" in shown) == (True, True)
+    assert '"external"' not in shown.replace('"external":null', "")
+    assert "/secret/" not in shown
+    assert limited.found("/audit/?target=external")["results"] == []
+    assert api.found(paths[2])["explanation"] == "external: /secret/"
+
+
+def test_a_dry_run_of_the_cut_over_needs_no_confirmation(api):
+    found = api.send("POST", f"{PATH}cut-over/?dry_run=true", {"to": "a"}).json()
+
+    assert (found["keys_now"], found["keys_afterwards"]) == (None, None)
+    assert "options_unread" in {one["code"] for one in found["differences"]}
+    assert not Operation.objects.exists()
+
+
+def test_a_cut_over_is_reported_as_a_restore_with_its_own_variant(api):
+    accepted = api.send("POST", f"{PATH}cut-over/", CUT_OVER).json()
+    started = api.found(f"/operations/{accepted['operation']}/")
+    cluster = api.found("/clusters/a/")
+
+    assert (started["kind"], started["variant"]) == ("restore", "cut-over")
+    assert cluster["operation_variant"] == "cut-over"
 
 
 def test_ending_keeps_both_clusters(api):
@@ -62,6 +105,7 @@ def test_late_writes_are_previewed_and_then_copied(api, monkeypatch):
         "revision": 9,
         "keys": [{"key": "/a", "outcome": "put"}],
         "has_unlisted_writes": False,
+        "may_recreate_keys": False,
     }
     assert api.found(PATH)["late_writes"]
 

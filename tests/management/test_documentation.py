@@ -142,6 +142,7 @@ def test_command_list_is_complete():
         "replace_ssh_key",
         "reset_second_factor",
         "resize_cluster",
+        "resolve_late_write",
         "restart_cluster",
         "restart_member",
         "restore_cluster",

@@ -33,6 +33,9 @@ def test_without_a_step_it_explains_all_three(manage):
     [
         ("migrate_cluster external --to a --rehearse --host docker", "other_step"),
         ("migrate_cluster external --to b --prepare --client-ports 1", "other_step"),
+        ("migrate_cluster external --to a --rehearse --version 3.6", "other_step"),
+        ("migrate_cluster external --to b --prepare --dry-run", "other_step"),
+        ("resolve_late_write a /late --keep", "no_migration"),
         ("migrate_cluster a --to b --prepare", "already_managed"),
         ("migrate_cluster absent --to b --prepare", "no_such_cluster"),
         ("migrate_cluster external --to absent --rehearse", "no_such_cluster"),
@@ -64,6 +67,36 @@ def test_prepare_requests_a_cluster_of_the_sources_size(manage):
 
     assert (done.code, done.json().get("hosts")) == (0, ["second"]), done.out
     assert Cluster.objects.get(name="b").size == 1
+
+
+def test_prepare_takes_a_version_that_can_read_the_source(manage):
+    Cluster.objects.filter(name="external").update(version="3.5.21")
+    prepare = (*MIGRATE[:3], "b", "--prepare", "--json", "--version")
+
+    assert manage(*prepare, "3.4").json()["code"] == "snapshot_newer"
+    assert manage(*prepare, "3.6").code == 0
+
+    assert Cluster.objects.get(name="b").version.startswith("3.6.")
+
+
+def test_a_dry_run_leads_with_keys_and_changes_nothing(manage):
+    done = manage(*MIGRATE, "--dry-run")
+
+    assert done.out.startswith("The number of keys is unknown")
+    assert "Differences from the source" in done.out
+    assert not ClusterMigration.objects.exists()
+
+
+def test_a_late_write_is_compared_and_then_decided_as_printed(manage, monkeypatch):
+    given.answer_for_the_worker(monkeypatch)
+    store_migration("external", "a", late_writes=LATE, checked_revision=9)
+
+    shown = manage("resolve_late_write", "a", "/late").out
+    done = manage(*shown.splitlines()[-1].partition("manage.py ")[2].split())
+
+    assert given.CANARY in shown
+    assert "now has the source's values" in done.out
+    assert manage("resolve_late_write", "a", "/late", "--keep").code == 2
 
 
 def test_a_rehearsed_migration_shows_the_pause_and_the_next_step(manage):

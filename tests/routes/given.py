@@ -13,7 +13,7 @@ from clusters.actions.discovery import tokens
 from clusters.actions.external import connect, connection, examination, migrated_source
 from clusters.actions.keyspace import export, imports, search, staging, writes
 from clusters.actions.members import takeover
-from clusters.actions.migration import late_writes
+from clusters.actions.migration import conflicts, late_writes
 from clusters.core.auth.state import AuthState
 from clusters.core.backups.key_comparison import Comparison, KeyCounts
 from clusters.core.external.examination import Examination
@@ -21,7 +21,12 @@ from clusters.core.external.settings import ConnectionSettings
 from clusters.core.keyspace.results import ExportPart, KeyValue, SearchPage, WriteResult
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.migration.late_writes import HandledWrite, SourceCheck
-from clusters.core.migration.results import CopyOutcome
+from clusters.core.migration.results import (
+    Conflict,
+    ConflictingKey,
+    CopyOutcome,
+    KeySide,
+)
 from clusters.core.spec import HostKind
 from clusters.core.takeover.survey import Survey
 from clusters.core.text import say
@@ -57,9 +62,17 @@ def confirm_auth_request(request, *_, **__):
     return request
 
 
-def copy_every_late_write(_cluster, _kind, result, revision, writes=(), **_):
+def copy_every_late_write(_cluster, _kind, result, revision=0, writes=(), **_):
     if result is SourceCheck:
         return SourceCheck(revision=revision, writes=(), is_complete=True)
+    if result is Conflict:
+        side = KeySide(
+            preview=CANARY, is_truncated=False, size=9, mod_revision=9, has_lease=False
+        )
+        keys = tuple(
+            ConflictingKey(key=w.key, source=side, target=None) for w in writes
+        )
+        return Conflict(revision=writes[-1].revision, target_revision=1000, keys=keys)
     return tuple(HandledWrite(write=one, outcome=CopyOutcome.PUT) for one in writes)
 
 
@@ -87,7 +100,7 @@ def answer_for_the_worker(monkeypatch):
     monkeypatch.setattr(authentication, "ask_worker", confirm_auth_request)
     for module in (export, search, writes):
         monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
-    for module in (late_writes, migrated_source):
+    for module in (conflicts, late_writes, migrated_source):
         monkeypatch.setattr(module, "request_once", copy_every_late_write)
     monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)

@@ -17,6 +17,9 @@ def _finished(values):
 
 
 _CUT_OVER = {"to": "a", "confirm": "a", "accept": ["disables_authentication"]}
+_OVERWRITE = {
+    "key": "/a", "decision": "overwrite", "revision": 9, "target_revision": 1000,
+}
 
 row = section(f"{CLUSTER_API}migration/", token=Token.REFUSED, external=External.WORKS)
 row("", get(VIEWER, token=Token.TARGET),
@@ -28,3 +31,6 @@ row("cut-over/",
     post(OPERATOR, "migration.cut_over", _CUT_OVER, prepare=given.external))
 row("late-writes/", get(OPERATOR),
     post(OPERATOR, "migration.copy_writes", {"revision": 9}, prepare=_finished))
+row("late-writes/conflict/",
+    get(OPERATOR, "migration.read_conflict", query="key=/a", prepare=_finished),
+    post(OPERATOR, "migration.overwrite", _OVERWRITE, prepare=_finished))

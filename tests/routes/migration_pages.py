@@ -29,3 +29,7 @@ row("copy-writes/",
 row("end/",
     post(OPERATOR, "migration.end", {"accept": "late_writes_uncopied"},
          prepare=_finished))
+row("conflict/",
+    get(OPERATOR, "migration.read_conflict"),
+    post(OPERATOR, "migration.keep", {"key": "/app/0.json"}, fills_form=False),
+    query="key=/app/0.json", prepare=_finished, in_browser=False)

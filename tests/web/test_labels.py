@@ -9,7 +9,7 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.etcd.releases import ADVISORIES
 from clusters.core.findings import FindingLevel
 from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.operations.kinds import select_kinds
 from clusters.core.plan import StepKind
 from clusters.core.plan.step_rules import STEPS
 from clusters.core.spec import BootstrapMode, HostKind, Role
@@ -33,7 +33,7 @@ from tests.test_translations import ROOT, collected
         (labels.CHECK, FindingLevel),
         (labels.HOST, HostKind),
         (labels.ROLE, Role),
-        (OPERATIONS, OperationKind),
+        (select_kinds(bool), OperationKind),
         (STEPS, StepKind),
         (labels.INTERFACES, Via),
         (labels.MODE_TITLES, BootstrapMode),

@@ -38,10 +38,7 @@ def preview_late_copy(actor: Actor, name: str) -> LateCopy:
     """Return what copying would do. `name` is the source or the target."""
     row = _prepare_copy(name)
     revision = get_checked_revision(row)
-    keys = tuple(_copy(row, KeyRequest.PREVIEW_COPY, revision))
-    return LateCopy(
-        revision=revision, keys=keys, has_unlisted_writes=row.has_unlisted_writes
-    )
+    return _report(row, revision, list(_copy(row, KeyRequest.PREVIEW_COPY, revision)))
 
 
 @action("migration.copy_writes", Policy.CHANGE_PANEL, cluster="name")
@@ -52,7 +49,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     require_keys_writable(target)
     row = _prepare_copy(name)
     check_number(revision, "revision", low=1, high=get_checked_revision(row))
-    keys: list[CopiedKey] = []
+    keys: list[HandledWrite] = []
     try:
         keys.extend(_copy(row, KeyRequest.COPY, revision))
     finally:
@@ -60,10 +57,21 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
             entry = build_entry(
                 actor, get_running_name(), target=row.source_name, cluster=target
             )
-            entry.new = {"revision": revision, **Counter(k.outcome.value for k in keys)}
+            entry.new = {"revision": revision, **Counter(str(k.outcome) for k in keys)}
             save_if_possible(entry)
+    return _report(row, revision, keys)
+
+
+def _report(row: ClusterMigration, revision: int, done: list[HandledWrite]) -> LateCopy:
     return LateCopy(
-        revision=revision, keys=tuple(keys), has_unlisted_writes=row.has_unlisted_writes
+        revision=revision,
+        keys=tuple(
+            CopiedKey(key=one.write.key, outcome=one.outcome)
+            for one in done
+            if one.outcome
+        ),
+        has_unlisted_writes=row.has_unlisted_writes,
+        may_recreate_keys=any(one.may_recreate for one in done),
     )
 
 
@@ -77,7 +85,7 @@ def _prepare_copy(name: str) -> ClusterMigration:
 
 def _copy(
     row: ClusterMigration, kind: KeyRequest, revision: int
-) -> Iterator[CopiedKey]:
+) -> Iterator[HandledWrite]:
     """Have a worker handle the open writes, in as many parts as it needs."""
     transactions: dict[int, list[RecordedWrite]] = defaultdict(list)
     for _, write in sorted(load_writes(row).items()):
@@ -93,9 +101,7 @@ def _copy(
         part = request_once(
             row.target, kind, tuple[HandledWrite, ...], writes=writes, revision=revision
         )
-        yield from (
-            CopiedKey(key=h.write.key, outcome=h.outcome) for h in part if h.outcome
-        )
+        yield from (one for one in part if one.outcome)
         if kind.is_write:
             settle_writes(row, (h for h in part if h.outcome not in _STAYS_OPEN))
         writes = writes[len(part) :]

@@ -1,13 +1,16 @@
 """Rehearse, carry out, read and end a migration."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from typing import Any
 
 from django.db import IntegrityError, transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.audit.context import add_details
 from clusters.actions.backups.restore import (
     build_restore_params,
     require_confirmation,
@@ -16,13 +19,13 @@ from clusters.actions.backups.restore import (
 )
 from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.key_counts import count_keys_now
 from clusters.actions.key_requests import find_authorized
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import (
     AccessLevel,
     Actor,
-    authorize,
     concurrent_change_error,
     get_active_operation,
     limited_token_error,
@@ -30,28 +33,80 @@ from clusters.actions.submission import (
     require_no_migration_running,
     run_idempotent,
 )
-from clusters.core.errors import ConflictError, SpecError
+from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
+from clusters.core.backups.key_counts import describe_key_counts
+from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration, Operation, PortLease
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
-from clusters.queries.migration.validation import migration_problems, pairing_problems
+from clusters.queries.migration.differences import compare_clusters
+from clusters.queries.migration.validation import (
+    has_authentication,
+    migration_problems,
+    pairing_problems,
+    source_problems,
+)
 from clusters.queries.migration.views import (
     MigrationView,
     get_migration,
     migration_view,
 )
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CutOverPreview:
+    """The target's keys, from fresh reads; None if unknown."""
+
+    keys_now: int | None
+    keys_afterwards: int | None
+    restarts_password_clients: bool
+    problems: tuple[Problem, ...]
+
+    @property
+    def lines(self) -> list[str]:
+        texts = [describe_key_counts(self.keys_now, self.keys_afterwards)]
+        texts += [RESTART_PASSWORD_CLIENTS] if self.restarts_password_clients else []
+        return list(map(translate, texts))
+
+    def as_json(self) -> dict[str, Any]:
+        counts = {"keys_now": self.keys_now, "keys_afterwards": self.keys_afterwards}
+        return {**counts, "summary": self.lines}
+
+    def find_unaccepted(self, accept: Collection[str]) -> list[Problem]:
+        return [p for p in self.problems if not (p.can_accept and p.code in accept)]
 
 
 def read_migration(actor: Actor, name: str) -> MigrationView:
     """Return the migration of a source or target. It names keys, as a listing does."""
     find_authorized(actor, name, AccessLevel.VIEW)
     row = get_migration(name)
-    for cluster in filter(None, (row.source, row.target)):
-        authorize(actor, AccessLevel.VIEW, cluster=cluster)
+    _require_both_visible(actor, row.source, row.target)
     return migration_view(row)
+
+
+def _require_both_visible(actor: Actor, *clusters: Cluster | None) -> None:
+    """No token is limited to a source that has been disconnected."""
+    if not all(actor.scope.includes(one and one.pk) for one in clusters):
+        raise limited_token_error()
+
+
+def preview_cut_over(
+    actor: Actor, name: str, target: str, client_ports: Sequence[int] = ()
+) -> CutOverPreview:
+    """Count the keys of the source `name` and of the target, and list the problems."""
+    pair = [find_authorized(actor, each, AccessLevel.VIEW) for each in (name, target)]
+    is_valid = not any(chain(source_problems(pair[0]), pairing_problems(*pair)))
+    keys_now = count_keys_now(actor, target) if is_valid else None
+    return CutOverPreview(
+        keys_now=keys_now,
+        keys_afterwards=count_keys_now(actor, name) if is_valid else None,
+        restarts_password_clients=has_authentication(pair[0]),
+        problems=tuple(migration_problems(pair[0], pair[1], client_ports, keys_now)),
+    )
 
 
 @action("migration.rehearse", Policy.CHANGE_PANEL, cluster="name", target="target")
@@ -104,7 +159,7 @@ def needs_proof(old: Operation) -> bool:
     done = old.steps.filter(state=StepState.SUCCEEDED).values_list("kind", flat=True)
     has_switched = "proves" in old.request or StepKind.COMMIT_DATA in done
     is_unproven = has_switched and StepKind.PROVE_COPY not in done
-    return "migration" in old.request and old.cluster is not None and is_unproven
+    return old.is_cut_over and old.cluster is not None and is_unproven
 
 
 def retry_proof(actor: Actor, old: Operation) -> Operation:
@@ -142,13 +197,16 @@ def _submit(actor: Actor, kind: OperationKind, request: Mapping[str, Any]) -> Op
     refresh_observation(request["name"])
     source, target = find_cluster(request["migration"]), find_cluster(request["name"])
     is_cut_over, ports = kind == OperationKind.RESTORE, request.get("client_ports", ())
-    problems = migration_problems(source, target, ports)
+    keys_now = count_keys_now(actor, target.name) if is_cut_over else None
+    problems = migration_problems(source, target, ports, keys_now)
     relevant = (one for one in problems if is_cut_over or not one.can_accept)
     require_accepted(actor, relevant, request["accept"])
     running = get_active_operation(source.name)
     if running is not None and not running.rules.is_read_only:
         require_idle(source.name)
     params = build_restore_params(target) if is_cut_over else {}
+    params["options"] = compare_clusters(source, target).options
+    add_details(options=params["options"] if is_cut_over else {})
     try:
         with transaction.atomic():
             operation = start_with_params(actor, kind, request, params)

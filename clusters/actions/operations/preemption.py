@@ -93,7 +93,7 @@ def _record_cancellation(actor: Actor, running: Operation) -> None:
     steps.update(state=StepState.CANCELLED)
     last = Operation.objects.values_list("last_event", flat=True).get(pk=running.pk)
     subject = say(
-        "{kind} of {cluster}", kind=running.kind, cluster=running.cluster_name
+        "{kind} of {cluster}", kind=running.variant, cluster=running.cluster_name
     )
     reason = say("{who} cancelled it.", who=actor.name)
     state = OperationState.CANCELLED.value

@@ -24,8 +24,7 @@ from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.keyspace.formats import ValueFormat
 from clusters.core.keyspace.parameters import ListDetails
 
-# An escaped byte takes four characters.
-_MAX_KEY_LENGTH = 4 * limits.MAX_KEY_BYTES
+_MAX_KEY_LENGTH = limits.MAX_KEY_TEXT
 _ESCAPES = r"Write any byte as `\xNN`, and a backslash as `\\`."
 _FORMATS = [each.value for each in ValueFormat]
 _KEEP_EXISTING = "Only add keys; change no value."

@@ -1,5 +1,7 @@
 """Request serializers for migrations."""
 
+from rest_framework.serializers import ChoiceField
+
 from clusters.api.fields import (
     IntegerListField,
     StrictCharField,
@@ -7,13 +9,14 @@ from clusters.api.fields import (
     StrictSerializer,
 )
 from clusters.api.requests.base import optional_list, text_parameter
-from clusters.core.keyspace.limits import MAX_REVISION
+from clusters.core.keyspace.limits import MAX_KEY_TEXT, MAX_REVISION
 
 
 class MigrationTargetQuery(StrictSerializer):
     """The name of a target that does not exist yet."""
 
     to = text_parameter("The `name` in the answer.", max_length=40)
+    version = text_parameter("Its etcd version. Default: the newest.", max_length=20)
 
 
 class RehearsalBody(StrictSerializer):
@@ -29,6 +32,35 @@ class CutOverBody(RehearsalBody):
     accept = optional_list("Codes of warnings to accept, such as `target_has_keys`.")
     client_ports = IntegerListField(
         default=(), help_text="New client ports of the target, one for each member."
+    )
+
+
+class CutOverPreviewBody(CutOverBody):
+    """A cut-over whose dry run needs no confirmation."""
+
+    confirm = StrictCharField(required=False, allow_blank=True)
+
+
+class ConflictQuery(StrictSerializer):
+    """A late write."""
+
+    key = StrictCharField(
+        max_length=MAX_KEY_TEXT, help_text="Any key of a transaction."
+    )
+
+
+class ResolutionBody(ConflictQuery):
+    """The decision about a late transaction, as it was compared."""
+
+    decision = ChoiceField(("keep", "overwrite"), help_text="For the target's keys.")
+    revision = StrictIntegerField(
+        min_value=1, max_value=MAX_REVISION, help_text="The conflict's `revision`."
+    )
+    target_revision = StrictIntegerField(
+        min_value=0,
+        max_value=MAX_REVISION,
+        default=0,
+        help_text="To overwrite, the conflict's `target_revision`.",
     )
 
 

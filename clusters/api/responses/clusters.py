@@ -172,6 +172,7 @@ class ClusterRowAnswer(Answer):
         "neither as serving nor as down."
     )
     operation = described("ID of the running operation, if any.")
+    operation_variant = described("The `variant` of the running operation, if any.")
     is_held = described("The running operation is paused.")
     next_act = NextActAnswer(allow_null=True)
     tls = described("The members serve clients over mutual TLS.")

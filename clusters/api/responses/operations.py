@@ -4,6 +4,7 @@ from rest_framework.serializers import CharField, ListField
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
+from clusters.models.operation import OperationKind
 from clusters.queries.operations.progress import (
     EventLine,
     OperationProgress,
@@ -16,7 +17,7 @@ from clusters.queries.operations.progress import (
 class OperationRowAnswer(Answer):
     """One operation in a list."""
 
-    kind = described("create, delete or repair.")
+    kind = described(f"One of: {', '.join(OperationKind.values)}.")
     state = described(
         "queued, running, succeeded, failed, rejected, cancelled, needs_operator or "
         "errored."
@@ -30,6 +31,10 @@ class OperationRowAnswer(Answer):
     )
     paused_by = described(
         "The user who paused the operation; etcdpanel if a member failed to start."
+    )
+    variant = described(
+        "Its kind, or more exactly: cut-over, proof, undo or redo for a restore, and "
+        "rename for an import of keys."
     )
     is_cut_over = described("Whether this restore is the cut-over of a migration.")
     is_rename = described("Whether this import of keys is a rename.")

@@ -9,25 +9,42 @@ from rest_framework import status
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.migration.conflicts import (
+    keep_target,
+    overwrite_target,
+    read_conflict,
+)
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
 from clusters.actions.migration.requests import (
     end_migration,
     migrate_cluster,
+    preview_cut_over,
     read_migration,
     rehearse_migration,
 )
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import parse_query
+from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import create_body
+from clusters.api.requests.members import DryRunQuery
 from clusters.api.requests.migration import (
+    ConflictQuery,
     CutOverBody,
+    CutOverPreviewBody,
     LateCopyBody,
     MigrationTargetQuery,
     RehearsalBody,
+    ResolutionBody,
 )
 from clusters.api.responses.base import serialize
-from clusters.api.responses.migration import LateCopyAnswer, MigrationAnswer
+from clusters.api.responses.migration import (
+    ConflictAnswer,
+    CutOverPreviewAnswer,
+    LateCopyAnswer,
+    MigrationAnswer,
+    ResolutionAnswer,
+)
 from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
@@ -36,7 +53,11 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.keyspace.base import KeysApiView, respond
-from clusters.queries.migration.summary import propose_target, summarize_migration
+from clusters.queries.migration.summary import (
+    propose_target,
+    summarize_migration,
+    summarize_pair,
+)
 
 
 class Migration(KeysApiView):
@@ -76,8 +97,9 @@ class MigrationTarget(ClusterApiView):
         responses=OpenApiResponse(OpenApiTypes.OBJECT, "The body of a create request."),
     )
     def get(self, request: Request, name: str) -> Response:
-        target = parse_query(request, MigrationTargetQuery)["to"]
-        return Response(create_body(propose_target(name, target)))
+        query = parse_query(request, MigrationTargetQuery)
+        proposed = propose_target(name, query["to"], query["version"])
+        return Response(create_body(proposed))
 
 
 class Rehearsal(ClusterApiView):
@@ -108,16 +130,27 @@ class CutOver(ClusterApiView):
     @extend_schema(
         operation_id="migrate_cluster",
         summary="Replace the target's data with that of the unchanging source",
-        parameters=[IDEMPOTENCY_KEY],
+        parameters=[IDEMPOTENCY_KEY, DryRunQuery],
         request=CutOverBody,
-        responses={202: ACCEPTED},
+        responses={202: ACCEPTED, 200: CutOverPreviewAnswer},
     )
     def post(self, request: Request, name: str) -> Response:
-        parse_query(request, NoQuery)
+        if parse_query(request, DryRunQuery)["dry_run"]:
+            return self._preview(request, name)
         body = CutOverBody(data=request.data)
         body.is_valid(raise_exception=True)
         actor, given = self.get_actor(idempotency_key(request)), body.validated_data
         return accepted_response(migrate_cluster(actor, name, given.pop("to"), **given))
+
+    def _preview(self, request: Request, name: str) -> Response:
+        body = CutOverPreviewBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        given = body.validated_data
+        pair = name, given["to"]
+        found = preview_cut_over(self.get_actor(), *pair, given["client_ports"])
+        errors = group_by_field(found.find_unaccepted(given["accept"]))
+        summary = {**found.as_json(), **summarize_pair(*pair), "errors": errors}
+        return Response(serialize(CutOverPreviewAnswer, summary))
 
 
 class LateWrites(KeysApiView):
@@ -148,6 +181,39 @@ class LateWrites(KeysApiView):
         return respond(LateCopyAnswer, report)
 
 
+class LateConflict(KeysApiView):
+    """A late transaction whose keys the target has with other values."""
+
+    performs = overwrite_target
+
+    @extend_schema(
+        operation_id="compare_late_write",
+        summary="Show a late transaction's keys in the source and in the target",
+        parameters=[ConflictQuery],
+        responses=ConflictAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        key = parse_query(request, ConflictQuery)["key"]
+        return respond(ConflictAnswer, read_conflict(self.get_actor(), name, key))
+
+    @extend_schema(
+        operation_id="resolve_late_write",
+        summary="Keep the target's keys, or overwrite them with a late transaction",
+        request=ResolutionBody,
+        responses=ResolutionAnswer,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = ResolutionBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actor, given = self.get_actor(), body.validated_data
+        if given.pop("decision") == "overwrite":
+            count = overwrite_target(actor, name, **given)
+        else:
+            count = keep_target(actor, name, given["key"], revision=given["revision"])
+        return respond(ResolutionAnswer, {"count": count})
+
+
 def routes() -> list[URLPattern]:
     return [
         path(f"clusters/<str:name>/migration/{rest}", view.as_view(), name=name)
@@ -157,5 +223,6 @@ def routes() -> list[URLPattern]:
             ("rehearsal/", "migration_rehearsal", Rehearsal),
             ("cut-over/", "migration_cut_over", CutOver),
             ("late-writes/", "migration_late_writes", LateWrites),
+            ("late-writes/conflict/", "migration_late_conflict", LateConflict),
         )
     ]

@@ -1,23 +1,30 @@
 """The evidence that a worker collects for the check-up. Times are Unix timestamps."""
 
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Self
 
+from clusters.core.etcd.flag_releases import FEATURE_GATES, FORMER_NAMES, current_name
+from clusters.core.etcd.options import ALL_OPTIONS, OptionKind
+from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.etcd.v2_keys import V2Usage
 
 # Other flags are not stored, because they can hold passwords and tokens.
-STORED_FLAGS = (
-    "auto-compaction-mode",
-    "auto-compaction-retention",
-    "election-timeout",
-    "heartbeat-interval",
-    "listen-client-urls",
-    "listen-peer-urls",
-    "max-request-bytes",
-    "max-txn-ops",
-    "quota-backend-bytes",
+STORED_FLAGS = frozenset(
+    name.replace("_", "-")
+    for name in (
+        *(*ALL_OPTIONS, *FORMER_NAMES.values(), FEATURE_GATES),
+        *("listen_client_urls", "listen_peer_urls"),
+    )
+)
+_SWITCHES = {n for n, one in ALL_OPTIONS.items() if one.kind == OptionKind.BOOLEAN}
+# The flags that a managed cluster has with values of its own.
+_OWN_FLAGS = re.compile(
+    r"name|data-dir|config-file|feature-gates|listen-(client|peer)-urls"
+    r"|(advertise|initial|discovery|peer|log).*"
+    r"|(cert|key|trusted-ca)-file|client-cert-auth|auto-tls"
 )
 
 
@@ -62,14 +69,16 @@ class History:
 class Evidence:
     """The collected values; None if unknown. A managed cluster has only `history`.
 
-    `flags` are the STORED_FLAGS on one member's command line. `quota` is negative if
-    it is disabled. `unread_endpoints` use https but presented no certificate.
-    `has_only_compaction_key` means that nothing but that key shows Kubernetes.
+    `flags` are the STORED_FLAGS on one member's command line, and
+    `unsupported_flags` the names of those that no managed cluster can have. `quota` is
+    negative if it is disabled. `unread_endpoints` use https but presented no
+    certificate. `has_only_compaction_key` means that only that key shows Kubernetes.
     """
 
     history: History | None = None
     quota: int | None = None
     flags: Mapping[str, str] = field(default_factory=dict)
+    unsupported_flags: tuple[str, ...] = ()
     has_authentication: bool | None = None
     has_kubernetes: bool | None = None
     has_only_compaction_key: bool = False
@@ -90,7 +99,8 @@ class Evidence:
         values = dict(stored)
         for name in ("server_certificates", "client_certificates", "authorities"):
             values[name] = tuple(map(Certificate.from_json, stored.get(name, ())))
-        values["unread_endpoints"] = tuple(stored.get("unread_endpoints", ()))
+        for name in ("unread_endpoints", "unsupported_flags"):
+            values[name] = tuple(stored.get(name, ()))
         if history := stored.get("history"):
             values["history"] = History(**history)
         if v2 := stored.get("v2"):
@@ -117,10 +127,23 @@ def update_history(
 
 
 def parse_flags(arguments: Sequence[str]) -> dict[str, str]:
-    """Return the STORED_FLAGS of a command line, in any form that Go accepts."""
-    flags = {}
+    """Return the STORED_FLAGS of a command line. With a file, etcd ignores them."""
+    flags = dict(_read_flags(arguments))
+    if "config-file" in flags:
+        return {}
+    return {name: value for name, value in flags.items() if name in STORED_FLAGS}
+
+
+def find_unsupported_flags(arguments: Sequence[str]) -> tuple[str, ...]:
+    names = {name for name, _ in _read_flags(arguments)}
+    refused = (name for name in sorted(names) if name.replace("-", "_") in REFUSED)
+    return tuple(name for name in refused if not _OWN_FLAGS.fullmatch(name))
+
+
+def _read_flags(arguments: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Yield each flag with its value, in any form that Go accepts."""
     for argument, following in pairwise([*arguments, ""]):
         name, has_value, value = argument.lstrip("-").partition("=")
-        if argument.startswith("-") and name in STORED_FLAGS:
-            flags[name] = value if has_value else following
-    return flags
+        is_switch = current_name(name.replace("-", "_")) in _SWITCHES
+        if argument.startswith("-"):
+            yield name, value if has_value else "true" if is_switch else following

@@ -6,6 +6,8 @@ HISTORY_PAGE_SIZE = 20
 LEASE_PAGE_SIZE = 50
 MAX_KEYS_PER_LEASE = 20
 MAX_KEY_BYTES = 4096
+# An escaped byte takes four characters.
+MAX_KEY_TEXT = 4 * MAX_KEY_BYTES
 # Above etcd's default request limit of 1.5 MiB.
 MAX_VALUE_BYTES = 2 * 1024**2
 # A request with such a value, which JSON or a form escapes.

@@ -33,6 +33,8 @@ class KeyRequest(StrEnum):
     CHANGES = "keys.changes"
     PREVIEW_COPY = "keys.preview_copy"
     COPY = "keys.copy"
+    CONFLICT = "keys.conflict"
+    OVERWRITE = "keys.overwrite"
     PUT = "keys.put"
     DELETE = "keys.delete"
     DELETE_SELECTED = "keys.delete_selected"
@@ -41,7 +43,7 @@ class KeyRequest(StrEnum):
     @property
     def is_write(self) -> bool:
         deletes = self.DELETE, self.DELETE_SELECTED, self.DELETE_PREFIX
-        return self in {self.PUT, self.COPY, *deletes}
+        return self in {self.PUT, self.COPY, self.OVERWRITE, *deletes}
 
 
 def to_wire(value: Any) -> Any:

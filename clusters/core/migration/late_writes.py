@@ -4,20 +4,24 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from clusters.core.errors import ConflictError
-from clusters.core.migration.results import CopyOutcome
+from clusters.core.migration.results import CONFLICTS, CopyOutcome
 from clusters.core.text import say
 
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
+COPY_YOURSELF = say(
+    "Compare the clusters, copy keys with `etcdpanel copy-keys`, then end the "
+    "migration."
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecordedWrite:
     """The last write to a key, which `is_settled` once it has an `outcome`.
 
-    `copied_revision` is the target's revision of the panel's last copy of the key.
-    `existed` says whether the target has had the key since that copy, or else since the
-    cut-over; None if that is unknown.
+    `copied_revision` is the target's revision of the panel's last copy of the key, and
+    `earlier_copies` are those before. `existed` says whether the target has had the key
+    since that copy, or else since the cut-over; None if that is unknown.
 
     Open writes with the same `transaction` are copied together or not at all. It is the
     first of their revisions, or 0 in the rows of earlier releases.
@@ -31,6 +35,12 @@ class RecordedWrite:
     copied_revision: int = 0
     outcome: str = ""
     transaction: int = 0
+    earlier_copies: tuple[int, ...] = ()
+
+    @property
+    def is_open(self) -> bool:
+        """Return whether it is only on the source, and no user has accepted that."""
+        return not self.is_settled or self.outcome in CONFLICTS
 
     @property
     def group(self) -> int:
@@ -52,6 +62,7 @@ class HandledWrite:
 
     write: RecordedWrite
     outcome: CopyOutcome | None
+    may_recreate: bool = False
 
 
 def join_transactions(writes: Iterable[RecordedWrite]) -> dict[str, int]:
@@ -80,5 +91,13 @@ def history_replaced_error(name: str) -> ConflictError:
     return ConflictError(
         say("{name} has been reset or restored since the cut-over.", name=name),
         code="history_replaced",
-        advice=say("Compare and copy the keys yourself, then end the migration."),
+        advice=COPY_YOURSELF,
+    )
+
+
+def outdated_conflict_error() -> ConflictError:
+    return ConflictError(
+        say("A key has changed since you compared it. Nothing was changed."),
+        code="conflict_outdated",
+        advice=say("Compare again."),
     )

@@ -1,6 +1,6 @@
 """What a migration has measured and proven. Keys are in their text form."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 # The keys of later writes to the source that a migration keeps, and can copy.
@@ -20,12 +20,18 @@ class Stage(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rehearsal:
-    """A verified copy of the serving source, and the write pause that it predicts."""
+    """A verified copy of the serving source, and the write pause that it predicts.
+
+    `largest_value` includes its key. The pause `is_outdated` once the target has other
+    members or hosts.
+    """
 
     revision: int
     size: int
     keys: int
     pause_seconds: float
+    largest_value: int = 0
+    is_outdated: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,6 +54,16 @@ class CopyOutcome(StrEnum):
     LEASE_MISSING = "lease_missing"
     TOO_LARGE = "too_large"
     TRANSACTION_SKIPPED = "transaction_skipped"
+    KEPT = "kept"
+
+
+# These writes are only on the source until a user decides for one side.
+CONFLICTS = (
+    CopyOutcome.CHANGED_ON_TARGET,
+    CopyOutcome.LEASE_MISSING,
+    CopyOutcome.TRANSACTION_SKIPPED,
+    CopyOutcome.TOO_LARGE,  # only as stored by older releases
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -69,8 +85,47 @@ class CopiedKey:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LateCopy:
-    """A preview or report of copying the source's writes up to its `revision`."""
+    """A preview or report of copying the source's writes up to its `revision`.
+
+    With `may_recreate_keys`, the target has compacted the history that would show
+    whether it has created and deleted one of the new keys.
+    """
 
     revision: int
     keys: tuple[CopiedKey, ...]
     has_unlisted_writes: bool = False
+    may_recreate_keys: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeySide:
+    """A key in one cluster. `preview` is the start of its value, as text."""
+
+    preview: str = field(repr=False)
+    is_truncated: bool
+    size: int
+    mod_revision: int
+    has_lease: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ConflictingKey:
+    """Both sides of a late write; None where the key does not exist."""
+
+    key: str
+    source: KeySide | None
+    target: KeySide | None
+    loses_lease: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Conflict:
+    """The keys of one late transaction, as of a revision of each cluster.
+
+    Unless it `is_complete`, it has further keys that are not listed.
+    """
+
+    revision: int
+    target_revision: int
+    keys: tuple[ConflictingKey, ...]
+    is_complete: bool = True

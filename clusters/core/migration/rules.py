@@ -1,17 +1,15 @@
 """The rules of a migration that both a request and its operation apply."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.errors import Problem, advisory_problem
-from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES, OPTIONS
+from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
-from clusters.core.quantities import parse_integer
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, say
 from clusters.core.tls_state import TlsMode
@@ -19,8 +17,10 @@ from clusters.core.tls_state import TlsMode
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
 UNCOPIED = "late_writes_uncopied"
-# The options that limit a client's request, with etcd's defaults.
-_REQUEST_LIMITS = {"max_request_bytes": DEFAULT_MAX_REQUEST_BYTES, "max_txn_ops": 128}
+COPY_KEYS = say(
+    "To copy only some keys, use `etcdpanel copy-keys SOURCE --cluster TARGET --prefix "
+    "PREFIX`."
+)
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -30,6 +30,7 @@ def application_problems(evidence: Evidence) -> Iterator[Problem]:
             "Kubernetes stores its objects in this cluster. Its installer manages "
             "etcd's members and certificates, so the cluster must stay with it."
         )
+        text = join_sentences(text, COPY_KEYS)
         yield Problem(field="name", code="kubernetes_cluster", text=text)
     if evidence.v2 and evidence.v2.is_found:
         text = say(
@@ -106,33 +107,12 @@ def data_problems(
         yield Problem(field="to", code=LOCKED_OUT, text=text)
 
 
-def read_request_limits(evidence: Evidence) -> dict[str, int]:
-    """Return the limits that the source is known to set, up to the panel's maximum."""
-    return {
-        name: min(limit, OPTIONS[name].high or limit)
-        for name in _REQUEST_LIMITS
-        if (limit := parse_integer(evidence.flags.get(name.replace("_", "-"), "")))
-    }
-
-
-def get_request_limit(options: Mapping[str, Any], name: str) -> int:
-    return int(options.get(name) or _REQUEST_LIMITS[name])
-
-
-def request_limit_warnings(evidence: Evidence, target: ClusterSpec) -> list[Problem]:
-    """Warn if the source is known to accept requests that the target would refuse."""
-    lower = [
-        f"{name}={limit}"
-        for name, limit in read_request_limits(evidence).items()
-        if limit > get_request_limit(target.options, name)
-    ]
+def older_version_problem(source_version: str) -> Problem:
     text = say(
-        "The source accepts larger requests than {name}, so some writes may fail after "
-        "the cut-over. Set these options of {name}: {options}.",
-        name=target.name,
-        options=", ".join(lower),
+        "The source runs etcd {version}, whose data no older version can read.",
+        version=source_version,
     )
-    return [advisory_problem("accept", "lower_request_limit", text)] if lower else []
+    return Problem(field="version", code="snapshot_newer", text=text)
 
 
 def needs_password(target: ClusterSpec) -> bool:
@@ -140,18 +120,27 @@ def needs_password(target: ClusterSpec) -> bool:
     return target.tls.mode != TlsMode.ON
 
 
-def own_keys_warning(name: str) -> Problem:
+def own_keys_warning(name: str, count: int | None) -> Problem:
+    """Warn of the target's keys. Without a `count`, it may have none left."""
     text = say(
-        "Clients have written to {name}. The cut-over replaces all of its keys.",
+        "{name} has been written to, and its keys cannot be counted now. The cut-over "
+        "replaces all of them.",
         name=name,
     )
+    if count is not None:
+        text = say(
+            "The cut-over replaces all keys of {name}: {count}.",
+            name=name,
+            count=f"{count:,}",
+        )
+    text = join_sentences(text, COPY_KEYS)
     return Problem(field="accept", code=TARGET_HAS_KEYS, text=text, can_accept=True)
 
 
 def finished_problem(name: str) -> Problem:
     text = say(
         "{name} already has the source's data. Another cut-over would replace what "
-        "was written since.",
+        "was written since. To cut over again, end the migration first.",
         name=name,
     )
     return Problem(field="to", code=FINISHED, text=text)

@@ -1,7 +1,8 @@
 """The table of operation kinds and their rules.
 
 A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a
-planner.
+planner. A variant is a row too, but is stored and reported as the kind that it was
+released as.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -28,9 +29,10 @@ from clusters.core.plan.membership import (
     with_target_members,
 )
 from clusters.core.plan.migration import (
+    plan_cut_over,
+    plan_proof,
     plan_rehearsal,
-    plan_restore_or_cut_over,
-    with_restore_or_cut_over,
+    with_cut_over,
     with_source_snapshot,
 )
 from clusters.core.plan.move import (
@@ -50,8 +52,10 @@ from clusters.core.plan.recreate import (
 )
 from clusters.core.plan.replace import plan_replace, with_replacement
 from clusters.core.plan.restore import (
+    plan_restore,
     plan_rewind,
     plan_verification,
+    with_restore,
     with_revision_choice,
     with_snapshot,
 )
@@ -203,6 +207,8 @@ class OperationRules:
     pauses_health_checks: bool = True
     # A kind is refused for external clusters unless it opts in here.
     on_external: ExternalUse = ExternalUse.NEVER
+    # The kind of a variant.
+    variant_of: str = ""
 
     def describe_progress(self, progress: RolloutProgress) -> Text:
         """Describe how many members have been changed so far."""
@@ -595,8 +601,8 @@ OPERATIONS: dict[str, OperationRules] = {
         is_disruptive=False,
     ),
     "restore": OperationRules(
-        planner=plan_restore_or_cut_over,
-        target=with_restore_or_cut_over,
+        planner=plan_restore,
+        target=with_restore,
         deadline_minutes=120,
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore {name}", name=name),
@@ -656,14 +662,55 @@ OPERATIONS: dict[str, OperationRules] = {
 }
 
 
-# A cut-over is stored as a restore, and differs only in its wording.
-CUT_OVER_RULES = replace(
-    OPERATIONS["restore"],
-    title=lambda name: say("Cut over to {name}", name=name),
-    success=say("The cluster has the source's data. Clients can use it now."),
-)
+def _variant(kind: str, **differences: Any) -> OperationRules:
+    return replace(OPERATIONS[kind], variant_of=kind, **differences)
+
+
+OPERATIONS |= {
+    "cut-over": _variant(
+        "restore",
+        planner=plan_cut_over,
+        target=with_cut_over,
+        title=lambda name: say("Cut over to {name}", name=name),
+        watch_label=say("Watch the cut-over"),
+        success=say("The cluster has the source's data. Clients can use it now."),
+    ),
+    "proof": _variant(
+        "restore",
+        planner=plan_proof,
+        target=unchanged_spec,
+        title=lambda name: say("Compare {name} with its source", name=name),
+        watch_label=say("Watch the cut-over"),
+        success=say("The cluster has the source's data. Clients can use it now."),
+    ),
+    "undo": _variant(
+        "restore", title=lambda name: say("Undo the restore of {name}", name=name)
+    ),
+    "redo": _variant(
+        "restore", title=lambda name: say("Redo the restore of {name}", name=name)
+    ),
+    "rename": _variant(
+        "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
+    ),
+}
+# The first of these fields that a restore's request has selects its variant.
+_RESTORE_VARIANTS = {
+    "proves": "proof",
+    "migration": "cut-over",
+    "redo": "redo",
+    "undo": "undo",
+}
+
+
+def get_variant(kind: str, request: Mapping[str, Any]) -> str:
+    """Return the row of a stored operation, which for most is their kind."""
+    if kind == "import_keys" and request.get("options", {}).get("rename"):
+        return "rename"
+    rows = _RESTORE_VARIANTS.items() if kind == "restore" else ()
+    return next((variant for field, variant in rows if request.get(field)), kind)
 
 
 def select_kinds(predicate: Callable[[OperationRules], bool]) -> tuple[str, ...]:
     """Return the operation kinds whose rules satisfy the predicate."""
-    return tuple(kind for kind, rules in OPERATIONS.items() if predicate(rules))
+    rows = OPERATIONS.items()
+    return tuple(k for k, rules in rows if not rules.variant_of and predicate(rules))

@@ -87,6 +87,7 @@ class StepKind(StrEnum):
     HASH_SOURCE = "hash_source"
     RECHECK_SOURCE = "recheck_source"
     PROVE_COPY = "prove_copy"
+    TIME_RESTORE = "time_restore"
     ESTIMATE_PAUSE = "estimate_pause"
 
 

@@ -1,4 +1,4 @@
-"""Plans for the rehearsal of a migration, and for its cut-over, which is a restore."""
+"""Plans for the rehearsal of a migration, and for its cut-over."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -7,12 +7,7 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
-from clusters.core.plan.restore import (
-    plan_restore,
-    plan_verification,
-    restore_phases,
-    with_restore,
-)
+from clusters.core.plan.restore import plan_verification, restore_phases, with_restore
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
@@ -21,46 +16,50 @@ from clusters.core.text import Text, say
 SOURCE_SNAPSHOT = "source"
 # Likewise, but it must pass a test restore before any member serves it.
 TESTED_SOURCE_SNAPSHOT = "tested_source"
-# The members already serve the source's snapshot, and only the proof is missing.
-_SWITCHED = "switched"
 
 
-def with_source_snapshot(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
-    return replace(spec, snapshot=SOURCE_SNAPSHOT, raises_revision=True)
+def with_source_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+    """Return the definition with the source's snapshot and the `options` it gets."""
+    options = {**request.get("options", {}), **spec.options}
+    return replace(
+        spec, snapshot=SOURCE_SNAPSHOT, raises_revision=True, options=options
+    )
 
 
-def with_restore_or_cut_over(
-    spec: ClusterSpec, request: Mapping[str, Any]
-) -> ClusterSpec:
-    """Return the definition after a restore or a cut-over."""
-    if "proves" in request:
-        return replace(spec, snapshot=_SWITCHED)
-    spec = with_restore(spec, request)
-    if "migration" not in request:
-        return spec
+def with_cut_over(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+    """Return the definition after a cut-over."""
+    spec = with_source_snapshot(with_restore(spec, request), request)
     if not (ports := request.get("client_ports")):
-        return replace(spec, snapshot=SOURCE_SNAPSHOT)
+        return spec
     pairs = zip(spec.members, ports, strict=True)
     members = tuple(replace(member, client_port=port) for member, port in pairs)
     return replace(spec, members=members, snapshot=TESTED_SOURCE_SNAPSHOT)
 
 
 def plan_rehearsal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan the work of a cut-over that changes nothing, on all hosts at once."""
     pulls, prepare, *_ = restore_phases(spec, observed)
+    (test,) = plan_verification(spec, observed)
+    cause = say("a cut-over restores on all hosts at once")
+    others = (
+        Step(kind=StepKind.TIME_RESTORE, target=host, host=host, cause=cause)
+        for host in spec.hosts
+        if host != test.host
+    )
+    tests = [test, *others, _hash_step(spec)]
     cause = say("the copy and the test restore were timed")
     estimate = _step(spec, StepKind.ESTIMATE_PAUSE, cause)
-    first = [*prepare, *_source_steps(spec)]
-    return in_phases((pulls, first, plan_verification(spec, observed), [estimate]))
+    return in_phases((pulls, [*prepare, *_source_steps(spec)], tests, [estimate]))
 
 
-def plan_restore_or_cut_over(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Plan a restore or a cut-over."""
-    if spec.snapshot == _SWITCHED:
-        return (verify_writes(spec), _proof_step(spec))
-    if spec.snapshot not in {SOURCE_SNAPSHOT, TESTED_SOURCE_SNAPSHOT}:
-        return plan_restore(spec, observed)
+def plan_cut_over(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     plan = in_phases(_cut_over_phases(spec, observed))
     return tuple(replace(step, needs=_find_needs(step, plan)) for step in plan)
+
+
+def plan_proof(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
+    """Plan the end of a cut-over whose members already serve the source's data."""
+    return (verify_writes(spec), _proof_step(spec))
 
 
 def _cut_over_phases(
@@ -68,11 +67,10 @@ def _cut_over_phases(
 ) -> Iterator[list[Step]]:
     """Yield a restore's phases. Writers wait, so most new steps run beside others."""
     is_tested = spec.snapshot == TESTED_SOURCE_SNAPSHOT
-    hashing = _step(spec, StepKind.HASH_SOURCE, say("the copy is compared with it"))
     test = plan_verification(spec, observed) if is_tested else ()
     beside = {
         StepKind.PREPARE_RESTORE: _source_steps(spec),
-        StepKind.RESTORE_DATA: [hashing, *test],
+        StepKind.RESTORE_DATA: [_hash_step(spec), *test],
         StepKind.VERIFY_WRITES: [_proof_step(spec)],
     }
     for phase in filter(None, restore_phases(spec, observed)):
@@ -98,6 +96,10 @@ def _source_steps(spec: ClusterSpec) -> list[Step]:
         _step(spec, StepKind.CHECK_SOURCE, cause),
         _step(spec, StepKind.COPY_SOURCE, say("the target gets the source's data")),
     ]
+
+
+def _hash_step(spec: ClusterSpec) -> Step:
+    return _step(spec, StepKind.HASH_SOURCE, say("the copy is compared with it"))
 
 
 def _proof_step(spec: ClusterSpec) -> Step:

@@ -191,6 +191,9 @@ STEPS: dict[str, StepRules] = {
     StepKind.VERIFY_SNAPSHOT: StepRules(
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
+    StepKind.TIME_RESTORE: StepRules(
+        say("Time a test restore on {name}"), _MEMBERS, timeout_seconds=_COPY
+    ),
     StepKind.RESTORE_KEYS: StepRules(
         say("Restore keys of {name}"), _KEYS, timeout_seconds=_COPY
     ),

@@ -101,7 +101,7 @@ def _require_current(request: LoginTrial, change: AuthChange) -> None:
             say(
                 "The change was stopped, because {who} started {kind} of {cluster}.",
                 who=operation.actor_name,
-                kind=operation.kind,
+                kind=operation.variant,
                 cluster=operation.cluster_name,
             ),
             code="operation_running",

@@ -4,7 +4,12 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
-from clusters.core.checkup.evidence import Certificate, Evidence, parse_flags
+from clusters.core.checkup.evidence import (
+    Certificate,
+    Evidence,
+    find_unsupported_flags,
+    parse_flags,
+)
 from clusters.core.checkup.results import DAY
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.tls_failure import TlsFailure
@@ -48,11 +53,13 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         return evidence
     # Only the leader's auto-compaction takes effect.
     chosen = max(serving, key=lambda a: a.report.leader_id == a.report.member_id)
-    flags = parse_flags(read_command_line(accesses[chosen.url], CALL_SECONDS))
+    arguments = read_command_line(accesses[chosen.url], CALL_SECONDS)
+    flags = parse_flags(arguments)
     evidence = replace(
         _with_kubernetes(evidence, accesses[chosen.url]),
         history=read_history(accesses[chosen.url], before.history, now),
         flags=flags,
+        unsupported_flags=find_unsupported_flags(arguments),
         has_openshift=before.has_openshift
         or has_openshift(accesses[chosen.url], CALL_SECONDS),
         v2=read_v2_usage(accesses, survey, CALL_SECONDS),

@@ -52,7 +52,7 @@ def begin_log(job: Job) -> None:
         row = member.logs.defer("encrypted_lines").first()
         if row is None or row.instance_id or row.operation != operation.pk:
             row = _add_row(member, row)
-        row.operation, row.operation_kind = operation.pk, operation.kind
+        row.operation, row.operation_kind = operation.pk, operation.variant
         row.is_rollback, row.began_at = bool(operation.ending), timezone.now()
         row.save()
 

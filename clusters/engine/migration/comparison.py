@@ -1,6 +1,7 @@
 """Compare the users, leases and keys in a source's snapshot with a running cluster."""
 
-from collections.abc import Iterator
+import math
+from collections.abc import Iterator, Mapping
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -12,6 +13,7 @@ from clusters.backups.snapshot_keys import SnapshotKeys, translate_read_errors
 from clusters.backups.snapshot_users import read_auth_state
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.options import DEFAULT_ELECTION, DEFAULT_HEARTBEAT
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.spec import ClusterSpec
 from clusters.engine.auth.members import connect_to_serving_member
@@ -72,14 +74,22 @@ def has_later_auth_revision(session: "KeySession", revision: int) -> bool:
     return bool(status.authRevision > max(revision, 1))
 
 
+def find_minimum_ttl(options: Mapping[str, Any]) -> int:
+    """Return the TTL to which etcd raises shorter leases: 1.5 election timeouts."""
+    heartbeat = options.get("heartbeat_interval", DEFAULT_HEARTBEAT)
+    ticks = options.get("election_timeout", DEFAULT_ELECTION) // heartbeat
+    return math.ceil(3 * ticks // 2 * heartbeat / 1000)
+
+
 def has_same_leases(
-    session: "KeySession", expected: dict[int, int], keys: KeyDigest
+    session: "KeySession", expected: dict[int, int], keys: KeyDigest, spec: ClusterSpec
 ) -> bool:
     """A lease may have expired or been revoked since, but then its keys are gone."""
+    least = find_minimum_ttl(spec.options)
 
     def is_same(lease: int) -> bool:
         if (ttl := session.lease(lease).grantedTTL) > 0:
-            return bool(ttl == expected[lease])
+            return bool(ttl == max(expected[lease], least))
         left = session.range(keys.leased[lease]).kvs if lease in keys.leased else ()
         return all(kv.lease != lease for kv in left)
 

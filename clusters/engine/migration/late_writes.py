@@ -10,7 +10,7 @@ from django.db.models import QuerySet
 
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.migration.late_writes import RecordedWrite
 from clusters.core.text import say
 from clusters.engine import shutdown
@@ -87,25 +87,33 @@ def _check(row: ClusterMigration) -> None:
         store_check(row, check)
 
 
-def prepare_copy(params: Mapping[str, Any], *, is_preview: bool) -> Callable[[], Any]:
-    """Return the call that copies `writes` as of `revision` to the target `cluster`."""
+def prepare_copy(kind: KeyRequest, params: Mapping[str, Any]) -> Callable[[], Any]:
+    """Return the call that handles `writes` in the target `cluster` and its source."""
     rows = ClusterMigration.objects.select_related("source", "target")
     row = rows.filter(target=params["cluster"]).first()
     if row is None or row.source is None:
         raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
-    if not is_preview:
+    if kind.is_write:
         require_keys_writable(row.target)
     with refusals_as_conflicts():
         to_source, to_target = prepare_session(row.source), prepare_session(row.target)
     writes = from_wire(tuple[RecordedWrite, ...], params["writes"])
 
     def call() -> Any:
+        from clusters.etcd import late_conflicts
         from clusters.etcd.late_writes import LateCopier, Side
 
         with refusals_as_conflicts(), to_source(b"") as old, to_target(b"") as new:
             source = Side(row.source_name, old, row.source_revision)
             target = Side(row.target.name, new, row.target_revision)
-            copier = LateCopier(source, target, params["revision"], row.target.options)
-            return to_wire(copier.run(writes, is_preview=is_preview))
+            if kind == KeyRequest.CONFLICT:
+                return to_wire(late_conflicts.read_conflict(source, target, writes))
+            revision = params["revision"]
+            if kind == KeyRequest.OVERWRITE:
+                return to_wire(
+                    late_conflicts.overwrite(source, target, writes, revision)
+                )
+            copier = LateCopier(source, target, revision, row.target.options)
+            return to_wire(copier.run(writes, is_preview=not kind.is_write))
 
     return call

@@ -30,7 +30,7 @@ def require_unchanged(session: "KeySession", revision: int) -> None:
     ]:
         names = (str(name_row(row)) for row in rank_writes(writes, 1) if row.prefix)
         prefixes = ", ".join(list(names)[:_MAX_NAMED])
-        text = say("Clients still write to the source: {where}.", where=prefixes or "…")
+        text = say("The source is still written: {where}.", where=prefixes or "…")
         raise changing_error(text)
     if not changes.is_complete:
         raise changing_error(
@@ -49,10 +49,12 @@ def changing_error(text: Text) -> BackendError:
 
 def read_deadlines(session: "KeySession", ids: Collection[int]) -> dict[str, float]:
     """Return for some leases a time by which they end, unless they are renewed."""
+    # IDs rise with time for each member, so an even sample has leases of all ages.
+    step = -(-len(ids) // _MAX_TIMED_LEASES) or 1
     # etcd rounds the TTL down. The clock is read after the call.
     return {
         str(one): max(session.lease(one).TTL, 0) + 1 + time.time()
-        for one in sorted(ids)[:_MAX_TIMED_LEASES]
+        for one in sorted(ids)[::step]
     }
 
 

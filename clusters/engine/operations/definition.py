@@ -231,6 +231,7 @@ def _apply_restore(
         size=target.size,
         token=target.token,
         version=target.version,
+        options=target.options,
         snapshot=record.result.get("snapshot", target.snapshot),
         bind_address=target.bind_address,
         old_data=collect_old_data(before, target),

@@ -74,7 +74,7 @@ def operation_ended(
 ) -> LogLine:
     succeeded = state == OperationState.SUCCEEDED
     subject = say(
-        "{kind} of {cluster}", kind=operation.kind, cluster=operation.cluster_name
+        "{kind} of {cluster}", kind=operation.variant, cluster=operation.cluster_name
     )
     text = say("{what}: {state}.", what=subject, state=state.value)
     if reason:

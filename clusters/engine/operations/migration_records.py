@@ -5,28 +5,26 @@ from contextlib import suppress
 from django.db.models import Q
 from django.utils import timezone
 
+from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.revisions import revision_bump
+from clusters.core.etcd.ids import as_hex
 from clusters.core.migration.rules import needs_password
 from clusters.core.plan import StepKind
+from clusters.core.spec import ClusterSpec
 from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
 from clusters.models import (
-    ChangeRecorder,
     Cluster,
     ClusterMigration,
     Operation,
     Snapshot,
-    SnapshotSchedule,
     StepRecord,
 )
 from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.history import load_history
 from clusters.models.late_writes import reopen_copies
-from clusters.models.restores import find_last_restore
+from clusters.models.migrated_settings import carry_settings
+from clusters.models.restores import find_last_cut_over, find_last_restore
 from clusters.models.step import StepState
-
-_SCHEDULE_FIELDS = (
-    *("hours", "hourly", "daily", "weekly"),
-    *("continuous", "window_hours", "upload_seconds"),
-)
 
 
 def store_migration_result(operation: Operation, record: StepRecord) -> None:
@@ -38,13 +36,15 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
         _reattach_source(operation, record.result["cluster_id"])
     elif record.kind == StepKind.PROVE_COPY:
         ClusterMigration.objects.filter(operation=operation).update(proof=record.result)
-    elif record.kind == StepKind.COMMIT_DATA and "migration" in operation.request:
+    elif record.kind == StepKind.COMMIT_DATA and operation.is_cut_over:
         _store_switch(operation)
     elif record.kind == StepKind.COMMIT_DATA:
         target = Cluster.objects.get(name=operation.cluster_name)
         last, is_undone = find_last_restore(target)
         if operation.request.get("undo") and last and last.is_cut_over:
             _store_undo(target, last, is_undone=is_undone)
+        elif cut_over := _find_restored_cut_over(target):
+            _store_undo(target, cut_over, is_undone=False)
         else:
             _store_older_data(target)
 
@@ -94,22 +94,13 @@ def _store_switch(operation: Operation) -> None:
         is_source_reset=False,
         is_target_reset=False,
     )
-    _copy_schedule(row)
+    if row.source:
+        carry_settings(row.source, row.target)
     if row.source and copy["authentication"] and needs_password(row.target.to_spec()):
         with suppress(LoginLostError):  # the health check then asks for credentials
             if login := row.source.external.to_settings().credentials.login:
                 targets = Cluster.objects.filter(pk=row.target_id)
                 targets.update(sealed_login=encrypt_login(login))
-
-
-def _copy_schedule(row: ClusterMigration) -> None:
-    """Back up the target as the source was, unless a user has saved its schedule."""
-    source = SnapshotSchedule.objects.filter(cluster=row.source_id)
-    unsaved = SnapshotSchedule.objects.filter(cluster=row.target, version=0)
-    if (settings := source.values(*_SCHEDULE_FIELDS).first()) is None:
-        return
-    if unsaved.update(**settings) and settings["continuous"]:
-        ChangeRecorder.objects.get_or_create(schedule=unsaved.get())
 
 
 def _store_older_data(target: Cluster) -> None:
@@ -123,6 +114,26 @@ def _store_older_data(target: Cluster) -> None:
     is_own = restored is not None and restored.cluster_uuid == str(target.pk)
     revision = restored.revision if restored and is_own else 0
     reopen_copies(row, revision, is_reset=is_own and revision < row.target_revision)
+
+
+def _find_restored_cut_over(target: Cluster) -> Operation | None:
+    """Return the undone cut-over whose data a restore has brought back, if any."""
+    undone = ClusterMigration.objects.filter(
+        target=target, switched_at=None, source_revision__gt=0
+    )
+    restored = Snapshot.objects.filter(key=target.snapshot, cluster_uuid=target.pk)
+    if not undone.exists() or (row := restored.first()) is None:
+        return None
+    cut_over = find_last_cut_over(target)
+    if cut_over is None or cut_over.plan is None:
+        return None
+    manifest = Manifest.from_json(row.manifest)
+    ancestors = {manifest.cluster_id, manifest.branch.parent}
+    branch = load_history(str(target.pk)).find_branch(manifest)
+    while branch := branch and branch.parent:
+        ancestors.add(branch.etcd_id)
+    etcd_id = ClusterSpec.from_json(cut_over.plan["spec"]).predicted_cluster_id()
+    return cut_over if as_hex(etcd_id) in ancestors else None
 
 
 def _store_undo(target: Cluster, last: Operation, *, is_undone: bool) -> None:

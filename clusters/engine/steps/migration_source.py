@@ -11,12 +11,14 @@ from clusters.backups.contents import read_last_revision
 from clusters.core.backups.manifest import Manifest
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import BackendError, PanelError, Problem, Unavailable
+from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.errors import REVISION_COMPACTED, no_quorum_error
 from clusters.core.migration import rules
+from clusters.core.migration.options import read_options
 from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.text import say
+from clusters.core.text import say, with_details
 from clusters.engine import wiring
 from clusters.engine.checkup.external import read_external_evidence
 from clusters.engine.external.advice import external_advice
@@ -41,17 +43,25 @@ if TYPE_CHECKING:
 
 # It outlasts an election. Writers are stopped, so a longer wait helps nobody.
 PATIENCE_SECONDS = 10.0
+_REFUSED = say("The source cannot be copied.")
+_REFUSALS = {
+    "source_changing": say("The source still changes."),
+    rules.LEASES_RENEWED: say("Clients still renew or grant leases on the source."),
+    "source_reset": say(
+        "The data of the source went back: it was emptied or restored."
+    ),
+}
+_SEE_MIGRATION = say("The operation's page has the details.")
 
 
 class CheckSource(StepHandler):
     """Refuse unsuitable sources and, in a cut-over, one that changes while watched."""
 
     def evaluate(self, job: Job, observed: None) -> Outcome:
-        rows = Operation.objects.filter(pk=job.operation, kind=OperationKind.REHEARSE)
-        if rows.exists():
+        if _is_rehearsal(job):
             with _reading_source(job) as source:
-                _check_applications(source)
-            return Done(message=say("nothing prevents it"))
+                settings = _read_settings(source, _check_applications(source))
+            return Done(message=say("nothing prevents it"), result=settings)
         check_target(job)
         with _reading_source(job) as source:
             with _open(source) as session:
@@ -92,19 +102,26 @@ class CopySource(TakeSnapshot):
 
 
 class HashSource(StepHandler):
-    """Hash the source's keys now, since it may be gone by the time of the proof."""
+    """Hash the source's keys now, since it may be gone by the time of the proof.
+
+    A rehearsal reads the current keys: their time and sizes are all that it needs.
+    """
 
     def evaluate(self, job: Job, observed: None) -> Outcome:
         revision = get_step_result(job, StepKind.COPY_SOURCE)["revision"]
         with _reading_source(job) as source, _open(source) as session:
+            revision = session.revision if _is_rehearsal(job) else revision
             try:
                 digest = digest_keys(read_pages(session, revision))
             except BackendError as error:
-                if error.code == REVISION_COMPACTED:
-                    source_checks.require_unchanged(session, revision)
+                if error.code != REVISION_COMPACTED:
+                    raise
+                if _is_rehearsal(job):
+                    return Done(message=say("interrupted by a compaction"))
+                source_checks.require_unchanged(session, revision)
                 raise
-        text = say("keys: {count}", count=digest.keys)
-        return Done(message=text, result={"sha256": digest.sha256})
+        result = {"sha256": digest.sha256, "largest": digest.largest}
+        return Done(message=say("keys: {count}", count=digest.keys), result=result)
 
 
 class RecheckSource(StepHandler):
@@ -147,12 +164,11 @@ def _reading_source(job: Job) -> Iterator[Cluster]:
     except Unavailable as error:
         if job.stop() or job.waited < PATIENCE_SECONDS:
             raise
+        text = say(
+            "The source {name} does not serve: {why}", name=source.name, why=error.text
+        )
         raise BackendError(
-            say(
-                "The source {name} does not serve: {why}",
-                name=source.name,
-                why=error.text,
-            ),
+            with_details(say("The source does not serve."), text),
             code="source_unavailable",
             advice=say(
                 "Make sure that it has a quorum. If you restarted it on other ports, "
@@ -160,8 +176,15 @@ def _reading_source(job: Job) -> Iterator[Cluster]:
             ),
         ) from error
     except PanelError as error:
-        advice = external_advice(error)
-        raise BackendError(error.text, code=error.code, advice=advice) from error
+        # Those who may see only the target read this operation too.
+        text = with_details(_REFUSALS.get(error.code, _REFUSED), error.text)
+        advice = with_details(_SEE_MIGRATION, external_advice(error))
+        raise BackendError(text, code=error.code, advice=advice) from error
+
+
+def _is_rehearsal(job: Job) -> bool:
+    rows = Operation.objects.filter(pk=job.operation, kind=OperationKind.REHEARSE)
+    return rows.exists()
 
 
 def _open(source: Cluster) -> "KeySession":
@@ -175,10 +198,26 @@ def _as_source(job: Job, source: Cluster) -> Job:
     return replace(job, spec=spec, backends=backends, operation=tagged)
 
 
-def _check_applications(source: Cluster) -> None:
+def _check_applications(source: Cluster) -> Evidence:
     now = time.time()
     evidence = read_external_evidence(source, Evidence(anonymous_probe_at=now), now)
     _raise_first(rules.application_problems(evidence))
+    return evidence
+
+
+def _read_settings(source: Cluster, evidence: Evidence) -> dict[str, object]:
+    """Return what `queries.migration.differences` reads from a rehearsal."""
+    from clusters.etcd.request_limits import probe_request_limits
+
+    limits: dict[str, int] = {}
+    if not is_behind_proxy(source.external.members):  # a proxy has limits of its own
+        with _open(source) as session:
+            limits = probe_request_limits(session)
+    return {
+        "options": {**limits, **read_options(evidence.flags)},
+        "unsupported": evidence.unsupported_flags,
+        "is_compacted": bool(evidence.history and evidence.history.oldest > 1),
+    }
 
 
 def _accept_copy(job: Job, source: Cluster, taken: Manifest) -> dict[str, object]:

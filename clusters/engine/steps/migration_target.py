@@ -1,10 +1,10 @@
-"""Check a migration's target, prove its copy, and predict the write pause."""
+"""Check a migration's target, and prove its copy."""
 
 from dataclasses import asdict
 
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.encoding import NUL
-from clusters.core.migration.results import Proof, Rehearsal
+from clusters.core.migration.results import Proof
 from clusters.core.migration.rules import TARGET_HAS_KEYS, own_keys_warning
 from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
@@ -14,17 +14,12 @@ from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.migration import comparison
 from clusters.engine.preflight.ports import port_in_use_finding
 from clusters.engine.steps.base import StepHandler
-from clusters.engine.steps.restore import await_download
-from clusters.engine.steps.restore_state import get_source_snapshot, read_result
+from clusters.engine.steps.restore_state import read_result
 from clusters.etcd.keyspace.digest import digest_keys, read_pages
 from clusters.models import Cluster, ClusterMigration, StepRecord
 
 # For which a cut-over first watches the source.
 WATCH_SECONDS = 3.0
-# To check again, save the target's own data, and elect a leader.
-_SWITCH_SECONDS = 2.5
-# What each further member on a host adds to the time of one restore and start.
-_SHARED_HOST_FACTOR = 0.4
 
 
 def check_target(job: Job) -> None:
@@ -45,9 +40,9 @@ def check_target(job: Job) -> None:
                 found = port_in_use_finding(member.host, port, busy[port])
                 advice = say("Restart the source on other client ports first.")
                 raise BackendError(found.text, code=found.code, advice=advice)
-    if TARGET_HAS_KEYS not in job.accepted and _count_keys(target):
+    if TARGET_HAS_KEYS not in job.accepted and (count := _count_keys(target)):
         advice = say("Choose another target, or accept the warning target_has_keys.")
-        text = own_keys_warning(target.name).text
+        text = own_keys_warning(target.name, count).text
         raise BackendError(text, code=TARGET_HAS_KEYS, advice=advice)
 
 
@@ -74,7 +69,7 @@ class ProveCopy(StepHandler):
                 != read_result(str(cut_over), StepKind.HASH_SOURCE)["sha256"]
             ):
                 raise differs_error(say("keys"))
-            if not comparison.has_same_leases(session, stored.leases, keys):
+            if not comparison.has_same_leases(session, stored.leases, keys, job.spec):
                 raise differs_error(say("leases"))
             if not comparison.has_same_users(row.target.to_spec(), stored.auth):
                 if comparison.has_later_auth_revision(session, stored.auth_revision):
@@ -107,30 +102,3 @@ def differs_error(what: Text) -> BackendError:
         code="copy_differs",
         advice=say("Keep the source, which is unchanged, and compare both clusters."),
     )
-
-
-class EstimatePause(StepHandler):
-    """Predict a cut-over's write pause from the times of the rehearsal's steps."""
-
-    def evaluate(self, job: Job, observed: None) -> Outcome:
-        if (taken := get_source_snapshot(job)) is None:
-            return await_download(job)
-        seconds = {
-            step.kind: (step.finished_at - step.started_at).total_seconds()
-            for step in StepRecord.objects.filter(operation__pk=job.operation)
-            if step.started_at and step.finished_at
-        }
-        sharing = max(len(job.spec.on(host)) for host in job.spec.hosts) - 1
-        restore = seconds[StepKind.VERIFY_SNAPSHOT] * (
-            1 + _SHARED_HOST_FACTOR * sharing
-        )
-        copy = max(seconds[StepKind.COPY_SOURCE], WATCH_SECONDS)
-        pause = round(copy + restore + _SWITCH_SECONDS, 1)
-        found = Rehearsal(
-            revision=taken.revision,
-            size=taken.size,
-            keys=taken.keys,
-            pause_seconds=pause,
-        )
-        text = say("expect a write pause of about {seconds} s", seconds=round(pause))
-        return Done(message=text, result=asdict(found))

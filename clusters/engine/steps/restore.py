@@ -14,7 +14,7 @@ from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import say
-from clusters.drivers.base import VolumeRestoreSpec
+from clusters.drivers.base import RestoredState, VolumeRestoreSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from clusters.engine.backups.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
@@ -148,18 +148,12 @@ class VerifySnapshot(StepHandler):
     def apply(self, job: Job, observed: Manifest | None) -> None:
         if observed is None:
             return
-        if not job.spec.capabilities.images:
-            ensure_image(job, job.step.host, job.spec.version)
-        began = time.monotonic()
-        request = _build_restore_request(
-            job, observed, f"{job.spec.name}-trial", STANDALONE_FLAGS
-        )
-        result = job.driver.try_snapshot(request, observed.revision, job.stop)
+        result, seconds = try_snapshot(job, observed)
         verification = build_verification(
             observed,
             asdict(result),
             at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-            seconds=round(time.monotonic() - began),
+            seconds=round(seconds),
             version=job.spec.version,
             operation=job.operation,
         )
@@ -173,6 +167,16 @@ class CommitRestore(StepHandler):
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
         result = build_commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
+
+
+def try_snapshot(job: Job, manifest: Manifest) -> tuple[RestoredState, float]:
+    """Start a temporary member on the step's host; return its state and the seconds."""
+    if not job.spec.capabilities.images:
+        ensure_image(job, job.step.host, job.spec.version)
+    began, volume = time.monotonic(), f"{job.spec.name}-trial"
+    request = _build_restore_request(job, manifest, volume, STANDALONE_FLAGS)
+    state = job.driver.try_snapshot(request, manifest.revision, job.stop)
+    return state, time.monotonic() - began
 
 
 def _with_tested_snapshot(job: Job) -> Job:

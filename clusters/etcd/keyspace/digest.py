@@ -13,23 +13,26 @@ if TYPE_CHECKING:
 
 
 class KeyDigest(NamedTuple):
-    """The hash and number of some keys, and one key of each lease."""
+    """The hash and number of keys, one key of each lease, and the largest size."""
 
     sha256: str
     keys: int
     leased: dict[int, bytes]
+    largest: int
 
 
 def digest_keys(pages: Iterable[Any]) -> KeyDigest:
     """Hash each key with its value, lease, version, and create and mod revisions."""
-    digest, count, leased = hashlib.sha256(), 0, {}
+    digest, count, leased, largest = hashlib.sha256(), 0, {}, 0
     for kvs in pages:
         count += len(kvs)
         for kv in kvs:
-            digest.update(kv.SerializeToString())
+            digest.update(record := kv.SerializeToString())
+            if len(record) > largest:
+                largest = max(largest, len(kv.key) + len(kv.value))
             if kv.lease:
                 leased[kv.lease] = kv.key
-    return KeyDigest(digest.hexdigest(), count, leased)
+    return KeyDigest(digest.hexdigest(), count, leased, largest)
 
 
 def read_pages(session: "KeySession", revision: int) -> Iterator[Any]:

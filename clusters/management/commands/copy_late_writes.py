@@ -14,6 +14,7 @@ from clusters.actions.submission import AccessLevel
 from clusters.core.migration.results import CopyOutcome, LateCopy
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.migration_lines import (
+    describe_recreated_keys,
     describe_unlisted_writes,
     late_write_lines,
 )
@@ -71,6 +72,8 @@ class Command(PanelCommand):
             return
         rows = [(str(each.outcome), each.key) for each in found.keys]
         yield from format_table([(_("OUTCOME"), _("KEY")), *rows])
+        if found.may_recreate_keys:
+            yield describe_recreated_keys()
         copied = sum(each.outcome in _COPIED for each in found.keys)
         counts = {"copied": copied, "left": len(rows) - copied}
         if args.dry_run:

@@ -2,6 +2,7 @@
 
 from argparse import ArgumentTypeError, Namespace
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from django.core.management.base import CommandParser
@@ -11,17 +12,20 @@ from django.utils.translation import gettext_noop
 from clusters import actions
 from clusters.actions.migration.requests import (
     migrate_cluster,
+    preview_cut_over,
     read_migration,
     rehearse_migration,
 )
-from clusters.core.errors import field_error
+from clusters.core.errors import SpecError, field_error
+from clusters.core.request import ClusterRequest
 from clusters.core.text import say
 from clusters.management.base import ExitCode
+from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.host_checks import await_host_checks
-from clusters.management.migration_lines import migration_lines
+from clusters.management.migration_lines import migration_lines, pair_lines
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.provisioning import ProvisioningCommand
-from clusters.models.operation import OperationKind
+from clusters.models.operation import Operation, OperationKind
 from clusters.queries import OperationProgress
 from clusters.queries.migration import summary
 
@@ -33,6 +37,7 @@ class Command(ProvisioningCommand):
     examples = (
         "old --to shop --prepare --host m1 --wait",
         "old --to shop --rehearse --wait",
+        "old --to shop --dry-run",
         "old --to shop --confirm shop --wait",
     )
     performs = migrate_cluster
@@ -63,11 +68,22 @@ class Command(ProvisioningCommand):
             help=_("with --prepare, a host of the target (repeatable)"),
         )
         add(
+            "--version",
+            default="",
+            metavar="X.Y.Z",
+            help=_("with --prepare, the target's etcd version (default: the newest)"),
+        )
+        add(
             "--client-ports",
             type=_parse_ports,
             default=(),
             metavar="P,P,P",
             help=_("with --confirm, a new client port for each member of the target"),
+        )
+        add(
+            "--dry-run",
+            action="store_true",
+            help=_("show what a cut-over would do, and change nothing"),
         )
         add_accept(parser)
         super().add_arguments(parser)
@@ -79,6 +95,11 @@ class Command(ProvisioningCommand):
             return self._prepare(args)
         if args.rehearse:
             return self.report_operation(args, rehearse_migration(self.actor, *names))
+        if args.dry_run:
+            return self._preview(args)
+        if not args.json and args.confirm == args.to:
+            for line in preview_cut_over(self.actor, *names).lines:
+                self.print_line(line)
         given = {"confirm": args.confirm, "client_ports": args.client_ports}
         operation = with_accepted_warnings(
             self,
@@ -88,20 +109,39 @@ class Command(ProvisioningCommand):
         )
         return self.report_operation(args, operation)
 
+    def _preview(self, args: Namespace) -> ExitCode:
+        found = preview_cut_over(self.actor, args.name, args.to, args.client_ports)
+        problems = found.find_unaccepted(args.accept)
+        pair = summary.summarize_pair(args.name, args.to)
+        if args.json:
+            listed = {"problems": problems_json(problems)}
+            self.print_json(found.as_json() | pair | listed)
+        else:
+            for line in (*found.lines, *pair_lines(pair), *plan_lines((), problems)):
+                self.print_line(line)
+        return dry_run_exit_code(problems)
+
     def _prepare(self, args: Namespace) -> ExitCode:
         if not args.hosts:
             await_host_checks()
-        request = summary.propose_target(args.name, args.to)
+        request = summary.propose_target(args.name, args.to, args.version)
         request = replace(request, hosts=tuple(args.hosts) or request.hosts)
-        operation = with_accepted_warnings(
-            self,
-            args,
-            lambda codes: actions.create_cluster(
-                self.actor, replace(request, accept=(*request.accept, *codes))
-            ),
-        )
+        operation = with_accepted_warnings(self, args, partial(self._create, request))
         args.host = args.hosts  # only this step offers another host
         return self.report_operation(args, operation)
+
+    def _create(self, request: ClusterRequest, codes: tuple[str, ...]) -> Operation:
+        """Leave out options that the hosts' release refuses. The result names them."""
+        request = replace(request, accept=(*request.accept, *codes))
+        try:
+            return actions.create_cluster(self.actor, request)
+        except SpecError as error:
+            refused = {one.field for one in error.problems if not one.can_accept}
+            given = request.options.items()
+            options = {n: value for n, value in given if f"options.{n}" not in refused}
+            if options == request.options:
+                raise
+        return actions.create_cluster(self.actor, replace(request, options=options))
 
     def print_success(self, progress: OperationProgress) -> None:
         target = progress.cluster
@@ -110,8 +150,8 @@ class Command(ProvisioningCommand):
                 self.print_line(line)
             return
         super().print_success(progress)
-        if advice := summary.describe_certificates(self.source, target):
-            self.print_line(advice)
+        for line in pair_lines(summary.summarize_pair(self.source, target)):
+            self.print_line(line)
         words = (self.source, "--to", target, "--rehearse", "--wait")
         line = self.command_line("migrate_cluster", *words)
         self.print_line(_("To rehearse while the source serves: %s") % line)
@@ -121,8 +161,7 @@ class Command(ProvisioningCommand):
         if progress.state not in self.expected_states:
             return found
         if progress.kind == OperationKind.CREATE:
-            advice = summary.describe_certificates(self.source, target)
-            return found | {"certificate_advice": advice}
+            return found | summary.summarize_pair(self.source, target)
         view = read_migration(self.actor, target)
         return found | {"migration": summary.summarize_migration(view)}
 
@@ -135,7 +174,8 @@ def _parse_ports(text: str) -> tuple[int, ...]:
 
 
 def _require_one_step(args: Namespace) -> None:
-    if not (args.prepare or args.rehearse or args.confirm is not None):
+    is_cut_over = args.dry_run or args.confirm is not None
+    if not (args.prepare or args.rehearse or is_cut_over):
         text = say(
             "A migration has three steps. Create the target with --prepare. Verify a "
             "copy and predict the write pause with --rehearse. Then stop all writers, "
@@ -143,8 +183,9 @@ def _require_one_step(args: Namespace) -> None:
             target=args.to[:60],
         )
         raise field_error("step", "step_required", text)
-    if args.hosts and not args.prepare:
-        raise field_error("host", "other_step", say("Only together with --prepare."))
-    if args.client_ports and args.confirm is None:
-        text = say("Only together with --confirm.")
-        raise field_error("client_ports", "other_step", text)
+    for field, value in (("host", args.hosts), ("version", args.version)):
+        if value and not args.prepare:
+            raise field_error(field, "other_step", say("Only together with --prepare."))
+    for field in ("client_ports", "dry_run"):
+        if getattr(args, field) and (args.prepare or args.rehearse):
+            raise field_error(field, "other_step", say("Only together with --confirm."))

@@ -4,28 +4,59 @@ from dataclasses import asdict
 from typing import Any
 
 from clusters.core.errors import SpecError
+from clusters.core.etcd.releases import is_newer_line
+from clusters.core.migration.rules import older_version_problem
 from clusters.core.request import ClusterRequest
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.migration.prepare import certificate_advice, target_request
+from clusters.queries.migration.differences import compare_clusters
+from clusters.queries.migration.prepare import (
+    certificate_advice,
+    find_release,
+    target_request,
+)
 from clusters.queries.migration.validation import source_problems
 from clusters.queries.migration.views import MigrationView
 from clusters.queries.texts import translate
 
+_UNKNOWN_PAIR: dict[str, Any] = {
+    "carried": (),
+    "differences": (),
+    "certificate_advice": "",
+}
 
-def propose_target(name: str, target: str) -> ClusterRequest:
+
+def propose_target(name: str, target: str, version: str = "") -> ClusterRequest:
     """Return the request that creates a target, unless the source cannot be moved."""
     source = find_cluster(name)
     if errors := [each for each in source_problems(source) if not each.can_accept]:
         raise SpecError(errors)
-    return target_request(source, target)
+    if version and is_newer_line(source.version, str(find_release(version))):
+        raise SpecError([older_version_problem(source.version)])
+    return target_request(source, target, version)
 
 
-def describe_certificates(source: str, target: str) -> str:
-    return translate(certificate_advice(find_cluster(source), find_cluster(target)))
+def summarize_pair(
+    source: str, target: str, *, is_switched: bool = False
+) -> dict[str, Any]:
+    """Return what the target gets from the source, and what clients will notice."""
+    pair = find_cluster(source), find_cluster(target)
+    if pair[0].is_managed or not pair[1].is_managed:
+        return dict(_UNKNOWN_PAIR)
+    found = compare_clusters(*pair, is_switched=is_switched)
+    return {
+        "carried": found.carried,
+        "differences": [
+            {"code": one.code.value, "message": translate(one.text)}
+            for one in found.differences
+        ],
+        "certificate_advice": translate(certificate_advice(*pair)),
+    }
 
 
 def summarize_migration(view: MigrationView) -> dict[str, Any]:
-    """Return the view's fields, with advice on certificates if the source is known."""
-    is_known = view.is_source_connected
-    advice = describe_certificates(view.source, view.target) if is_known else ""
-    return asdict(view) | {"certificate_advice": advice}
+    """Return the view's fields, and those that need the source if it is connected."""
+    pair = _UNKNOWN_PAIR
+    if view.is_source_connected:
+        is_switched = view.switched_at is not None
+        pair = summarize_pair(view.source, view.target, is_switched=is_switched)
+    return asdict(view) | pair

@@ -1,16 +1,19 @@
 """The errors and warnings of a migration, as far as the stored state shows them."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from django.db.models import Q
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.errors import Problem
 from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.migration import rules
 from clusters.core.provisioning.placement import new_client_port_problems
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.models import CheckupEvidence, Cluster, ClusterMigration, SnapshotSchedule
+from clusters.models import CheckupEvidence, Cluster, ClusterMigration
 from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import (
     disabled_authentication_warning,
@@ -20,6 +23,7 @@ from clusters.queries.backups.restore_validation import (
 )
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.migration.differences import compare_clusters
 
 
 def source_problems(source: Cluster) -> Iterator[Problem]:
@@ -32,23 +36,30 @@ def source_problems(source: Cluster) -> Iterator[Problem]:
 
 
 def migration_problems(
-    source: Cluster, target: Cluster, client_ports: Sequence[int] = ()
+    source: Cluster,
+    target: Cluster,
+    client_ports: Sequence[int] = (),
+    keys_now: int | None = None,
 ) -> Iterator[Problem]:
-    """Yield the problems of a cut-over. A rehearsal has only its errors."""
+    """Yield the problems of a cut-over. A rehearsal has only its errors.
+
+    `keys_now` is a fresh count of the target's keys, if there is one.
+    """
     if errors := [*source_problems(source), *pairing_problems(source, target)]:
         yield from errors
         return
-    spec = target.to_spec()
+    spec, compared = target.to_spec(), compare_clusters(source, target)
+    spec = replace(spec, options={**compared.options, **spec.options})
     yield from rules.reset_problems(source.name, load_history(str(source.pk)))
     yield from restore_problems(spec, spec.version)
     yield from unreachable_host_problems(target)
-    yield from _data_problems(source, target)
-    yield from rules.request_limit_warnings(CheckupEvidence.read(source), spec)
-    yield from _schedule_warnings(source, target)
+    yield from _data_problems(source, target, spec)
+    yield from compared.warnings
     if client_ports:
         yield from new_client_port_problems(spec, client_ports, host_candidates())
-    if RevisionWatermark.from_facts(observed_facts(target)).revision > 1:
-        yield rules.own_keys_warning(target.name)
+    was_written = RevisionWatermark.from_facts(observed_facts(target)).revision > 1
+    if keys_now or (keys_now is None and was_written):
+        yield rules.own_keys_warning(target.name, keys_now)
 
 
 def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
@@ -66,28 +77,22 @@ def pairing_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
                 target=row.target.name,
             )
             code = "target_taken" if row.target == target else "source_taken"
+            text = join_sentences(text, rules.COPY_KEYS)
             yield Problem(field="to", code=code, text=text)
 
 
-def _schedule_warnings(source: Cluster, target: Cluster) -> Iterator[Problem]:
-    """The cut-over copies the source's schedule only to one that no user has saved."""
-    rows = SnapshotSchedule.objects
-    keeps_it = rows.filter(Q(continuous=True) | Q(version=0), cluster=target).exists()
-    if not keeps_it and rows.filter(cluster=source, continuous=True).exists():
-        text = say(
-            "{source} has continuous backup, and {name} does not. To keep it, run "
-            "`etcdpanel schedule-snapshots {name} --continuous`.",
-            source=source.name,
-            name=target.name,
-        )
-        yield advisory_problem("accept", "continuous_backup_ends", text)
+def has_authentication(source: Cluster) -> bool:
+    """A health check is more recent than the check-up's evidence."""
+    if (found := observed_facts(source).get("authentication")) is None:
+        found = CheckupEvidence.read(source).has_authentication
+    return bool(found)
 
 
-def _data_problems(source: Cluster, target: Cluster) -> Iterator[Problem]:
-    facts, spec = observed_facts(source), target.to_spec()
-    if (has_users := facts.get("authentication")) is None:
-        has_users = CheckupEvidence.read(source).has_authentication
-    lacks = bool(has_users) and not source.external.to_settings().user
+def _data_problems(
+    source: Cluster, target: Cluster, spec: ClusterSpec
+) -> Iterator[Problem]:
+    facts, has_users = observed_facts(source), has_authentication(source)
+    lacks = has_users and not source.external.to_settings().user
     size = facts.get("db_size") or 0
     yield from rules.data_problems(spec, source.version, size, lacks_password=lacks)
     if not may_have_authentication(target):

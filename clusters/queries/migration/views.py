@@ -1,7 +1,7 @@
 """A migration as pages, REST and commands show it."""
 
 import uuid
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from django.db.models import Q
@@ -9,10 +9,12 @@ from django.db.models import Q
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
+from clusters.core.health.trend import read_trend, write_rate
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.migration.late_writes import history_replaced_error
 from clusters.core.migration.results import (
+    CONFLICTS,
     CopiedKey,
     CopyOutcome,
     LateWrite,
@@ -22,16 +24,9 @@ from clusters.core.migration.results import (
 )
 from clusters.core.migration.rules import UNCOPIED
 from clusters.core.text import NOTHING, Text, say
-from clusters.models import ClusterMigration
+from clusters.models import Cluster, ClusterMigration
 from clusters.models.late_writes import find_replaced
-from clusters.queries.cluster_rows import find_cluster, observed_facts
-
-_SKIPPED = (
-    CopyOutcome.CHANGED_ON_TARGET,
-    CopyOutcome.LEASE_MISSING,
-    CopyOutcome.TRANSACTION_SKIPPED,
-    CopyOutcome.TOO_LARGE,  # only as stored by older releases
-)
+from clusters.queries.cluster_rows import find_cluster, fresh_facts, observed_facts
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,7 +37,8 @@ class MigrationView:
     `target_writes` revisions, as of the target's last health check and without the
     panel's copies. `late_writes` are the source's that have not been copied; with
     `has_unlisted_writes`, there are more. None can be copied once `replaced_cluster`
-    names the source or the target, which was reset or restored.
+    names the source or the target, which was reset or restored. `skipped_writes` wait
+    for a user to keep or overwrite the target's keys.
     """
 
     source: str
@@ -60,6 +56,7 @@ class MigrationView:
     skipped_writes: tuple[CopiedKey, ...] = ()
     is_source_unreadable: bool = False
     replaced_cluster: str = ""
+    source_writes_per_second: float | None = None
 
 
 def find_migration(name: str) -> ClusterMigration | None:
@@ -81,7 +78,11 @@ def migration_view(row: ClusterMigration) -> MigrationView:
     # A later restore of the target raises its revision by MARGIN.
     is_known = row.switched_at and 0 <= latest - row.target_revision < MARGIN
     late = sorted(row.late_writes.items()) if row.switched_at else []  # kept for a redo
-    copies = {one.get("copied_revision", 0) for _, one in late}
+    copies = {
+        revision
+        for _, one in late
+        for revision in (one.get("copied_revision", 0), *one.get("earlier_copies", ()))
+    }
     own = sum(row.target_revision < revision <= latest for revision in copies)
     return MigrationView(
         source=row.source_name,
@@ -89,7 +90,7 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         is_source_connected=row.source is not None,
         stage=_get_stage(row),
         operation=row.operation_id,
-        rehearsal=from_wire(Rehearsal, row.rehearsal) if row.rehearsal else None,
+        rehearsal=_load_rehearsal(row),
         proof=from_wire(Proof, row.proof) if row.proof else None,
         switched_at=row.switched_at,
         revision=row.source_revision if row.switched_at else None,
@@ -102,12 +103,26 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         has_unlisted_writes=bool(row.switched_at and row.has_unlisted_writes),
         is_source_unreadable=_is_source_unreadable(row),
         replaced_cluster=find_replaced(row),
+        source_writes_per_second=row.source and find_write_rate(row.source),
         skipped_writes=tuple(
             CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
             for key, one in late
-            if one.get("outcome") in _SKIPPED
+            if one.get("outcome") in CONFLICTS
         ),
     )
+
+
+def find_write_rate(source: Cluster) -> float | None:
+    """Return the rate between the last two health checks: stopped writers show soon."""
+    return write_rate(read_trend(fresh_facts(find_cluster(source.name)))[-2:])
+
+
+def _load_rehearsal(row: ClusterMigration) -> Rehearsal | None:
+    if not row.rehearsal:
+        return None
+    hosts = [member.host for member in row.target.to_spec().voters]
+    is_outdated = sorted(row.rehearsal.get("hosts", hosts)) != sorted(hosts)
+    return replace(from_wire(Rehearsal, row.rehearsal), is_outdated=is_outdated)
 
 
 def _is_source_unreadable(row: ClusterMigration) -> bool:
@@ -134,10 +149,9 @@ def uncopied_write_warnings(name: str, *, is_unread: bool = False) -> list[Probl
     view = migration_view(row)
     if view.late_writes or view.skipped_writes or view.has_unlisted_writes:
         text = say(
-            "{name} has writes that were not copied to {target}. Without its "
-            "connection and the migration, the panel cannot copy them.",
+            "{name} has writes that were not copied to the migration's target. Without "
+            "its connection and the migration, the panel cannot copy them.",
             name=view.source,
-            target=view.target,
         )
     elif is_unread or view.is_source_unreadable:
         text = describe_unreadable_source(view)

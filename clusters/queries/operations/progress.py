@@ -6,11 +6,10 @@ from datetime import datetime
 from typing import Any
 
 from django.db.models import Q, QuerySet
-from django.utils.translation import gettext
 
 from clusters.core.backups.key_import import OLD_KEYS_REMAIN
 from clusters.core.errors import NotFoundError
-from clusters.core.operations.kinds import CUT_OVER_RULES, OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
@@ -72,23 +71,15 @@ class OperationRow:
     is_undo: bool = False
     is_rename: bool = False
     is_cut_over: bool = False
+    variant: str = ""
 
     @property
     def title(self) -> str:
-        if self.is_undo:
-            return translate(say("Undo the restore of {name}", name=self.cluster))
-        if self.is_rename:
-            return translate(say("Rename keys of {name}", name=self.cluster))
-        rules = CUT_OVER_RULES if self.is_cut_over else OPERATIONS[self.kind]
-        return translate(rules.title(self.cluster))
+        return translate(OPERATIONS[self.variant or self.kind].title(self.cluster))
 
     @property
     def kind_label(self) -> str:
-        if self.is_undo:
-            return gettext("undo")
-        if self.is_rename:
-            return gettext("rename keys")
-        return gettext("cut-over") if self.is_cut_over else format_kind(self.kind)
+        return format_kind(self.variant or self.kind)
 
     @property
     def condition(self) -> str:
@@ -316,6 +307,7 @@ def _row(operation: Operation) -> dict[str, Any]:
         "is_undo": bool(operation.request.get("undo")),
         "is_rename": operation.is_rename,
         "is_cut_over": operation.is_cut_over,
+        "variant": operation.variant,
     }
 
 

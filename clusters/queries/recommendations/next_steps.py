@@ -242,7 +242,7 @@ def _situation(
         wants_login=summary.wants_login,
         lacks_credentials=summary.is_shut_out,
         is_read_only=not (cluster.is_managed or cluster.external.allows_maintenance),
-        running=last.kind if last and not last.is_over else "",
+        running=last.variant if last and not last.is_over else "",
         is_held=last is not None and last.paused_at is not None,
         unfinished=_retryable_kind(cluster, last),
         divergent_member=next(iter(facts.get("odd", ())), ""),

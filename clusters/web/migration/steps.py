@@ -9,16 +9,19 @@ from django.shortcuts import render
 from django.utils.translation import gettext as _
 
 from clusters import queries
-from clusters.actions.migration.requests import read_migration
+from clusters.actions.migration.requests import preview_cut_over, read_migration
+from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.migration.results import Stage
 from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED
 from clusters.models import Cluster, ClusterMigration
+from clusters.models.restores import find_last_cut_over, find_last_restore
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.migration.links import list_targets
-from clusters.queries.migration.prepare import certificate_advice, target_request
-from clusters.queries.migration.validation import migration_problems, source_problems
+from clusters.queries.migration.prepare import target_request
+from clusters.queries.migration.summary import summarize_pair
+from clusters.queries.migration.validation import has_authentication, source_problems
 from clusters.queries.migration.views import (
     describe_copy_refusal,
     describe_unreadable_source,
@@ -27,6 +30,7 @@ from clusters.queries.migration.views import (
 )
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import choices_context, form_error_context
+from clusters.web.labels import COPY_OUTCOMES
 from clusters.web.migration_links import SOURCE
 from clusters.web.parameters import choice_param
 from clusters.web.provisioning.prefill import create_form_url
@@ -61,7 +65,7 @@ def render_steps(
         create_url = f"{create_form_url(new)}&{urlencode({SOURCE: source.name})}"
         context |= {"targets": targets, "create_url": create_url}
     if target:
-        context |= _target_context(source, target)
+        context |= _target_context(source, target, context)
     if source and target and context["step"] != AFTERWARDS:
         context |= _form_context(request, source, target, row)
         context["step"] = step or context["step"]
@@ -71,19 +75,45 @@ def render_steps(
     return render(request, "migration/show.html", context, status=status)
 
 
-def _target_context(source: Cluster | None, target: Cluster) -> Context:
+def _target_context(source: Cluster | None, target: Cluster, shown: Context) -> Context:
     commands = client_commands(queries.cluster_page(target.name))
-    advice = translate(certificate_advice(source, target)) if source else ""
-    return {"target": target.name, "commands": commands, "advice": advice}
+    context = {"target": target.name, "commands": commands}
+    if source:
+        is_switched = shown["step"] == AFTERWARDS
+        context |= summarize_pair(source.name, target.name, is_switched=is_switched)
+    return context
+
+
+def _go_back_context(row: ClusterMigration) -> Context:
+    """An undo leads back only while the cut-over is the target's last restore."""
+    last = find_last_restore(row.target).operation
+    earlier = queries.pre_restore_view(row.target.name)
+    cut_over = find_last_cut_over(row.target)
+    ports = cut_over.request.get("client_ports", ()) if cut_over else ()
+    return {
+        "can_undo": last == cut_over and earlier and earlier.can_undo,
+        "old_ports": ", ".join(map(str, ports)),
+        "source_endpoints": ",".join(
+            row.source.external.endpoints if row.source else ()
+        ),
+        "password_advice": translate(RESTART_PASSWORD_CLIENTS)
+        if row.source and has_authentication(row.source)
+        else "",
+    }
 
 
 def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> Context:
     view, last = read_migration(get_actor(request), name), row.operation
     has_tried = last is not None and last.is_cut_over
     step = CUT_OVER if has_tried or view.stage == Stage.REHEARSED else REHEARSE
+    if view.rehearsal and view.rehearsal.is_outdated:
+        step = REHEARSE
     seconds = view.rehearsal.pause_seconds if view.rehearsal else 0
     return {
+        **(_go_back_context(row) if view.switched_at else {}),
         "migration": view,
+        "rate": view.source_writes_per_second,
+        "skipped": [(w.key, COPY_OUTCOMES[w.outcome]) for w in view.skipped_writes],
         "source": view.source,
         "step": AFTERWARDS if view.switched_at else step,
         "operation": last and queries.operation_progress(last.pk),
@@ -105,7 +135,8 @@ def _form_context(
         return {}
     asked = last.request if last else {}
     ports = ", ".join(map(str, asked.get("client_ports", ())))
-    context = choices_context(request, migration_problems(source, target))
+    preview = preview_cut_over(get_actor(request), source.name, target.name)
+    context = choices_context(request, preview.problems) | {"summary": preview.lines}
     if last and LEASES_RENEWED in {last.code, *asked.get("accept", ())}:
         text = _("Renewed leases expire on the target unless their clients move too.")
         context["warnings"].append((LEASES_RENEWED, text))

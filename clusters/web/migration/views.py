@@ -3,7 +3,7 @@
 from django.contrib import messages
 from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponse
-from django.shortcuts import redirect
+from django.shortcuts import redirect, render
 from django.utils.translation import gettext as _
 from django.views.decorators.http import require_POST, require_safe
 
@@ -12,16 +12,28 @@ from clusters.core.errors import ConflictError, SpecError, field_error
 from clusters.core.quantities import parse_integer
 from clusters.core.text import quote
 from clusters.forms import PortList
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.migration.views import find_migration, find_write_rate
 from clusters.web.labels import COPY_OUTCOMES
 from clusters.web.migration.steps import CUT_OVER, REHEARSE, render_steps
 from clusters.web.parameters import text_param
-from clusters.web.responses import get_actor, handle_panel_errors, requires
+from clusters.web.responses import (
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+    requires,
+)
 
 
 @require_safe
 @handle_panel_errors
 def show(request: HttpRequest, name: str) -> HttpResponse:
     """Show the steps. Until a migration is stored, `?to=` names its target."""
+    if is_partial_request(request):
+        row = find_migration(name)
+        source = row.source if row else find_cluster(name)
+        context = {"source": source, "rate": source and find_write_rate(source)}
+        return render(request, "migration/_write_rate.html", context)
     return render_steps(request, name, REHEARSE if "rehearse" in request.GET else 0)
 
 
@@ -66,8 +78,12 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
             found = late_writes.copy_late_writes(actor, name, revision=revision)
     except (SpecError, ConflictError) as error:
         return render_steps(request, name, error=error)
+    if not found.keys:  # as when the result is reloaded
+        messages.info(request, _("There are no late writes to copy."))
+        return redirect("cluster_migration", name=name)
     rows = [(one.key, COPY_OUTCOMES[one.outcome]) for one in found.keys]
     shown = {"rows": rows, "revision": found.revision, "is_preview": is_preview}
+    shown["may_recreate_keys"] = found.may_recreate_keys
     return render_steps(request, name, copy=shown)
 
 
@@ -76,7 +92,8 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
 def end(request: HttpRequest, name: str) -> HttpResponse:
     try:
         accept = request.POST.getlist("accept")
-        requests.end_migration(get_actor(request), name, accept=accept)
+        if find_migration(name):  # it may have been ended in another tab
+            requests.end_migration(get_actor(request), name, accept=accept)
     except SpecError as error:
         return render_steps(request, name, error=error)
     messages.success(

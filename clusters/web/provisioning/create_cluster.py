@@ -36,7 +36,11 @@ from clusters.queries import CheckView
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import free_store_name
 from clusters.queries.texts import translate
-from clusters.web.migration_links import SOURCE, remember_new_target
+from clusters.web.migration_links import (
+    SOURCE,
+    remember_new_target,
+    target_form_context,
+)
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_section import non_empty_values
 from clusters.web.provisioning.forms import ClusterForm
@@ -81,7 +85,8 @@ def create(request: HttpRequest) -> HttpResponse:
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
     """Render the live preview beside the form."""
-    context = {"proposal": evaluate_form(request.POST)}
+    proposal = evaluate_form(request.POST)
+    context = {"proposal": proposal, **target_form_context(request, proposal)}
     return render(request, "clusters/_preview.html", context)
 
 
@@ -258,7 +263,7 @@ def _render_form(
         "proposal": proposal,
         "check": proposal.check,
         "key": key,
-        SOURCE: text_param(request.POST or request.GET, SOURCE),
+        **target_form_context(request, proposal),
         "is_refused": status == INVALID,
         "odd_sizes": SIZES,
         "even_sizes": EVEN_SIZES,

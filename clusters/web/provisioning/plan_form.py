@@ -145,8 +145,12 @@ class BaseProposal:
     @property
     def shows_settings(self) -> bool:
         """Return whether to expand the settings: one was changed or needs attention."""
+        return bool(self.form.changed_settings) or self.needs_settings
+
+    @property
+    def needs_settings(self) -> bool:
         needed = any(self.form.is_setting(name) for name, _ in self.problem_fields)
-        return bool(self.form.changed_settings) or needed or self.lacks_setting
+        return needed or self.lacks_setting
 
     @property
     def lacks_setting(self) -> bool:

@@ -28,7 +28,7 @@ VIEWER_ACTIONS = {
     *("preview_apply", "preview_past_snapshot"),
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
-    *("request_analysis", "read_analysis", "read_migration"),
+    *("request_analysis", "read_analysis", "read_migration", "preview_cut_over"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
@@ -79,9 +79,11 @@ MODULE_ACTIONS = {
         *("put_key", "delete_key", "delete_selected", "delete_prefix"),
         "set_key_writes_allowed",
     ),
+    "migration.conflicts": ("read_conflict", "keep_target", "overwrite_target"),
     "migration.late_writes": ("preview_late_copy", "copy_late_writes"),
     "migration.requests": (
         *("read_migration", "rehearse_migration", "migrate_cluster", "end_migration"),
+        "preview_cut_over",
     ),
     "takeover": ("take_over",),
     "members.takeover": ("survey_takeover", "take_over_cluster"),

@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.actions.migration.conflicts import keep_target
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.migration.late_writes import HandledWrite, RecordedWrite, SourceCheck
 from clusters.core.migration.results import CopyOutcome
 from clusters.engine.migration import late_writes
@@ -13,6 +14,7 @@ from clusters.models import Cluster, ClusterMigration, Operation
 from clusters.models.late_writes import load_writes, settle_writes, store_check
 from clusters.queries.alerts import listing
 from clusters.queries.migration import views
+from clusters.queries.texts import showing_details
 from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
 from tests.stored_channels import PANEL
 
@@ -142,11 +144,49 @@ def test_the_alert_advises_no_copy_after_a_restore_of_the_target(alerts, row):
     )
     restore.steps.create(seq=1, kind="keep_data", target="new", state="succeeded")
     assert alerts.after() == []
-    assert "new has been reset or restored" in shown().cause
-    assert shown().next_step == (
-        "Point the remaining clients at new. "
-        "Compare and copy the keys yourself, then end the migration."
-    )
+    assert "new" not in shown().cause + shown().next_step
+    with showing_details():
+        assert "new has been reset or restored" in shown().cause
+        assert shown().next_step == (
+            "Point the remaining clients at new. Compare the clusters, copy keys with "
+            "`etcdpanel copy-keys`, then end the migration."
+        )
+
+
+def test_a_skipped_write_keeps_the_alert_until_a_user_decides(alerts, row):
+    store(row)
+    settle(row, WRITE, CopyOutcome.CHANGED_ON_TARGET)
+    assert alerts.after() == FIRING
+    assert "resolve-late-write old KEY" in shown().next_step
+    with pytest.raises(ConflictError, match="has changed since you compared"):
+        keep_target(PANEL, "new", WRITE.key, revision=10)
+
+    assert keep_target(PANEL, "new", WRITE.key, revision=11) == 1
+
+    assert (alerts.after(), views.uncopied_write_warnings("old")) == (RESOLVED, [])
+    with pytest.raises(NotFoundError):
+        keep_target(PANEL, "new", WRITE.key)
+
+
+def test_a_skipped_transaction_is_judged_again_with_one_that_builds_on_it(row):
+    alice, bob = (replace(WRITE, key=key) for key in ("alice", "bob"))
+    store_check(row, SourceCheck(revision=11, writes=(alice, bob), is_complete=True))
+    settle(row, alice, CopyOutcome.CHANGED_ON_TARGET)
+    settle(row, bob, CopyOutcome.TRANSACTION_SKIPPED)
+
+    store(row, replace(bob, revision=12))
+
+    writes = load_writes(ClusterMigration.objects.get()).values()
+    assert [(one.is_settled, one.group) for one in writes] == [(False, 11)] * 2
+
+
+def test_repeated_copies_do_not_count_as_writes_to_the_target(row):
+    for revision, copied in ((11, 1), (12, 2)):
+        store(row, write := replace(WRITE, revision=revision))
+        settle(row, replace(write, copied_revision=copied))
+    check(row.target, revision=3, reached={"revision": 3})
+
+    assert views.migration_view(views.get_migration("old")).target_writes == 1
 
 
 def test_copied_writes_are_not_warned_of(row):

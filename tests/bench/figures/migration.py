@@ -3,7 +3,7 @@
 The source and the target have one member each. The panel's pause lasts from the request
 to cut over until the target accepts a write; its proof ends later. The reference saves
 a snapshot, restores it and starts a member, and ends with the same write. A rehearsal
-precedes each cut-over, and its error is relative to that cut-over's pause.
+precedes each cut-over, and its error is relative to the end of that proof.
 BENCH_CONNECT_MB sets the amount of data.
 """
 
@@ -30,6 +30,7 @@ from tests.up.panels import until
 
 PAUSE_TARGET, ERROR_TARGET = 1.2, 50.0
 _CALL_SECONDS = 5.0
+_PROVEN = "until the proof ends"
 
 
 def measure(count: int) -> list[Outcome]:
@@ -56,7 +57,9 @@ def measure(count: int) -> list[Outcome]:
 
 
 def _prediction_error(found: list[pairs.Pair]) -> Outcome:
-    errors = [100 * abs(pair.parts["predicted"] / pair.ours - 1) for pair in found]
+    errors = [
+        100 * abs(pair.parts["predicted"] / pair.parts[_PROVEN] - 1) for pair in found
+    ]
     return Outcome(
         figure="error of the predicted pause",
         target=ERROR_TARGET,
@@ -97,7 +100,7 @@ def _by_panel(
         api.delete(name)
     for snapshot in api.rest.results("/snapshots/"):
         api.rest.call("DELETE", f"/snapshots/{snapshot['id']}/")
-    return took, {"predicted": predicted, "until the proof ends": proven}
+    return took, {"predicted": predicted, _PROVEN: proven}
 
 
 def _await_idle(api: PanelApi) -> None:

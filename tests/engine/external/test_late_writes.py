@@ -7,6 +7,7 @@ import pytest
 from django.utils import timezone
 
 from clusters.actions.migration import late_writes as late_actions
+from clusters.actions.migration.conflicts import overwrite_target, read_conflict
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
 from clusters.core.errors import ConflictError, SpecError, Unavailable
 from clusters.core.keyspace import errors
@@ -334,3 +335,77 @@ def test_a_reset_or_stopped_source_copies_nothing(pair):
     with pytest.raises(ConflictError, match="old has been reset or restored"):
         copy_late_writes(ACTOR, "old", revision=21)
     assert target.revision == before
+
+
+def skip_transaction(source, target):
+    target.write({"both": b"target"})
+    source.commit("both", "edited")
+    assert copy() == {"both": "changed_on_target", "edited": "transaction_skipped"}
+    return read_conflict(ACTOR, "old", "edited")
+
+
+def overwrite(shown, key="both"):
+    revisions = {"revision": shown.revision, "target_revision": shown.target_revision}
+    return overwrite_target(ACTOR, "new", key, **revisions)
+
+
+def test_a_skipped_transaction_is_shown_from_both_sides_and_overwritten_whole(pair):
+    source, target = pair
+    shown = skip_transaction(source, target)
+    sides = {one.key: (one.source.preview, one.target.preview) for one in shown.keys}
+    assert sides == {"both": ("txn", "target"), "edited": ("txn", "0")}
+    before = target.revision
+
+    assert overwrite(shown) == 2
+
+    assert (target.values, target.revision) == (source.values, before + 1)
+    row = ClusterMigration.objects.get()
+    assert migration_view(row).skipped_writes == ()
+    entries = AuditEntry.objects.values_list("action", "cluster_name", "new")
+    assert {("migration.read_conflict", name) for name in ("old", "new")} < {
+        entry[:2] for entry in entries
+    }
+    assert "txn" not in f"{row.late_writes} {list(entries)}"
+    source.write({"both": b"again"})
+    assert copy() == {"both": "put"}
+
+
+@pytest.mark.parametrize("change", ["source", "target", "deleted", "compacted"])
+def test_nothing_is_overwritten_that_changed_after_it_was_shown(pair, change):
+    source, target = pair
+    shown = skip_transaction(source, target)
+    written = source if change == "source" else target
+    written.write({"edited": None if change == "deleted" else b"later"})
+    if change == "compacted":
+        target.compact()
+    before = target.revision
+
+    with pytest.raises(ConflictError) as refused:
+        overwrite(shown)
+
+    assert (refused.value.code, target.revision) == ("conflict_outdated", before)
+
+
+def test_a_key_whose_lease_the_target_lacks_is_overwritten_without_it(pair):
+    source, target = pair
+    source.client.lease(600, 8)
+    source.write({"lock": b"1", "removed": None}, 8)
+    target.write({"removed": b"target"})
+    assert copy() == {"lock": "lease_missing", "removed": "changed_on_target"}
+    shown = read_conflict(ACTOR, "old", "lock")
+    assert [(one.loses_lease, one.target) for one in shown.keys] == [(True, None)]
+
+    overwrite(shown, "lock")
+    overwrite(read_conflict(ACTOR, "old", "removed"), "removed")
+
+    assert target.values == source.values
+
+
+def test_a_copy_says_when_it_cannot_rule_out_a_deleted_key(pair):
+    source, target = pair
+    source.write({"new": b"1"})
+    target.write({"other": b"1"})
+    assert not preview_late_copy(ACTOR, "old").may_recreate_keys
+    target.write({"other": None, "same": b"1"})
+    target.compact()
+    assert preview_late_copy(ACTOR, "old").may_recreate_keys

@@ -23,6 +23,7 @@ from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.steps import migration_source
 from clusters.etcd.compat import etcdrpc, grpc, open_client
+from clusters.etcd.request_limits import probe_request_limits
 from clusters.models import (
     AuditEntry,
     Cluster,
@@ -32,7 +33,8 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.queries.backups.undo import undo_problems
-from clusters.queries.operations.progress import operation_row
+from clusters.queries.migration.summary import summarize_migration
+from clusters.queries.operations.progress import operation_progress, operation_row
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.rows import store_external
@@ -95,6 +97,7 @@ def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
         assert move.view.rehearsal.pause_seconds > 0
         assert move.cut_over() == ("rejected", "source_changing")
     assert "/jobs/" in move.explanation
+    assert "/jobs/" not in str(operation_progress(Operation.objects.first().pk))
     assert (move.target_state(), move.view.stage) == (before, "rehearsed")
 
     keys, actor = move.keys("old"), replace(ACTOR, key="once")
@@ -402,6 +405,50 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
     assert (move.view.stage, move.view.proof) == ("finished", proof)
     assert move.keys()[b"/app/config"].value == b"2"
     assert refusal(move.request, accept=["target_has_keys"]) == "migration_finished"
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+@pytest.mark.parametrize("limits", [(1536 << 10, 128), (4096, 3), (64 << 20, 200_000)])
+def test_a_member_s_request_limits_are_found_without_a_write(move, line, limits):
+    size, count = limits
+    flags = [f"--max-request-bytes={size}", f"--max-txn-ops={count}"]
+    move.start_source(line=line, flags=flags)
+    store_external("old", move.etcd.settings)
+    with move.session("old") as source:
+        assert probe_request_limits(source) == {
+            "max_request_bytes": min(size, (32 << 20) + 1),
+            "max_txn_ops": min(count, 100_001),
+        }
+        assert source.range(b"a").header.revision == source.revision
+
+
+def test_the_target_gets_limits_that_only_the_source_s_variables_set(move):
+    move.start_source(
+        flags=["--snapshot-count=50000", "--max-wals=500"],
+        variables={"ETCD_MAX_REQUEST_BYTES": "10485760", "ETCD_MAX_TXN_OPS": "4096"},
+    )
+    move.client.put("/large", b"x" * 2_500_000)
+    move.connect(options={"election_timeout": 5000})
+    with move.session("old") as source:
+        revision = source.revision
+
+    assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+
+    found = summarize_migration(move.view)
+    carried = ["max_request_bytes=10485760", "max_txn_ops=4096", "snapshot_count=50000"]
+    assert found["carried"][:3] == carried
+    assert "max_wals=500" in str(found["differences"])
+    assert found["rehearsal"]["largest_value"] == 2_500_006
+    lease = grant(move.client, 5)
+    with repeating(lambda: list(move.client.refresh_lease(lease))):
+        assert move.cut_over(accept=["leases_renewed"]) == DONE
+    assert move.view.revision == revision
+    puts = [{"request_put": {"key": b"/%d" % n}} for n in range(300)]
+    puts.append({"request_put": {"key": b"/large", "value": b"y" * 2_500_000}})
+    with move.session() as target:
+        assert target.txn(etcdrpc.TxnRequest(success=puts)).succeeded
+    assert Cluster.objects.get(name="shop").options["max_txn_ops"] == 4096
+    assert summarize_migration(move.view)["carried"] == []
 
 
 def test_a_copy_that_differs_is_not_proven(move):

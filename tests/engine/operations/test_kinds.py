@@ -5,7 +5,12 @@ from dataclasses import replace
 import pytest
 
 from clusters import actions, queries
-from clusters.core.operations.kinds import OPERATIONS, ClusterPermission, OperationRules
+from clusters.core.operations.kinds import (
+    OPERATIONS,
+    ClusterPermission,
+    OperationRules,
+    select_kinds,
+)
 from clusters.core.outcome import Done
 from clusters.core.plan import StepKind, member_step
 from clusters.core.plan.order import in_sequence, with_dependencies
@@ -53,7 +58,7 @@ def greet(monkeypatch):
 
 
 def test_every_kind_has_rules():
-    assert set(OPERATIONS) == set(OperationKind)
+    assert set(select_kinds(bool)) == set(OperationKind)
 
 
 def test_new_kind_needs_only_rules_a_planner_and_a_handler(cluster, finish, greet):

@@ -9,16 +9,23 @@ from django.utils import timezone
 
 from clusters.actions.accounts.users import set_viewer
 from clusters.actions.external import migrated_source
-from clusters.actions.migration import late_writes, requests
+from clusters.actions.migration import conflicts, late_writes, requests
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.text import say
-from clusters.models import CheckupEvidence, ClusterMigration, Observation, Operation
+from clusters.models import (
+    CheckupEvidence,
+    Cluster,
+    ClusterMigration,
+    Observation,
+    Operation,
+)
 from clusters.queries.migration.prepare import target_request
 from clusters.web.labels import COPY_OUTCOMES
 from tests import builders
+from tests.routes import given
 from tests.web.conftest import Page
 from tests.web.migration.rows import (
     PREVIEW,
@@ -80,6 +87,10 @@ def test_the_create_form_has_the_settings_of_the_source(visitor, target):
     assert (answers["name"], answers["size"]) == (["old-1"], ["3"])
     assert answers["options.auto_compaction_retention"] == ["7h"]
     assert "tls" in answers
+    form = Page(visitor.client.get(link)).root
+    assert form.one("h1").text == "Target for old"
+    assert "upgrade, from etcd 3.5.21" in form.id("differences").text
+    assert not form.id("settings").has("open")
     created = visitor.post("/clusters/new/", answers)
     assert created.status == 302
     assert visitor.get(created.redirect_url).root.all("a", href=f"{PAGE}?to=old-1")
@@ -87,7 +98,10 @@ def test_the_create_form_has_the_settings_of_the_source(visitor, target):
 
 def test_a_higher_request_limit_is_proposed_and_warned_of(visitor, row):
     store_evidence(row.source, flags={"max-request-bytes": "5000000"})
-    assert "max_request_bytes=5000000" in visitor.get(PAGE).root.id("step-3").text
+    assert "max_request_bytes=5000000" in visitor.get(PAGE).root.id("carried").text
+    assert not visitor.get(PAGE).root.all("input", name="accept")
+    Cluster.objects.filter(name="shop").update(options={"max_request_bytes": 2 << 20})
+    assert visitor.get(PAGE).root.one("input", value="lower_request_limit")
     assert target_request(row.source, "new").options["max_request_bytes"] == 5_000_000
 
 
@@ -266,6 +280,69 @@ def test_a_failed_last_read_of_the_source_needs_acceptance(visitor, row, path):
         assert refused.status == 422
         accept = refused.root.one("input", name="accept")["value"]
         assert visitor.post(path, confirm="old", accept=accept).status == 302
+
+
+def test_the_cut_over_leads_with_fresh_counts_and_the_write_rate(visitor, row, target):
+    change(**REHEARSED)
+    Observation.keep(
+        "healthy", RevisionWatermark(revision=9).as_facts(), cluster=target
+    )
+    trend = [[0, 1, 1], [5, 1, 100], [10, 1, 110]]
+    Observation.keep("healthy", {"trend": trend}, cluster=row.source)
+    counts = {"old": 413, "shop": 0}
+    with patch.object(requests, "count_keys_now", lambda _, name: counts[name]):
+        page = visitor.get(PAGE)
+        assert page.root.id("key-counts").text == "0 keys now, 413 afterwards."
+        assert not page.root.all("input", value="target_has_keys")
+        counts["shop"] = 2
+        assert visitor.get(PAGE).root.one("input", value="target_has_keys")
+    assert "old still gets 2 writes per second" in page.root.id("write-rate").text
+    Observation.keep("healthy", {"trend": [*trend, [15, 1, 110]]}, cluster=row.source)
+    assert "got no write" in visitor.get(PAGE, part="live").text
+
+
+def test_a_prediction_ends_with_a_resize_of_the_target(visitor, row):
+    change(rehearsal=REHEARSED["rehearsal"] | {"hosts": ["docker"]})
+    page = visitor.get(PAGE)
+    assert (open_steps(page), bool(page.root.id("outdated"))) == ([2], True)
+    assert "Expected write pause" not in page.text
+
+
+def test_going_back_from_the_source_s_ports_deletes_the_target(visitor, row):
+    change(**finished())
+    request = {"migration": "old", "client_ports": [2379]}
+    builders.operation_row(
+        "shop", "restore", "succeeded", request=request
+    ).steps.create(seq=1, kind="keep_data", state="succeeded")
+    page = visitor.get(PAGE)
+    assert "127.0.0.1:20000" in page.root.id("new-endpoints").text
+    steps = page.root.id("go-back")
+    assert "client ports 2379" in steps.text
+    assert steps.one("a", cls="button")["href"] == "/clusters/shop/delete/"
+
+
+def test_a_skipped_write_is_compared_and_overwritten(visitor, row, monkeypatch):
+    for module in (conflicts, migrated_source):
+        monkeypatch.setattr(module, "request_once", given.copy_every_late_write)
+    skipped = {"is_settled": True, "outcome": "changed_on_target", "is_delete": False}
+    change(**finished() | {"late_writes": {"/a&<b>": {"revision": 91, **skipped}}})
+    link = visitor.get(PAGE).root.id("skipped-writes").one("a")["href"]
+    page = Page(visitor.client.get(link))
+    assert given.CANARY in page.root.id("late-conflict").text
+
+    shown = {
+        name: page.root.one("input", name=name)["value"]
+        for name in ("key", "revision", "target_revision")
+    }
+    stale = visitor.post(f"{PAGE}conflict/", shown | {"revision": "90"})
+    done = visitor.post(f"{PAGE}conflict/", shown, decision="overwrite")
+
+    assert (stale.status, done.redirect_url) == (409, PAGE)
+    assert not visitor.get(PAGE).root.all(id="skipped-writes")
+
+
+def test_ending_it_twice_leads_to_the_cluster(visitor, source):
+    assert visitor.post(f"{PAGE}end/").redirect_url == "/clusters/old/"
 
 
 def test_a_viewer_sees_each_stage_without_buttons(visitor, ann, source, target):

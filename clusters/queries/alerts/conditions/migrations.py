@@ -6,11 +6,15 @@ from django.db.models import QuerySet
 
 from clusters.core.alerts.conditions import join_sentences, list_names
 from clusters.core.alerts.rules import RuleName
-from clusters.core.migration.late_writes import history_replaced_error
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.migration.late_writes import (
+    COPY_YOURSELF,
+    RecordedWrite,
+    history_replaced_error,
+)
+from clusters.core.text import NOTHING, Text, say, with_details
 from clusters.models import ClusterMigration
 from clusters.models.compiled import compiled_once
-from clusters.models.late_writes import find_replaced
+from clusters.models.late_writes import find_replaced, load_writes
 from clusters.queries.alerts.conditions.context import Context, cluster_condition
 
 RULES = (RuleName.SOURCE_WRITTEN,)
@@ -19,9 +23,9 @@ _MAX_KEY_LENGTH = 100
 
 def find_written_sources(context: Context) -> None:
     for row in _switched():
-        keys = [k for k, one in row.late_writes.items() if not one.get("is_settled")]
-        if row.source and (keys or row.has_unlisted_writes):
-            texts = _describe(row, len(keys))
+        waiting = [write for write in load_writes(row).values() if write.is_open]
+        if row.source and (waiting or row.has_unlisted_writes):
+            texts, keys = _describe(row, waiting), [write.key for write in waiting]
             found = cluster_condition(RULES[0], row.source, texts, tab="migration")
             names = list_names(key[:_MAX_KEY_LENGTH] for key in keys)
             finding = say("Written keys: {keys}", keys=names) if keys else NOTHING
@@ -36,24 +40,34 @@ def _switched() -> QuerySet[ClusterMigration]:
     return rows.select_related("source", "target")
 
 
-def _describe(row: ClusterMigration, count: int) -> tuple[Text, Text]:
+def _describe(row: ClusterMigration, writes: list[RecordedWrite]) -> tuple[Text, Text]:
+    """Name the target only in details, since the alert belongs to the source."""
     cause = say(
-        "{source} has changed since its cut-over to {target}. Keys to copy: {count}.",
+        "{source} has changed since its cut-over. Keys that its target lacks: {count}.",
         source=row.source_name,
-        target=row.target.name,
-        count=count,
+        count=len(writes),
+    )
+    move = with_details(
+        say("Point the remaining clients at the migration's target."),
+        say("Point the remaining clients at {target}.", target=row.target.name),
     )
     if replaced := find_replaced(row):
-        refusal = history_replaced_error(replaced)
-        move = say("Point the remaining clients at {target}.", target=row.target.name)
-        return join_sentences(cause, refusal.text), join_sentences(move, refusal.advice)
+        reason = with_details(
+            say("One of them has been reset or restored since."),
+            history_replaced_error(replaced).text,
+        )
+        return join_sentences(cause, reason), join_sentences(move, COPY_YOURSELF)
     advice = say(
-        "Point the remaining clients at {target}, then copy their writes: {command}.",
-        target=row.target.name,
+        "Then copy their writes on the migration's page, or with {command}.",
         command=f"etcdpanel copy-late-writes {row.source_name} --dry-run",
     )
+    if writes and all(write.is_settled for write in writes):
+        advice = say(
+            "Then keep or overwrite each skipped key on the migration's page, or with "
+            "{command}.",
+            command=f"etcdpanel resolve-late-write {row.source_name} KEY",
+        )
     if row.has_unlisted_writes:
         more = say("Some changes are not listed: they were too many, or compacted.")
-        end = say("Compare and copy the keys yourself, then end the migration.")
-        return join_sentences(cause, more), join_sentences(advice, end)
-    return cause, advice
+        return join_sentences(cause, more), join_sentences(move, advice, COPY_YOURSELF)
+    return cause, join_sentences(move, advice)

@@ -1,0 +1,109 @@
+"""Decide a late transaction that was not copied. Values are shown, and never stored."""
+
+from django.db import transaction
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.audit import record
+from clusters.actions.audit.context import get_running_name
+from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.external.migrated_source import check_source
+from clusters.actions.key_requests import request_once
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
+from clusters.core.errors import ConflictError, NotFoundError
+from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.parameters import check_number, parse_key
+from clusters.core.keyspace.wire import KeyRequest
+from clusters.core.migration.late_writes import (
+    INCOMPLETE,
+    HandledWrite,
+    RecordedWrite,
+    outdated_conflict_error,
+)
+from clusters.core.migration.results import Conflict, CopyOutcome
+from clusters.core.text import say
+from clusters.models import ClusterMigration
+from clusters.models.key_rules import require_keys_writable
+from clusters.models.late_writes import load_writes, settle_writes
+from clusters.models.takeovers import require_not_taken_over
+from clusters.queries.migration.views import get_migration
+
+
+@sensitive_variables()
+@action("migration.read_conflict", Policy.READ_ALL_VALUES, cluster="name", target="key")
+def read_conflict(actor: Actor, name: str, key: str) -> Conflict:
+    """Return both sides of each key that was written together with `key`."""
+    row = check_source(name)
+    writes = _find_transaction(row, key)
+    found = request_once(row.target, KeyRequest.CONFLICT, Conflict, writes=writes)
+    for cluster in (row.source, row.target):
+        record(actor, cluster=cluster, target=key, new={"count": len(writes)})
+    return found
+
+
+@action("migration.keep", Policy.CHANGE_PANEL, cluster="name", target="key")
+def keep_target(actor: Actor, name: str, key: str, *, revision: int = 0) -> int:
+    """Give up the transaction of `key`; return its number of keys.
+
+    `revision` is that of the conflict that the user saw. No cluster is read.
+    """
+    row = get_migration(name)
+    writes = _find_transaction(row, key, revision)
+    with transaction.atomic():
+        kept = (HandledWrite(write=one, outcome=CopyOutcome.KEPT) for one in writes)
+        settle_writes(row, kept)
+        record(actor, cluster=row.target, target=key, new={"count": len(writes)})
+    return len(writes)
+
+
+@action("migration.overwrite", Policy.CHANGE_PANEL, cluster="name", target="key")
+def overwrite_target(
+    actor: Actor, name: str, key: str, *, revision: int, target_revision: int
+) -> int:
+    """Write the transaction of `key` to the target; return its number of keys.
+
+    Both revisions are those of the conflict that the user saw.
+    """
+    target = get_migration(name).target
+    require_not_taken_over(target.name)
+    require_keys_writable(target)
+    check_number(target_revision, "target_revision", low=1)
+    row = check_source(name)
+    writes = _find_transaction(row, key, check_number(revision, "revision", low=1))
+    if writes[0].group == INCOMPLETE:
+        raise ConflictError(
+            say("Some keys of this transaction are not listed."),
+            code="transaction_incomplete",
+            advice=say("Copy the keys with `etcdpanel copy-keys`, then keep them."),
+        )
+    handled = request_once(
+        target,
+        KeyRequest.OVERWRITE,
+        tuple[HandledWrite, ...],
+        writes=writes,
+        revision=target_revision,
+    )
+    settle_writes(row, handled)
+    entry = build_entry(actor, get_running_name(), target=key, cluster=target)
+    entry.new = {"count": len(writes), "revision": revision}
+    save_if_possible(entry)  # etcd has applied it
+    return len(writes)
+
+
+def _find_transaction(
+    row: ClusterMigration, key: str, shown: int = 0
+) -> tuple[RecordedWrite, ...]:
+    writes = load_writes(row) if row.switched_at else {}
+    write = writes.get(key_to_text(parse_key(key)))
+    if write is None or not write.is_open:
+        text = say("No late write to this key is waiting for a decision.")
+        raise NotFoundError(text, code="no_late_write")
+    found = tuple(
+        one
+        for _, one in sorted(writes.items())
+        if one.group == write.group
+        and (one.is_open or one.outcome == CopyOutcome.EQUAL)
+    )
+    if check_number(shown, "revision") and shown != max(w.revision for w in found):
+        raise outdated_conflict_error()
+    return found

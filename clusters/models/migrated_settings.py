@@ -1,0 +1,60 @@
+"""Give a migration's target the source's settings for backups and maintenance."""
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from clusters.core.text import Text, say
+from clusters.models.change_log import ChangeRecorder
+from clusters.models.cluster import Cluster
+from clusters.models.maintenance import AutoDefragmentation, MaintenanceWindow
+from clusters.models.snapshot_schedule import SnapshotSchedule
+
+_SETTINGS: dict[Any, tuple[Text, tuple[str, ...]]] = {
+    SnapshotSchedule: (
+        say("the snapshot schedule"),
+        (
+            *("hours", "hourly", "daily", "weekly"),
+            *("continuous", "window_hours", "upload_seconds"),
+        ),
+    ),
+    MaintenanceWindow: (
+        say("the maintenance window"),
+        ("days", "start", "end", "time_zone"),
+    ),
+    AutoDefragmentation: (
+        say("automatic defragmentation"),
+        ("percent", "min_bytes", "accepts_unknown_disk"),
+    ),
+}
+
+
+class DifferentSetting(NamedTuple):
+    """A setting with the source's `values`. It `is_carried` unless it is set."""
+
+    model: Any
+    label: Text
+    values: dict[str, Any]
+    is_carried: bool
+
+
+def compare_settings(source: Cluster, target: Cluster) -> Iterator[DifferentSetting]:
+    for model, (label, fields) in _SETTINGS.items():
+        wanted = model.objects.filter(cluster=source).values(*fields).first()
+        own = model.objects.filter(cluster=target)
+        if wanted == own.values(*fields).first():
+            continue
+        # A new cluster has a schedule, which no user has saved.
+        is_schedule = model is SnapshotSchedule
+        is_unset = own.filter(version=0).exists() if is_schedule else not own.exists()
+        if wanted or not is_unset:
+            yield DifferentSetting(
+                model, label, wanted or {}, bool(wanted and is_unset)
+            )
+
+
+def carry_settings(source: Cluster, target: Cluster) -> None:
+    for one in compare_settings(source, target):
+        if one.is_carried:
+            row, _ = one.model.objects.update_or_create(one.values, cluster=target)
+            if one.values.get("continuous"):
+                ChangeRecorder.objects.get_or_create(schedule=row)

@@ -1,0 +1,111 @@
+"""What a cut-over gives the target, and how the target then differs from the source."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from clusters.core.errors import Problem, advisory_problem
+from clusters.core.migration.options import (
+    Difference,
+    DifferenceCode,
+    SourceSettings,
+    find_carried_options,
+    format_options,
+    list_differences,
+    read_options,
+)
+from clusters.core.reconfiguration.options import QUOTA, Options
+from clusters.core.text import say
+from clusters.models import CheckupEvidence, Cluster, ClusterMigration, SnapshotSchedule
+from clusters.models.migrated_settings import DifferentSetting, compare_settings
+from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.texts import translate
+
+# A page asks to accept these before the cut-over.
+_WARNED = (
+    DifferenceCode.LOWER_REQUEST_LIMIT,
+    DifferenceCode.VALUE_TOO_LARGE,
+    DifferenceCode.CONTINUOUS_BACKUP_ENDS,
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Comparison:
+    """The `options` and `settings` that a cut-over adds, and what then differs."""
+
+    options: Options
+    settings: tuple[DifferentSetting, ...]
+    differences: tuple[Difference, ...]
+
+    @property
+    def carried(self) -> list[str]:
+        labels = (translate(one.label) for one in self.settings if one.is_carried)
+        return [*format_options(self.options), *labels]
+
+    @property
+    def warnings(self) -> list[Problem]:
+        found = (one for one in self.differences if one.code in _WARNED)
+        return [advisory_problem("accept", one.code.value, one.text) for one in found]
+
+
+def load_source_settings(source: Cluster) -> SourceSettings:
+    """Join the rehearsal's findings with those of the check-up and health checks."""
+    evidence, facts = CheckupEvidence.read(source), observed_facts(source)
+    rows = ClusterMigration.objects.filter(source=source)
+    rehearsal = rows.values_list("rehearsal", flat=True).first() or {}
+    options = {**rehearsal.get("options", {}), **read_options(evidence.flags)}
+    if facts.get("is_quota_known") and facts["space"]:
+        options[QUOTA] = facts["space"]["quota"] or -1
+    elif evidence.quota:
+        options[QUOTA] = max(evidence.quota, -1)
+    unsupported = {*rehearsal.get("unsupported", ()), *evidence.unsupported_flags}
+    return SourceSettings(
+        version=source.version,
+        options=options,
+        unsupported=tuple(sorted(unsupported)),
+        is_compacted=rehearsal.get("is_compacted")
+        or bool(evidence.history and evidence.history.oldest > 1),
+        largest_value=rehearsal.get("largest_value", 0),
+    )
+
+
+def compare_clusters(
+    source: Cluster, target: Cluster, *, is_switched: bool = False
+) -> Comparison:
+    """Once it `is_switched`, nothing is left to carry."""
+    known, spec = load_source_settings(source), target.to_spec()
+    carried = {} if is_switched else find_carried_options(known, spec)
+    settings = tuple(
+        one._replace(is_carried=one.is_carried and not is_switched)
+        for one in compare_settings(source, target)
+    )
+    options = {**spec.options, **carried}
+    return Comparison(
+        options=carried,
+        settings=settings,
+        differences=(
+            *list_differences(known, spec.name, spec.version, options),
+            *_kept_settings(target, settings),
+        ),
+    )
+
+
+def _kept_settings(
+    target: Cluster, settings: tuple[DifferentSetting, ...]
+) -> Iterator[Difference]:
+    records = SnapshotSchedule.objects.filter(cluster=target, continuous=True)
+    for one in (each for each in settings if not each.is_carried):
+        if one.values.get("continuous") and not records.exists():
+            text = say(
+                "The source has continuous backup, and {name} does not. To keep it, "
+                "run `etcdpanel schedule-snapshots {name} --continuous`.",
+                name=target.name,
+            )
+            yield Difference(DifferenceCode.CONTINUOUS_BACKUP_ENDS, text)
+        else:
+            text = say(
+                "{name} keeps its own setting, which differs from the source's: "
+                "{setting}.",
+                name=target.name,
+                setting=one.label,
+            )
+            yield Difference(DifferenceCode.SETTING_KEPT, text)
