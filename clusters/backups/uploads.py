@@ -55,6 +55,15 @@ class UploadStaging:
         The caller keeps the upload by renaming its folder; otherwise it is deleted on
         exit.
         """
+        with self.reserve_folder() as folder:
+            with translate_os_errors(self.folder):
+                upload = IncomingSnapshot(folder / _NAME, max_bytes)
+            with closing(upload):
+                yield upload
+
+    @contextmanager
+    def reserve_folder(self) -> Iterator[Path]:
+        """Yield an empty folder, which is deleted on exit or after a crash."""
         self.clean_up()
         folder = self.folder / f"{secrets.token_hex(8)}{_PART}"
         with translate_os_errors(self.folder):
@@ -62,10 +71,8 @@ class UploadStaging:
             with self._lock_staging():
                 upload_lock = _open_locked(folder.with_suffix(_LOCK), "xb")
             folder.mkdir(mode=0o700)
-            upload = IncomingSnapshot(folder / _NAME, max_bytes)
         try:
-            with closing(upload):
-                yield upload
+            yield folder
         finally:
             _remove(folder)
             upload_lock.close()

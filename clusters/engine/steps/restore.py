@@ -1,9 +1,17 @@
 """Steps that verify a snapshot or restore a cluster from one."""
 
 import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
+from pathlib import Path
 
+from clusters.backups.bbolt import DamagedDatabaseError
+from clusters.backups.lease_remainders import (
+    copy_without_remainders,
+    count_lease_remainders,
+)
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.revisions import CANNOT_RAISE, revision_bump
 from clusters.core.backups.verification import build_verification, verification_outcome
@@ -13,9 +21,10 @@ from clusters.core.names import LABEL
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
+from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
 from clusters.drivers.base import RestoredState, VolumeRestoreSpec
-from clusters.drivers.restore_support import STANDALONE_FLAGS
+from clusters.drivers.restore_support import STANDALONE_FLAGS, restore_stopped_error
 from clusters.engine.backups.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
 from clusters.engine.preflight.ports import require_own_addresses
@@ -33,7 +42,7 @@ from clusters.engine.steps.restore_state import (
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
 
-_RESTORED, _PREPARED = "restored", "prepared"
+_RESTORED, _PREPARED, _HAS_REMAINDERS = "restored", "prepared", "has_remainders"
 
 
 class PrepareRestore(StepHandler):
@@ -110,6 +119,13 @@ class RestoreData(StepHandler):
     def evaluate(self, job: Job, observed: RestoreTarget) -> Outcome | None:
         if observed.volume is not None and not job.owns(observed.volume):
             return name_conflict_failure(VOLUME, observed.volume)
+        if observed.is_complete and _HAS_REMAINDERS in job.scratch:
+            text = say(
+                "volume {name}; the panel's disk had no room to reset the leases to "
+                "their full TTL, so some may expire early",
+                name=job.volume,
+            )
+            return Done(message=text)
         if observed.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
         return await_download(job) if observed.snapshot is None else None
@@ -127,7 +143,9 @@ class RestoreData(StepHandler):
         )
         flags = restore_flags(job.spec, job.member, bump)
         request = _build_restore_request(job, observed.snapshot, job.volume, flags)
-        job.driver.restore_volume(request, job.progress, job.stop)
+        with _with_full_ttls(job, request.snapshot) as snapshot:
+            request = replace(request, snapshot=snapshot)
+            job.driver.restore_volume(request, job.progress, job.stop)
         job.scratch[_RESTORED] = job.volume
 
 
@@ -191,6 +209,33 @@ def _is_leftover(job: Job, volume: ObservedObject) -> bool:
     It may have another revision bump, and members with different bumps would diverge.
     """
     return job.formed and volume.labels.get(f"{LABEL}.operation") != job.operation
+
+
+@contextmanager
+def _with_full_ttls(job: Job, snapshot: Path) -> Iterator[Path]:
+    """Yield the snapshot, or a temporary copy without its leases' remainders.
+
+    A full disk must not prevent a restore, and etcdutl reports a damaged file.
+    """
+
+    def pace() -> None:
+        if job.stop():
+            raise restore_stopped_error()
+
+    folder, count = job.backends.catalog.folder, 0
+    with suppress(BackendError):
+        count = count_lease_remainders(snapshot)
+    with ExitStack() as stack:
+        restored = snapshot
+        # A process host restores onto the same disk.
+        if count and folder.free() >= 2 * snapshot.stat().st_size + DISK_NEEDED:
+            copy = stack.enter_context(folder.uploads.reserve_folder()) / snapshot.name
+            with suppress(OSError, DamagedDatabaseError):
+                copy_without_remainders(snapshot, copy, pace)
+                restored = copy
+        if count and restored == snapshot:
+            job.scratch[_HAS_REMAINDERS] = job.volume
+        yield restored
 
 
 def _build_restore_request(

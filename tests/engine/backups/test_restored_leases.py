@@ -1,0 +1,40 @@
+"""A restore gives etcdutl the snapshot without the remainders of its leases."""
+
+import pytest
+
+from clusters import actions
+from clusters.backups.folder import SnapshotFolder
+from clusters.backups.lease_remainders import count_lease_remainders
+from clusters.drivers import memory
+from clusters.engine import wiring
+from clusters.models import Snapshot, StepRecord
+from tests.engine.conftest import ACTOR
+from tests.written_snapshots import write_checkpointed
+
+
+@pytest.mark.parametrize(("free", "remainders"), [(1 << 40, 0), (0, 2)])
+def test_remainders_are_cleared_unless_the_disk_is_full(
+    form, finish, monkeypatch, tmp_path, free, remainders
+):
+    form("snapshot")
+    taken, counts = Snapshot.objects.get(), []
+    folder = wiring.get_snapshot_catalog().folder
+    file = folder.data(taken.key)
+    fake_content = file.read_bytes().hex()
+    content = write_checkpointed(tmp_path / "real.db", [30, 0, 300]).read_bytes()
+    folder.change(taken.key, size=len(content))
+    file.write_bytes(content)
+
+    def count_and_restore(request):
+        counts.append(count_lease_remainders(request.snapshot))
+        return list(request.flags), fake_content
+
+    monkeypatch.setattr(memory, "_restore_arguments", count_and_restore)
+    monkeypatch.setattr(SnapshotFolder, "free", lambda _: free)
+    done = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
+
+    assert (done.state, counts) == ("succeeded", [remainders] * 3)
+    messages = str([*StepRecord.objects.values_list("message", flat=True)])
+    assert ("may expire early" in messages) == bool(remainders)
+    assert file.read_bytes() == content
+    assert not list(folder.uploads.folder.glob("*.part"))
