@@ -223,6 +223,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "stored_value_too_large": _("the target refuses to write that value again"),
     "size_even": _("the cluster has an even number of members"),
     "other_flag": _("members run with flags whose effect the panel does not check"),
+    "lease_remainders": _("long leases can expire although they are renewed"),
     "release_corrupting": _("this version can corrupt data"),
     "published_beyond_loopback": _("other machines can read and write every key"),
     "loopback_unreachable": _("I must forward the ports myself"),

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.option_values import Value, without_default_zeros
 from clusters.core.etcd.options import (
     DEFAULT_ELECTION,
@@ -69,6 +69,18 @@ def option_change_problems(
     yield from option_problems(target, Version.parse(spec.version))
     yield from other_flag_warnings(target, spec.options)
     yield from quota_problems(target, db_size)
+    if spec.options.get("lease_checkpoint") and not target.get("lease_checkpoint"):
+        yield _lease_remainder_warning()
+
+
+def _lease_remainder_warning() -> Problem:
+    """Warn that etcd keeps a lease's last checkpoint, which nothing clears then."""
+    text = say(
+        "Without lease_checkpoint, etcd renews a lease of over 5 minutes only for the "
+        "time that it had left at its last checkpoint, so it can expire while a client "
+        "keeps it alive. Afterwards, restart the clients that hold such leases."
+    )
+    return advisory_problem("options", "lease_remainders", text)
 
 
 def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:

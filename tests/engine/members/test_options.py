@@ -6,6 +6,7 @@ from clusters import actions, queries
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
+from clusters.queries.advisory import collect_advisory
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 
@@ -125,3 +126,16 @@ def test_other_flag_is_accepted_once_and_checked_before_a_downgrade(form, change
     assert done.state == "succeeded"
     assert change("configure", options=NEW_OPTIONS).state == "succeeded"
     assert get_rejection_codes("downgrade", version="3.6.17") == ["option_invalid"]
+
+
+@pytest.mark.parametrize("off", [False, None])
+def test_turning_lease_checkpoints_off_warns_but_proceeds(form, change, off):
+    form(version="3.7.4")
+    with collect_advisory() as warnings:
+        change("configure", options={"lease_checkpoint": True}, accept=["other_flag"])
+        change("configure", options=NEW_OPTIONS)
+        assert not warnings
+        options = {"lease_checkpoint": off}
+        done = change("configure", options=options, accept=["other_flag"])
+    assert done.state == "succeeded"
+    assert [warning.code for warning in warnings] == ["lease_remainders"]
