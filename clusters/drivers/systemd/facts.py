@@ -37,6 +37,7 @@ done
 for path in $instances $volumes $releases; do
     case $(stat -L -c %a $path 2>/dev/null) in *[0246]) fail folder_private $path; esac
 done
+[ -z "$data_folder" ] || need_reachable "$data_folder"
 report machine "$machine"
 systemctl --version | report_lines systemd
 report processors "$(nproc)"

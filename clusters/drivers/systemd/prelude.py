@@ -91,14 +91,20 @@ need_visible() {{
     real=$(readlink -m "$1")
     case $real/ in {_HIDDEN}) fail folder_hidden "$1" "$real"; esac
 }}
-# need_reachable FOLDER: the members' user can also enter it.
+# need_reachable FOLDER: the members' user can also enter it, and follow its links.
 need_reachable() {{
     need_visible "$1"
-    while [ -n "$real" ]; do
-        case $(stat -c %a "$real" 2>/dev/null) in
-        *[0246]) fail folder_private "$real"
-        esac
-        real=${{real%/*}}
+    for parent in "$real" "$1"; do
+        while [ -n "$parent" ]; do
+            case $(stat -L -c %a "$parent" 2>/dev/null) in
+            *[0246])
+                # Its owner, group or ACL may still let the user in.
+                need_root
+                chroot --userspec=$user:$user / test -x "$parent" 2>/dev/null ||
+                    fail folder_private "$parent"
+            esac
+            parent=${{parent%/*}}
+        done
     done
 }}
 

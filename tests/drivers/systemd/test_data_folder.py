@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import Unavailable
-from clusters.core.hosts.systemd_layout import mount_record, unit_name
+from clusters.core.hosts.systemd_layout import USER, mount_record, unit_name
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from tests import dependencies
 from tests.drivers.sites import INSTALLATION
@@ -132,6 +132,42 @@ def test_bad_folder_is_named_and_left_alone(driver, machine, damage, code):
     assert FOLDER in str(facts.reason)
     assert error_of(driver.create_volume, "a-data", {}).code == code
     assert not machine.succeeds(f"test -e {FOLDER}/etcdpanel")
+
+
+@pytest.mark.parametrize("was_used", [False, True], ids=["new", "used before"])
+@pytest.mark.parametrize(
+    ("folder", "access", "code"),
+    [
+        ("/srv/top/data", "chmod 700", "folder_private"),
+        ("/srv/top/link", "chmod 700", "folder_private"),
+        ("/srv/way/link", "chmod 700", "folder_private"),
+        ("/srv/top/data", f"install -d -m 750 -g {USER}", ""),
+    ],
+    ids=["private parent", "link in it", "link into it", "open to the members' group"],
+)
+def test_a_folder_is_usable_exactly_if_members_can_enter_it(
+    machine, open_driver, folder, access, code, was_used
+):
+    open_driver().run_trial(never)  # creates the members' user
+    machine.run(
+        "mkdir -p /srv/top/data /srv/way/data; ln -s ../way/data /srv/top/link;"
+        " ln -s ../top/data /srv/way/link"
+    )
+    try:
+        assert not was_used or open_driver(data_folder=folder).facts().usable
+        machine.run(f"{access} /srv/top")
+        driver = open_driver(data_folder=folder)
+        checks = [driver.facts(), driver.facts()]
+        can_enter = machine.succeeds(f"runuser -u {USER} -- test -x {folder}")
+        assert can_enter == (not code)
+        assert {(facts.usable, facts.code) for facts in checks} == {(can_enter, code)}
+        if code:
+            assert " /srv/top " in str(checks[0].reason)
+            machine.run("chmod 755 /srv/top")
+        assert driver.facts().usable
+        driver.run_trial(never)
+    finally:
+        machine.run(f"rm -rf /srv/top /srv/way {mount_record(folder)}")
 
 
 def test_noexec_disk_runs_members_and_restores(site, machine, request):
