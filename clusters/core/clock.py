@@ -11,9 +11,10 @@ SUSPENSION_SECONDS = 24 * 3600
 _MAX_DRIFT = 120
 # Between two boots, a longer time may be an outage or a jump.
 _MAX_OUTAGE = 3600
-# An outage of up to a week leaves a running suspension at least this much time, in
-# which a clock that was wrong at boot is corrected.
-_MAX_USUAL_OUTAGE, _MIN_SUSPENSION = 7 * 24 * 3600, 3600
+# An outage is usual if it lasts at most this long, and so did the run since the last.
+_MAX_USUAL_SECONDS = 7 * 24 * 3600
+# After a usual outage, a clock that was wrong at boot is corrected within this time.
+_SETTLING_SECONDS = 3600
 # More time between two readings means that the panel did not run.
 _MAX_RUNNING_STEP = 600
 
@@ -49,25 +50,39 @@ def find_latest_times(stamps: Sequence[float], now: float) -> list[float]:
 class ClockReading:
     """A machine's time, and the seconds since its `boot`, which cannot be set.
 
-    Deletion by age stays suspended for `suspended` more seconds of running time.
+    Deletion by age waits for `suspended` more seconds of running time after a jump,
+    and for `settling` more after a usual outage. The last outage ended at `resumed_at`.
     """
 
     time: float
     boot: str
     uptime: float
     suspended: float = 0
+    settling: float = 0
+    resumed_at: float = 0
+
+    @property
+    def wait(self) -> float:
+        """Return the seconds of running time until deletion by age continues."""
+        return max(self.suspended, self.settling)
 
     def follow(self, previous: Self) -> Self:
         """Return this reading with the suspension that remains or begins."""
         elapsed = self.time - previous.time
+        running = elapsed if 0 < elapsed <= _MAX_RUNNING_STEP else 0
+        reading = replace(
+            self,
+            suspended=max(previous.suspended - running, 0),
+            settling=max(previous.settling - running, 0),
+            resumed_at=previous.resumed_at,
+        )
         if self.boot and self.boot == previous.boot:
             has_jumped = abs(elapsed - (self.uptime - previous.uptime)) > _MAX_DRIFT
-        elif previous.suspended and _MAX_OUTAGE < elapsed <= _MAX_USUAL_OUTAGE:
-            # A machine that is off each night would otherwise never finish one.
-            return replace(self, suspended=max(previous.suspended, _MIN_SUSPENSION))
+        elif elapsed > _MAX_OUTAGE:
+            # Only a machine that is often off, such as each night, is spared the day.
+            last_run = previous.time - previous.resumed_at
+            has_jumped = max(elapsed, abs(last_run)) > _MAX_USUAL_SECONDS
+            reading = replace(reading, settling=_SETTLING_SECONDS, resumed_at=self.time)
         else:
-            has_jumped = not -MAX_SKEW <= elapsed <= _MAX_OUTAGE
-        if has_jumped:
-            return replace(self, suspended=SUSPENSION_SECONDS)
-        running = elapsed if 0 < elapsed <= _MAX_RUNNING_STEP else 0
-        return replace(self, suspended=max(previous.suspended - running, 0))
+            has_jumped = elapsed < -MAX_SKEW
+        return replace(reading, suspended=SUSPENSION_SECONDS) if has_jumped else reading

@@ -20,6 +20,11 @@ _STORE_SECONDS = 60
 
 def may_delete_by_age() -> bool:
     """Compare this process's clock with the last reading; call it before deleting."""
+    return not check_clock().wait
+
+
+def check_clock() -> ClockReading:
+    """Return a new reading, with the wait that the last one leaves or that begins."""
     rows = Installation.objects.all()
     stored, reading = rows.values_list("clock", flat=True).first(), _read_clock()
     previous = ClockReading(**stored) if stored else None
@@ -35,7 +40,7 @@ def may_delete_by_age() -> bool:
             # Another process may have seen a jump meanwhile.
             unchanged = rows if reading.suspended else rows.filter(_is_reading(stored))
             unchanged.update(clock=asdict(reading))
-    return not reading.suspended
+    return reading
 
 
 def read_uptime() -> float:

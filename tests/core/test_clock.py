@@ -1,5 +1,7 @@
 """A jump of the clock suspends deletion by age for a day of running time."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters.core.clock import SUSPENSION_SECONDS, ClockReading, find_latest_times
@@ -40,29 +42,41 @@ def test_only_running_time_ends_a_suspension():
     assert (reading.suspended, after(reading, 60, 60).suspended) == (60, 0)
 
 
-def test_a_machine_that_is_off_each_night_finishes_a_suspension():
-    reading, free_days = FIRST, set()
-    for day in range(30):
-        reading = after(reading, DAY / 2, -reading.uptime, boot=str(day))
-        assert reading.suspended
-        for _ in range(12 * 60):
-            reading = after(reading, 60, 60, boot=str(day))
-            free_days |= set() if reading.suspended else {day}
-    assert free_days == set(range(1, 30, 2))
+@pytest.mark.parametrize(("hours", "weekdays"), [(12, 7), (8, 5), (2, 1)])
+def test_a_machine_that_is_regularly_off_waits_for_a_day_only_once(hours, weekdays):
+    reading, waits, warned = FIRST, [], 0
+    for day in (day for day in range(1, 100) if day % 7 < weekdays):
+        outage = FIRST.time + day * DAY - reading.time
+        reading, waited = after(reading, outage, -reading.uptime, boot=str(day)), 0
+        for _ in range(hours * 6):
+            waited += 600 * bool(reading.wait)
+            warned += 600 * bool(reading.suspended)
+            reading = after(reading, 600, 600, boot=str(day))
+        waits.append(waited)
+    assert warned == SUSPENSION_SECONDS
+    assert set(waits[24 // hours :]) == {3600}
 
 
 @pytest.mark.parametrize(
-    ("seconds", "boot", "suspended"),
+    ("run", "seconds", "boot", "has_jumped"),
     [
-        (3 * DAY, "b", 3600),
-        (8 * DAY, "b", SUSPENSION_SECONDS),
-        (-DAY, "b", SUSPENSION_SECONDS),
-        (3 * DAY, "a", SUSPENSION_SECONDS),
+        (DAY, 3 * DAY, "b", False),
+        (30 * DAY, 3 * DAY, "b", True),  # a server's rare outage may be a wrong clock
+        (-30 * DAY, 3 * DAY, "b", True),
+        (DAY, 8 * DAY, "b", True),
+        (DAY, -DAY, "b", True),
+        (DAY, 3 * DAY, "a", True),
     ],
 )
-def test_only_an_outage_of_up_to_a_week_starts_no_new_day(seconds, boot, suspended):
-    ending = ClockReading(time=10**9, boot="a", uptime=100, suspended=60)
-    assert after(ending, seconds, 1, boot).suspended == suspended
+def test_only_a_usual_outage_is_no_jump(run, seconds, boot, has_jumped):
+    reading = after(replace(FIRST, resumed_at=FIRST.time - run), seconds, 1, boot)
+    assert reading.suspended == (SUSPENSION_SECONDS if has_jumped else 0)
+    assert reading.wait >= 3600
+
+
+def test_a_clock_that_is_corrected_after_a_usual_outage_has_jumped():
+    booted = after(replace(FIRST, resumed_at=FIRST.time), 3 * DAY, 1, "b")
+    assert after(booted, -2 * DAY, 60, "b").suspended == SUSPENSION_SECONDS
 
 
 def test_a_wrong_stamp_gives_way_to_the_next_plausible_one():

@@ -29,7 +29,7 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
-from clusters.models.clock_guard import may_delete_by_age
+from clusters.models.clock_guard import check_clock
 from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
@@ -179,12 +179,12 @@ class SnapshotCatalog:
         mark_stale_schedules(self.folder.root)
         clusters = load_snapshots_by_cluster()
         self._record_key_drops(clusters)
-        logs, by_age = LogRetention(self.folder.root), may_delete_by_age()
+        logs, clock = LogRetention(self.folder.root), check_clock()
         with _logging_failure(SEGMENT_FOLDER):
-            if by_age:
+            if not clock.wait:
                 logs.expire()
             logs.remove_files()
-        apply_retention(clusters, self.max_bytes, logs, undecided, by_age=by_age)
+        apply_retention(clusters, self.max_bytes, logs, undecided, clock=clock)
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:

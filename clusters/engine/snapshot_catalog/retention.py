@@ -21,6 +21,7 @@ from clusters.core.backups.storage_warnings import (
     SHORTENED,
     SUSPENDED,
 )
+from clusters.core.clock import ClockReading
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, measure_logs
 from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
@@ -39,13 +40,13 @@ def apply_retention(
     logs: LogRetention,
     undecided: Collection[str] = (),
     *,
-    by_age: bool = True,
+    clock: ClockReading,
 ) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
     Change logs are shortened first. Their bases and `undecided` do not expire, and
-    nothing does unless `by_age`.
+    nothing does while the `clock` says to wait.
     """
     now, kept = timezone.now(), {*undecided, *logs.base_keys}
     expired = {
@@ -59,7 +60,7 @@ def apply_retention(
     expired |= {
         k for own in clusters.values() for k in select_temporary(own, now.timestamp())
     }
-    expired = _spare_newest_data(expired) if by_age else set()
+    expired = set() if clock.wait else _spare_newest_data(expired)
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()
     shortened = set(
@@ -78,7 +79,8 @@ def apply_retention(
     deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
     full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
-    _record_warnings(full, {CAPPED: capped, SHORTENED: shortened}, by_age=by_age)
+    losses = {CAPPED: capped, SHORTENED: shortened}
+    _record_warnings(full, losses, has_clock_jumped=bool(clock.suspended))
 
 
 def _spare_newest_data(keys: set[str]) -> set[str]:
@@ -109,7 +111,10 @@ def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
 
 @transaction.atomic
 def _record_warnings(
-    full: Collection[str], losses: Mapping[str, Collection[str]], *, by_age: bool
+    full: Collection[str],
+    losses: Mapping[str, Collection[str]],
+    *,
+    has_clock_jumped: bool,
 ) -> None:
     now = timezone.now().timestamp()
     before = Installation.objects.select_for_update().get().snapshot_warnings
@@ -118,7 +123,7 @@ def _record_warnings(
         code: {cluster: before.get(code, {}).get(cluster, now) for cluster in clusters}
         for code, clusters in ((FULL, full), (SUSPENDED, stale))
     }
-    if not by_age:
+    if has_clock_jumped:
         affected = map(str, Cluster.objects.values_list("pk", flat=True))
         since = before.get(CLOCK_JUMPED, {})
         warnings[CLOCK_JUMPED] = {one: since.get(one, now) for one in affected}

@@ -10,6 +10,7 @@ from clusters import actions, queries
 from clusters.actions.backups.restore_past import restore_past_as_new
 from clusters.core.clock import SUSPENSION_SECONDS
 from clusters.core.rollouts.differences import find_differences
+from clusters.engine import wiring
 from clusters.engine.health import automation, full_check
 from clusters.models import Cluster, Installation, Operation
 from clusters.models.clock_guard import may_delete_by_age
@@ -109,3 +110,16 @@ def test_a_restore_invalidates_no_exported_file_and_a_clock_jump_keeps_its_volum
     assert not automation.remove_old_data(cluster, spec)
     Installation.objects.update(clock=reading)
     assert automation.remove_old_data(cluster, spec)
+
+
+def test_the_hour_after_a_usual_outage_deletes_nothing_but_shows_no_warning(form):
+    form("snapshot")
+    assert may_delete_by_age()
+    reading = Installation.objects.get().clock
+    night = {"boot": "earlier", "time": reading["time"] - 12 * 3600}
+    for resumed_at, is_warned in ((night["time"] - 12 * 3600, False), (0, True)):
+        Installation.objects.update(clock=reading | night | {"resumed_at": resumed_at})
+        wiring.get_snapshot_catalog().maintain()
+        assert not may_delete_by_age()
+        warnings = Installation.objects.get().snapshot_warnings
+        assert ("clock_jumped" in warnings) == is_warned
