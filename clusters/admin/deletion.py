@@ -1,8 +1,7 @@
 """Admin confirmation page for deleting clusters by typing each name."""
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, cast
 
 from django import forms
 from django.contrib import messages
@@ -21,11 +20,12 @@ from clusters.admin.action_helpers import (
     format_started,
     get_actor,
 )
+from clusters.admin.cluster_forms import AcceptField
 from clusters.admin.links import operation_url
-from clusters.core.errors import PanelError
+from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.models import Cluster, Operation
 from clusters.queries import RemovalView, preview_removal
-from clusters.queries.advisory import collect_advisory
+from clusters.queries.migration.views import uncopied_write_warnings
 from clusters.queries.texts import translate
 
 if TYPE_CHECKING:
@@ -46,6 +46,15 @@ class DeletionForm(forms.Form):
             self.fields[f"generation_{cluster.pk}"] = forms.IntegerField(
                 widget=forms.HiddenInput, initial=cluster.generation
             )
+            self.fields[f"accept_{cluster.pk}"] = AcceptField(
+                label=_("Accept warnings"), required=False
+            )
+            if not cluster.is_managed:
+                self.show_warnings(cluster, uncopied_write_warnings(cluster.name))
+
+    def show_warnings(self, cluster: Cluster, warnings: Iterable[Problem]) -> None:
+        field = cast(AcceptField, self.fields[f"accept_{cluster.pk}"])
+        field.show_warnings({one.code: translate(one.text) for one in warnings})
 
     def clean(self) -> dict[str, Any]:
         """Reject the whole form if any name is wrong, as that suggests a mistake."""
@@ -60,12 +69,11 @@ class DeletionForm(forms.Form):
             self.add_error(f"confirm_{self.clusters[0].pk}", message)
         return cleaned
 
-    def lines(
-        self,
-    ) -> Iterator[tuple[Cluster, RemovalView, "BoundField", "BoundField"]]:
+    def lines(self) -> Iterator[tuple[Cluster, RemovalView, dict[str, "BoundField"]]]:
         for cluster in self.clusters:
-            name, generation = f"confirm_{cluster.pk}", f"generation_{cluster.pk}"
-            yield cluster, preview_removal(cluster.name), self[name], self[generation]
+            names = ("confirm", "generation", "accept")
+            fields = {name: self[f"{name}_{cluster.pk}"] for name in names}
+            yield cluster, preview_removal(cluster.name), fields
 
     def chosen(self) -> list[Cluster]:
         return [c for c in self.clusters if self.cleaned_data[f"confirm_{c.pk}"]]
@@ -85,7 +93,7 @@ def confirm_one(
     except PanelError as error:
         messages.error(request, format_error(error))
         cluster.refresh_from_db()
-        return _render_page(admin, request, DeletionForm([cluster]))
+        return _ask_again(admin, request, {cluster: _get_warnings(error)})
     return HttpResponseRedirect(operation_url(operation.pk))
 
 
@@ -102,24 +110,45 @@ def confirm_many(
     if not form.is_valid():
         return _render_page(admin, request, form)
 
+    unaccepted: dict[Cluster, list[Problem]] = {}
+
     def apply(cluster: Cluster) -> "SafeString":
-        return format_started(_request_deletion(admin, request, form, cluster))
+        try:
+            return format_started(_request_deletion(admin, request, form, cluster))
+        except PanelError as error:
+            if warnings := _get_warnings(error):
+                unaccepted[cluster] = warnings
+            raise
 
     apply_to_each(request, form.chosen(), apply)
-    return None
+    return _ask_again(admin, request, unaccepted) if unaccepted else None
+
+
+def _get_warnings(error: PanelError) -> list[Problem]:
+    problems = error.problems if isinstance(error, SpecError) else ()
+    return [problem for problem in problems if problem.can_accept]
+
+
+def _ask_again(
+    admin: ModelAdmin, request: HttpRequest, refused: Mapping[Cluster, list[Problem]]
+) -> TemplateResponse:
+    """Show the page with the warnings that only the request itself has found."""
+    form = DeletionForm(list(refused))
+    for cluster, warnings in refused.items():
+        form.show_warnings(cluster, warnings)
+    return _render_page(admin, request, form)
 
 
 def _request_deletion(
     admin: ModelAdmin, request: HttpRequest, form: DeletionForm, cluster: Cluster
 ) -> Operation:
-    # This form has no checkbox for a warning, so it is shown afterwards.
-    with collect_advisory(lambda one: messages.warning(request, translate(one.text))):
-        operation = actions.delete_cluster(
-            replace(get_actor(request), asks_acceptance=False),
-            cluster.name,
-            confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
-            generation=form.cleaned_data[f"generation_{cluster.pk}"],
-        )
+    operation = actions.delete_cluster(
+        get_actor(request),
+        cluster.name,
+        confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
+        generation=form.cleaned_data[f"generation_{cluster.pk}"],
+        accept=form.cleaned_data[f"accept_{cluster.pk}"],
+    )
     admin.log_deletions(request, Cluster.objects.filter(pk=cluster.pk))
     return operation
 

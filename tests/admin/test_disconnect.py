@@ -1,5 +1,8 @@
 """The admin site's delete page only disconnects an external cluster."""
 
+import pytest
+from django.urls import reverse
+
 from clusters.core.external.members import ExternalMember
 from clusters.models import Cluster, ExternalCluster, Operation
 from tests import builders
@@ -21,12 +24,29 @@ def test_delete_page_offers_a_disconnect_that_threatens_no_data(root):
     assert Operation.objects.get().kind == "disconnect"
 
 
-def test_a_source_with_uncopied_writes_is_disconnected_with_a_warning(root):
+@pytest.mark.parametrize("is_known", [True, False], ids=["stored", "found just now"])
+@pytest.mark.parametrize("is_bulk", [False, True], ids=["one", "selected"])
+def test_a_source_with_uncopied_writes_is_disconnected_only_after_acceptance(
+    root, is_known, is_bulk
+):
     source = store_source()
-    store_migration(source, builders.cluster_row("shop"), **finished())
+    columns = finished() if is_known else finished() | {"late_writes": {}}
+    store_migration(source, builders.cluster_row("shop"), **columns)
+    warning = "old has writes that were not copied" if is_known else "cannot read old"
+    checkbox = f'type="checkbox" name="accept_{source.pk}"'
+    url, form = delete_url(source), {}
+    if is_bulk:
+        url = reverse("admin:clusters_cluster_changelist")
+        form = {"action": "delete_clusters", "_selected_action": source.pk}
+    first = root.post(url, **form) if is_bulk else root.get(url)
+    assert (checkbox in first.html) == (warning in first.text) == is_known
 
-    form = {f"confirm_{source.pk}": "old", f"generation_{source.pk}": 1}
-    page = root.post(delete_url(source), follow=True, **form)
+    form |= {f"confirm_{source.pk}": "old", f"generation_{source.pk}": 1}
+    refused = root.post(url, confirmed="yes", **form)
+    assert checkbox in refused.html
+    assert warning in refused.text
+    assert not Operation.objects.exists()
 
+    form[f"accept_{source.pk}"] = "late_writes_uncopied"
+    root.post(url, confirmed="yes", **form)
     assert Operation.objects.get().kind == "disconnect"
-    assert "old has writes that were not copied" in page.text
