@@ -1,6 +1,7 @@
 """Following the panel's advice ends every incident, on the fake driver."""
 
 import itertools
+from functools import partial
 
 import pytest
 from django.contrib.auth import get_user_model
@@ -8,14 +9,17 @@ from django.core.cache import cache
 from django.utils.html import escape
 
 from clusters import actions, queries
+from clusters.core.errors import BackendError, SpecError, Unavailable
 from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine import failpoints, sweep
 from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.models import Cluster, Observation, Operation, Snapshot
 from tests.api.conftest import ApiClient
 from tests.engine.conftest import ACTOR
-from tests.engine.machines import add_machines, create_on_machines
+from tests.engine.machines import add_machines, create_on_machines, link_machine
 from tests.engine.move_helpers import run_to_pause
 from tests.incidents.fake_site import FakeSite
 from tests.incidents.table import INCIDENTS, MEMBERS, Cure
@@ -136,6 +140,69 @@ def test_the_advice_waits_for_a_slow_host_check(prepare, monkeypatch, name):
     incident.inflict(site)
     assert incident.is_cured_by(site.follow()), site.actions
     assert len(site.actions) == 1
+    assert_kept(site, revision)
+
+
+def list_refusals(name):
+    """Return the codes with which the preview, and then the request, are refused."""
+    accept = ["member_not_lost"]
+    if name == "dead machine":
+        preview = queries.preview_replacement("a", MEMBERS[0])
+        request = partial(actions.replace_member, ACTOR, "a", MEMBERS[0], accept=accept)
+    else:
+        preview = queries.preview_recovery("a")
+        request = partial(actions.recover_cluster, ACTOR, "a", confirm="a")
+    codes = [problem.code for problem in preview.problems if not problem.can_accept]
+    with pytest.raises(SpecError) as refused:
+        request()
+    return [*codes, refused.value.code]
+
+
+@pytest.mark.parametrize("name", ["dead machine", "dead majority"])
+def test_preview_request_and_advice_all_wait_for_the_hosts_check(prepare, name):
+    site, _ = prepare(name)
+    INCIDENTS[name].inflict(site)
+    sweep.check_clusters()
+
+    assert list_refusals(name) == ["host_check_pending"] * 2
+    step = site.api.found("/clusters/a/")["next_act"]
+    assert (step["offer"], step["fallback"]) == ("hosts", "")
+    assert "checking again" in step["does"]
+
+    sweep.check_hosts()
+    assert site.api.found("/clusters/a/")["next_act"]["fallback_request"]
+
+
+def test_a_replacement_on_a_chosen_host_needs_no_verdict(prepare):
+    site, _ = prepare("dead machine")
+    INCIDENTS["dead machine"].inflict(site)
+    sweep.check_clusters()
+    preview = queries.preview_replacement("a", MEMBERS[0], "m4")
+    assert [problem.code for problem in preview.problems] == ["member_not_lost"]
+
+
+@pytest.mark.parametrize("error", [Unavailable, BackendError])
+@pytest.mark.parametrize("name", ["dead machine", "dead majority"])
+def test_members_leave_a_host_that_fails_only_their_clusters_checks(
+    prepare, monkeypatch, name, error
+):
+    site, revision = prepare(name)
+    incident, call = INCIDENTS[name], MemoryDriver._call
+
+    def fail_for_members(driver, method, *arguments):
+        is_member = any(str(one).startswith("a-") for one in arguments)
+        if driver._socket_path.endswith("-m1") and is_member:
+            raise error(say("The engine cannot inspect it."), code="host_refused")
+        return call(driver, method, *arguments)
+
+    incident.inflict(site)
+    link_machine(site.world, "m1")
+    monkeypatch.setattr(MemoryDriver, "_call", fail_for_members)
+
+    assert incident.is_cured_by(site.follow()), site.actions
+    assert len(site.actions) == 1
+    assert "m1" not in Cluster.objects.get().to_spec().hosts
+    assert Observation.objects.get(host__name="m1").status == "usable"
     assert_kept(site, revision)
 
 

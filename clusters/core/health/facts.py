@@ -25,6 +25,8 @@ class MemberHealthFacts(TypedDict, total=False):
     remedy: str
     evidence: list[str]
     log_read_at: str
+    # The checks in a row that could not read its host, which passes its own check.
+    host_failures: int
     # Its container, unit or process, and the operation that created it.
     instance: str
     operation: str

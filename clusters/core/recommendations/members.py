@@ -12,7 +12,7 @@ from clusters.core.health.lost_data import (
     DataLossRemedy,
     choose_data_loss_remedy,
 )
-from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
+from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import FROZEN, MemberStatus
 from clusters.core.recommendations.action import (
     MAX_REPAIRS,
@@ -252,15 +252,11 @@ def _for_unreachable(
         host=voter.spec.host,
         request=build_host_request(voter.spec.host, voter.host_trouble),
     )
-    # Members move only off hosts that failed their own check, which may still be
-    # waiting for a timeout. Until then, a plan would keep them on the dead host.
-    if any(v.cause == HOST_UNREACHABLE and v.is_host_usable for v in unreachable):
-        yield action
-        return
     if not situation.serving:
         yield replace(action, fallback=ActionKind.RECOVER)
     elif not cut_off and len(situation.serving) >= quorum(len(situation.voters)):
         yield replace(action, fallback=ActionKind.REPLACE)
-        if len(situation.down) > 1:
+        # A replacement that only waits for a verdict on the host is milder.
+        if len(situation.down) > 1 and not voter.is_host_usable:
             yield replace(action, fallback=ActionKind.REMOVE)
     yield action

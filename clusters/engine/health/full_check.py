@@ -23,6 +23,7 @@ from clusters.core.health.drift import (
 )
 from clusters.core.health.facts import ManualChanges, MemberHealthFacts
 from clusters.core.health.host_losses import describe_host_losses
+from clusters.core.health.host_verdict import count_host_failure
 from clusters.core.health.lost_data import DATA_REMOVED, find_data_volume
 from clusters.core.health.partitions import (
     ActivePeers,
@@ -173,11 +174,27 @@ def observe_cluster(
         spec = cluster.to_spec(members)
     check = Check(cluster, spec, members, backends.drivers, start)
     result = evaluate(check, observed, probes)
+    _count_host_failures(result, spec, observed, backends)
     if spec.has_certificates:
         result = unknown_cas.explain_refusals(result, spec, probes.reports.values())
         result = lost_keys.explain_refusals(result)
     results.store([result], wait=True)
     return observed
+
+
+def _count_host_failures(
+    result: CheckResult,
+    spec: ClusterSpec,
+    observed: ObservedCluster,
+    backends: Backends,
+) -> None:
+    """Note on each member if its host failed this check, but not its own."""
+    for new in result.members:
+        host = spec.member(new.member.name).host if new.member else ""
+        own = backends.facts.get(host)
+        if (own is None or own.usable) and not observed.hosts[host].facts.usable:
+            stored = Observation.objects.filter(member=new.member).first()
+            new.facts |= count_host_failure(stored.member_facts if stored else {})
 
 
 def _members(cluster: Cluster) -> list[Member]:

@@ -46,6 +46,8 @@ TICK_SECONDS = JOBS["health-checks"].seconds
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
 HOST_SECONDS = 8.5
 STORE_SECONDS = 4.0
+# A usable host on which a cluster's check has failed is due at this age.
+SUSPECT_HOST_SECONDS = 2.0
 # The key is a cluster's set of hosts. One pool runs the quick checks of healthy
 # clusters, the other everything else, where a check of a hung cluster waits for 3 s.
 HEALTHY_POOL = Limits(
@@ -103,6 +105,7 @@ class Monitor:
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._periodic: set[uuid.UUID] = set()
+        self._suspect_hosts: set[str] = set()
         self._first_checks: dict[uuid.UUID, tuple[float, Hashable]] = {}
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
@@ -124,6 +127,7 @@ class Monitor:
             self._start_due(_due_hosts, _IDLE_HOST_SECONDS, self._check_host)
         elif self._record_run_if_due("poll", _POLL_SECONDS - TICK_SECONDS / 2):
             self._start_due(_due_hosts, HOST_SECONDS, self._check_host)
+            self._start_due(self._due_suspects, SUSPECT_HOST_SECONDS, self._check_host)
             self._start_due(_due_stores, STORE_SECONDS, self._check_store)
             self._start_due_deliveries()
         if has_work:
@@ -252,6 +256,8 @@ class Monitor:
             checked = sweep.check_cluster(
                 cluster_id, may_repair=not is_requested, caches=caches
             )
+            hosts = checked.observed.hosts.values() if checked else ()
+            self._suspect_hosts.update([h.name for h in hosts if not h.facts.usable])
             # A result that was dropped must not postpone the next full check.
             if checked is None or Observation.began_at(cluster_id) < due.start.time:
                 return
@@ -302,6 +308,14 @@ class Monitor:
                 self._running.add(subject)
                 job = partial(check, row, vars(row)["now"])
                 self._general_pool.submit(subject, partial(self._run, subject, job))
+
+    def _due_suspects(self, seconds: float) -> list[Host]:
+        """Return the usable hosts on which a cluster's check has failed since."""
+        names = [self._suspect_hosts.pop() for _ in range(len(self._suspect_hosts))]
+        if not names:
+            return []
+        usable = routing.own_hosts().filter(observation__status="usable")
+        return list(_unobserved(usable.filter(name__in=names), seconds))
 
     def _start_due_deliveries(self) -> None:
         for pk, host_id, since in _due_deliveries():

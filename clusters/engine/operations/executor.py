@@ -148,13 +148,15 @@ def _execute(job: Job) -> Outcome:
         return lost_hosts.skipped_outcome(job)
     try:
         return _attempt(handler, job)
-    except Unavailable as error:
-        if can_skip and job.waited >= lost_hosts.HOST_WAIT_SECONDS:
-            return lost_hosts.skipped_outcome(job)
-        # An election ends quickly; a Docker restart takes longer.
-        retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
-        return NotYet(why=error.text, retry_in=retry_in)
     except BackendError as error:
+        is_unavailable = isinstance(error, Unavailable)
+        has_waited = is_unavailable and job.waited >= lost_hosts.HOST_WAIT_SECONDS
+        if can_skip and (has_waited or lost_hosts.keeps_failing(job)):
+            return lost_hosts.skipped_outcome(job)
+        if is_unavailable:
+            # An election ends quickly; a Docker restart takes longer.
+            retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
+            return NotYet(why=error.text, retry_in=retry_in)
         advice = error.advice if job.spec.is_managed else external_advice(error)
         return Failed(code=error.code, why=error.text, advice=advice)
 

@@ -10,6 +10,7 @@ from datetime import timedelta
 from django.db.models.functions import Now
 
 from clusters.core.health.absence import is_absent
+from clusters.core.health.host_verdict import HostVerdict, judge_host
 from clusters.core.health.lost_data import is_lost
 from clusters.core.outcome import Done
 from clusters.core.text import say
@@ -31,6 +32,14 @@ def is_known_unusable(job: Job) -> bool:
     """Return whether the step's host failed its last check."""
     facts = job.backends.facts.get(job.step.host)
     return facts is not None and not facts.usable
+
+
+def keeps_failing(job: Job) -> bool:
+    """Return whether the cluster's checks keep failing on the step's usable host."""
+    rows = Observation.objects.filter(
+        member__cluster__name=job.spec.name, member__host__name=job.step.host
+    )
+    return judge_host(row.member_facts for row in rows) == HostVerdict.FAILING
 
 
 def find_unusable_hosts(names: Iterable[str], at_least: timedelta) -> frozenset[str]:

@@ -270,7 +270,15 @@ def _stop(job: Job, member: MemberSpec) -> bool:
     if not _is_reachable(job, member):
         return False
     driver = job.backends.drivers[member.host]
-    observed = driver.find_instance(job.spec.instance(member))
+    try:
+        observed = driver.find_instance(job.spec.instance(member))
+        if member.host not in job.spec.hosts:
+            driver.find_volume(job.spec.volume(member))
+    except BackendError:
+        # A host may pass its own check although it cannot serve this member.
+        if member.host in job.spec.hosts:
+            raise
+        return False
     if (
         observed is not None
         and job.owns(observed)

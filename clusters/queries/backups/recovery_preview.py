@@ -18,6 +18,7 @@ from clusters.core.errors import Problem, field_error
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED
 from clusters.core.health.facts import MemberHealthFacts
+from clusters.core.health.host_verdict import undecided_host_problem
 from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
@@ -42,6 +43,7 @@ from clusters.queries.backups.rewind import find_subject
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.hosts.cluster_hosts import ClusterHosts
 from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.texts import translate
 
@@ -142,8 +144,10 @@ def preview_recovery(
     spec = cluster.to_spec()
     rows = cluster.members.select_related("host__observation", "observation")
     voters = [row for row in rows if row.role != Role.PROXY and row.counts]
-    relocation = _relocation(spec, [r for r in rows if r.role != Role.PROXY], hosts)
-    members = tuple(_survivor(row) for row in voters)
+    peers = [row for row in rows if row.role != Role.PROXY]
+    own_hosts = ClusterHosts.from_members(peers)
+    relocation = _relocation(spec, peers, hosts, own_hosts)
+    members = tuple(_survivor(row, own_hosts) for row in voters)
     needed = quorum(len(members))
     startable = [
         m
@@ -167,6 +171,8 @@ def preview_recovery(
     problems = tuple(
         recovery_problems(cluster, remaining, snapshot, relocation, newest)
     )
+    if own_hosts.undecided and remaining.serving < needed:
+        problems = (undecided_host_problem("name", sorted(own_hosts.undecided)),)
     target = (
         relocate_members(relocation) if all(p.can_accept for p in problems) else spec
     )
@@ -195,7 +201,12 @@ def preview_recovery(
         can_return=remaining.can_return,
         problems=problems,
         lost=_describe_renumbering(located)
-        or _describe_loss(voters, reached, point, is_source=bool(snapshot)),
+        or _describe_loss(
+            dict(zip(voters, members, strict=True)),
+            reached,
+            point,
+            is_source=bool(snapshot),
+        ),
         snapshot=snapshot_row(snapshot.pk) if snapshot else None,
         lone_host=_single_host(spec, target),
         risk=_describe_risk(members, is_paused=cluster.hands_off),
@@ -238,7 +249,7 @@ def _build_source_request(
 
 
 def _describe_loss(
-    voters: Collection[Member],
+    voters: Mapping[Member, SurvivorView],
     reached: RevisionWatermark,
     stored: Choice | None,
     *,
@@ -246,7 +257,7 @@ def _describe_loss(
 ) -> str:
     if stored and is_source:
         return describe_lost_writes(reached, stored.revision)
-    revision = max((_survivor(row).revision for row in voters), default=0)
+    revision = max((member.revision for member in voters.values()), default=0)
     if not (stored and stored.uses_log):
         return _describe_downtime(voters) or describe_lost_writes(reached, revision)
     text = say(
@@ -277,10 +288,10 @@ def _describe_renumbering(members: Collection[SurvivorView]) -> str:
     return ""
 
 
-def _describe_downtime(voters: Collection[Member]) -> str:
+def _describe_downtime(voters: Mapping[Member, SurvivorView]) -> str:
     """Describe the survivor that went down last; return "" if one still responds."""
-    survivors = [row for row in voters if _survivor(row).is_left]
-    if any(_survivor(row).answers for row in survivors):
+    survivors = [row for row in voters if voters[row].is_left]
+    if any(voters[row].answers for row in survivors):
         return ""
     times = [(since, row) for row in survivors if (since := _down_since(row))]
     if not times:
@@ -299,16 +310,19 @@ def _down_since(row: Member) -> datetime | None:
 
 
 def _relocation(
-    spec: ClusterSpec, peers: Collection[Member], hosts: Sequence[str]
+    spec: ClusterSpec,
+    peers: Collection[Member],
+    hosts: Sequence[str],
+    own_hosts: ClusterHosts,
 ) -> Relocation:
     same_network = Member.objects.filter(cluster__network=spec.network or None)
     rows = Host.objects.all()
     return Relocation(
         spec=spec,
         unreachable=frozenset(
-            row.host.name for row in peers if not _is_usable(row.host)
+            row.host.name for row in peers if not own_hosts.is_usable(row.host.name)
         ),
-        candidates=host_candidates(),
+        candidates=own_hosts.mark_failing(host_candidates()),
         hosts=tuple(hosts),
         connected=frozenset(same_network.values_list("host__name", flat=True)),
         machines={host.name: _machine(host, spec) for host in rows},
@@ -334,7 +348,7 @@ def _machine(host: Host, spec: ClusterSpec) -> str:
     return host.advertise_address or urlsplit(host.address).hostname or ""
 
 
-def _survivor(row: Member) -> SurvivorView:
+def _survivor(row: Member, own_hosts: ClusterHosts) -> SurvivorView:
     observation = getattr(row, "observation", None)
     facts: MemberHealthFacts = observation.member_facts if observation else {}
     is_damaged = facts.get("cause") == "data_damaged"
@@ -349,14 +363,9 @@ def _survivor(row: Member) -> SurvivorView:
         has_data=not (is_damaged or is_removed)
         and (observation is None or observation.status != MemberStatus.LOST),
         is_damaged=is_damaged,
-        is_host_usable=_is_usable(row.host),
+        is_host_usable=own_hosts.is_usable(row.host.name),
         revision=facts.get("revision", 0),
     )
-
-
-def _is_usable(host: Host) -> bool:
-    observation = getattr(host, "observation", None)
-    return observation is None or observation.status == "usable"
 
 
 def _with_location(

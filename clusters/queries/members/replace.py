@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.health.addresses import ADDRESS_CHANGED, find_new_address
+from clusters.core.health.host_verdict import undecided_host_problem
 from clusters.core.health.lost_data import is_lost
 from clusters.core.hosts.failure_domains import find_new_fatal_loss
 from clusters.core.members.eligibility import get_eligible_hosts
@@ -40,6 +41,7 @@ from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
 from clusters.models.external_rules import require_managed
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.hosts.cluster_hosts import ClusterHosts
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
@@ -113,14 +115,16 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
             code="no_such_member",
         )
     spec = row.cluster.to_spec()
-    observations = _observations(row.cluster)
+    rows = row.cluster.members.select_related("host__observation", "observation")
+    observations = {r.name: r.observation for r in rows if hasattr(r, "observation")}
+    hosts = ClusterHosts.from_members(rows)
     serving = {
         one
         for one, observation in observations.items()
         if observation.member_facts.get("serves")
     }
     has_lost = member in observations and _has_lost_data(observations[member])
-    old, candidates = spec.member(member), host_candidates()
+    old, candidates = spec.member(member), hosts.mark_failing(host_candidates())
     is_renumbered = _is_renumbered(old, observations, candidates[old.host])
     proposed_host = choose_replacement_host(spec, old, candidates) or (
         old.host if is_renumbered else ""
@@ -152,6 +156,8 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         is_host_usable=candidates[old.host].is_usable,
     )
     host_problems += tuple(added_name_problems(spec, with_member(spec, new), "host"))
+    if new.host in hosts.undecided:
+        host_problems += (undecided_host_problem("host", [new.host]),)
     return Replacement(
         cluster=name,
         member=member,
@@ -191,11 +197,6 @@ def _describe_risk(
         name=new.name,
     )
     return translate(text)
-
-
-def _observations(cluster: Cluster) -> dict[str, Observation]:
-    rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
-    return {row.member.name: row for row in rows if row.member is not None}
 
 
 def _has_lost_data(observation: Observation) -> bool:

@@ -13,6 +13,7 @@ from django.utils import timezone
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
+from clusters.core.health.host_verdict import KEEPS_FAILING
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.members.outdated import OutdatedDefinition
@@ -43,6 +44,7 @@ from clusters.queries.health.summaries import (
     HealthSummaryView,
     get_health_summary,
 )
+from clusters.queries.hosts.cluster_hosts import ClusterHosts
 from clusters.queries.recommendations.guards import Guards
 from clusters.queries.texts import translate
 
@@ -229,12 +231,13 @@ def _situation(
         history[name, OperationKind.CREATE, False]
         and not history[name, OperationKind.CREATE, True]
     )
+    hosts = ClusterHosts.from_members(cluster.members.all())
     return ClusterSituation(
         spec=cluster.to_spec(cluster.members.all()),
         state=summary.state,
         code=summary.code if is_primary else "",
         commands=summary.commands,
-        voters=tuple(_voter(m) for m in cluster.members.all() if _votes(m)),
+        voters=tuple(_voter(m, hosts) for m in cluster.members.all() if _votes(m)),
         is_paused=cluster.hands_off,
         has_formed=bool(cluster.adopted) or not never_created,
         can_accept=found not in {"", cluster.etcd_id}
@@ -260,25 +263,27 @@ def _votes(member: Member) -> bool:
     return member.role != Role.PROXY and member.counts
 
 
-def _voter(member: Member) -> ObservedVoter:
+def _voter(member: Member, hosts: ClusterHosts) -> ObservedVoter:
     observation, host = getattr(member, "observation", None), member.host
     facts: MemberHealthFacts = observation.member_facts if observation else {}
-    host_observation = getattr(host, "observation", None)
-    is_usable = host_observation is None or host_observation.status == "usable"
     return ObservedVoter(
         spec=member.to_spec(),
         status=observation.status if observation else "",
         serves=bool(facts.get("serves")),
         cause=facts.get("cause", ""),
-        is_host_usable=is_usable,
-        host_trouble=HostTrouble() if is_usable else _host_trouble(host),
+        is_host_usable=hosts.is_usable(host.name),
+        host_trouble=_host_trouble(host, hosts),
         seconds=(timezone.now() - observation.since).total_seconds()
         if observation
         else 0,
     )
 
 
-def _host_trouble(host: Host) -> HostTrouble:
+def _host_trouble(host: Host, hosts: ClusterHosts) -> HostTrouble:
+    if host.name in hosts.failing:
+        return HostTrouble(cure=KEEPS_FAILING)
+    if host.name not in hosts.unusable:
+        return HostTrouble()
     facts = HostFacts.from_json(host.observation.facts)
     new_key = facts.host_key if facts.code == "host_key_changed" else ""
     return HostTrouble(code=facts.code, cure=facts.cure, new_key=new_key)

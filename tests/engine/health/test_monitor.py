@@ -12,8 +12,10 @@ from django.utils import timezone
 
 from clusters import queries, tasks
 from clusters.actions.health import refresh
+from clusters.core.errors import Unavailable
 from clusters.core.health.issue import IssueCode
 from clusters.core.observed import NO_ANSWER, NO_LEADER, MemberReport
+from clusters.core.text import say
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.checkup import collector
@@ -555,6 +557,28 @@ def test_a_host_is_checked_when_its_observation_is_old(host, run_round):
     assert sweep.is_overdue()
     run_round()
     assert not sweep.is_overdue()
+
+
+def test_a_failed_check_of_a_cluster_triggers_its_hosts_but_condemns_no_host(
+    cluster, host, run_round, monkeypatch
+):
+    def time_out(*_):
+        raise Unavailable(say("No answer."), code="docker_not_answering")
+
+    monkeypatch.setattr(loop, "HOST_SECONDS", 3600)
+    monkeypatch.setattr(loop, "_POLL_SECONDS", 0)
+    rows = Observation.objects.filter(host=host)
+    rows.update(seen_at=Now() - timedelta(seconds=3))
+    checks = calls_of(monkeypatch, full_check, "observe_host")
+    run_round()
+    run_round()
+    assert checks == []
+
+    monkeypatch.setattr(MemoryDriver, "find_instance", time_out)
+    monkeypatch.setattr(quick, "run", lambda *_: None)
+    run_round()
+    run_round()
+    assert (len(checks), rows.get().status) == (1, "usable")
 
 
 def test_an_idle_monitor_checks_hosts_before_its_next_poll_would_be_late(

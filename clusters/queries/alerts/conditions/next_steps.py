@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cache, partial
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.health.host_verdict import judge_host
 from clusters.core.recommendations.action import (
     OVERRIDING_ACTIONS,
     ActionKind,
@@ -65,7 +66,8 @@ def _find_steps(
 def _describe_state(cluster: ObservedCluster) -> str:
     summary = [cluster.facts.get(key) for key in ("code", "why", "do")]
     hosts = {v.host_id: v.is_host_usable for v in cluster.voters}
-    state = [cluster.row.generation, cluster.change is None, summary, hosts]
+    verdicts = {v.name: judge_host([v.facts]).name for v in cluster.voters}
+    state = [cluster.row.generation, cluster.change is None, summary, hosts, verdicts]
     return json.dumps(state, sort_keys=True)
 
 
