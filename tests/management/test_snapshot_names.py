@@ -3,14 +3,16 @@
 from itertools import count
 
 import pytest
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.backups.choice import choose
 from clusters.core.backups.manifest import BranchPosition
 from clusters.core.errors import ConflictError
 from clusters.engine.backups import scheduler
-from clusters.models import Cluster, Operation
+from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
+from clusters.models.snapshot_capacity import get_keys_in_use
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.lookup import find_snapshot
 from tests import builders
@@ -72,9 +74,11 @@ def test_that_snapshot_stays_until_the_target_has_its_own(moved, store):
     empty, copied = moved
     with pytest.raises(ConflictError, match="only backup of a migration's target"):
         actions.delete_snapshot(PANEL, copied.pk)
+    assert get_keys_in_use() == {copied.key}  # retention and the cap spare these
 
     store_after_cut_over(store, empty)
 
+    assert not get_keys_in_use()
     assert actions.delete_snapshot(PANEL, copied.pk).deleted_at
 
 
@@ -91,15 +95,21 @@ def test_a_targets_name_never_selects_its_empty_snapshot(moved, store, manage):
     assert find_snapshot("a") == own.pk
 
 
-def test_a_targets_empty_snapshot_postpones_no_test_restore(moved, store):
+def test_a_targets_empty_snapshot_postpones_no_test_restore(moved, store, monkeypatch):
     empty, _ = moved
     builders.cluster_row("old", first_port=21_000)
     store_migration("old", "a")
+    Snapshot.objects.filter(pk=empty.pk).update(proven_at=timezone.now())
+    schedule, tested = SnapshotSchedule(cluster=Cluster.objects.get(name="a")), []
+    monkeypatch.setattr(
+        scheduler, "_build_verification_request", lambda _, row: tested.append(row)
+    )
+    scheduler._verify_one([schedule])
     own = store_after_cut_over(store, empty)
 
-    found = scheduler._current_snapshots().filter(cluster_uuid=empty.cluster_uuid)
+    scheduler._verify_one([schedule])
 
-    assert list(found) == [own]
+    assert tested == [own]
 
 
 def test_a_name_gives_no_older_data_than_the_last_restore_did(store):
