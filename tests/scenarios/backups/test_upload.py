@@ -7,14 +7,16 @@ import urllib.request
 
 import pytest
 
+from clusters.etcd.compat import open_client
 from tests import dependencies
 from tests.ports import free_ports
 from tests.samples import KEYS, LINES, sample
 from tests.scenarios.backups.test_restore import keys
-from tests.scenarios.changes import submit_and_wait
+from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import KINDS
 from tests.scenarios.panels import ports
 from tests.up.panels import until
+from tests.written_snapshots import LEASE_TTL, write_checkpointed
 
 
 def upload(driven, content, query=""):
@@ -45,6 +47,21 @@ def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host,
     cluster = driven.get(f"/clusters/{name}/")
     assert cluster["version"].startswith(f"{line}."), cluster["version"]
     assert cluster["verdict"]["state"] == "healthy", json.dumps(cluster["verdict"])
+
+
+@pytest.mark.parametrize("host", KINDS)
+def test_a_restored_lease_has_its_full_ttl_despite_a_checkpoint(
+    discovery_panel, host, name, tmp_path
+):
+    driven = discovery_panel.driven
+    row = upload(driven, write_checkpointed(tmp_path / "a.db", [300]).read_bytes())
+
+    body = {"name": name, "hosts": [host], "version": "3.6", **ports()}
+    submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
+
+    address, _, port = endpoints(driven, name)[0].rpartition(":")
+    with open_client(address, int(port), 10.0) as client:
+        assert client.get_lease_info(1).TTL > LEASE_TTL / 2
 
 
 def archived_data_directory(line, folder):
