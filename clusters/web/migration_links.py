@@ -1,6 +1,6 @@
 """Link the create form and an operation's page to their migration."""
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlencode
 
 from django.http import HttpRequest
@@ -8,15 +8,12 @@ from django.urls import reverse
 
 from clusters.core.migration.options import DifferenceCode, list_differences
 from clusters.models import Operation
-from clusters.queries import OperationProgress
+from clusters.queries import OperationProgress, PlanPreview
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.migration.differences import load_source_settings
 from clusters.queries.migration.links import find_migration_target, is_unpaired_source
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
-
-if TYPE_CHECKING:
-    from clusters.web.provisioning.proposals import Proposal
 
 # The create form's parameter that names the source for which it creates a target.
 SOURCE = "migration_source"
@@ -28,12 +25,14 @@ def remember_new_target(request: HttpRequest, create: Operation) -> None:
         request.session[SOURCE] = {str(create.pk): source}
 
 
-def target_form_context(request: HttpRequest, proposal: "Proposal") -> dict[str, Any]:
+def target_form_context(
+    request: HttpRequest, plan: PlanPreview | None
+) -> dict[str, Any]:
     """Return what the create form shows if it creates a migration's target."""
     source = text_param(request.POST or request.GET, SOURCE)
     if not (source and is_unpaired_source(source)):
         return {SOURCE: source}
-    spec = proposal.plan and proposal.plan.spec
+    spec = plan.spec if plan else None
     known = load_source_settings(find_cluster(source))
     found = (
         list_differences(known, spec.name, spec.version, spec.options) if spec else ()

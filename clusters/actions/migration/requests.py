@@ -90,7 +90,7 @@ def read_migration(actor: Actor, name: str) -> MigrationView:
 
 def _require_both_visible(actor: Actor, *clusters: Cluster | None) -> None:
     """No token is limited to a source that has been disconnected."""
-    if not all(actor.scope.includes(one and one.pk) for one in clusters):
+    if not all(actor.scope.includes(one.pk if one else None) for one in clusters):
         raise limited_token_error()
 
 

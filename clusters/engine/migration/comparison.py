@@ -76,8 +76,8 @@ def has_later_auth_revision(session: "KeySession", revision: int) -> bool:
 
 def find_minimum_ttl(options: Mapping[str, Any]) -> int:
     """Return the TTL to which etcd raises shorter leases: 1.5 election timeouts."""
-    heartbeat = options.get("heartbeat_interval", DEFAULT_HEARTBEAT)
-    ticks = options.get("election_timeout", DEFAULT_ELECTION) // heartbeat
+    heartbeat: int = options.get("heartbeat_interval", DEFAULT_HEARTBEAT)
+    ticks: int = options.get("election_timeout", DEFAULT_ELECTION) // heartbeat
     return math.ceil(3 * ticks // 2 * heartbeat / 1000)
 
 

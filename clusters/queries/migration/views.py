@@ -103,7 +103,7 @@ def migration_view(row: ClusterMigration) -> MigrationView:
         has_unlisted_writes=bool(row.switched_at and row.has_unlisted_writes),
         is_source_unreadable=_is_source_unreadable(row),
         replaced_cluster=find_replaced(row),
-        source_writes_per_second=row.source and find_write_rate(row.source),
+        source_writes_per_second=find_write_rate(row.source) if row.source else None,
         skipped_writes=tuple(
             CopiedKey(key=key, outcome=CopyOutcome(one["outcome"]))
             for key, one in late

@@ -86,7 +86,7 @@ def create(request: HttpRequest) -> HttpResponse:
 def preview(request: HttpRequest) -> HttpResponse:
     """Render the live preview beside the form."""
     proposal = evaluate_form(request.POST)
-    context = {"proposal": proposal, **target_form_context(request, proposal)}
+    context = {"proposal": proposal, **target_form_context(request, proposal.plan)}
     return render(request, "clusters/_preview.html", context)
 
 
@@ -263,7 +263,7 @@ def _render_form(
         "proposal": proposal,
         "check": proposal.check,
         "key": key,
-        **target_form_context(request, proposal),
+        **target_form_context(request, proposal.plan),
         "is_refused": status == INVALID,
         "odd_sizes": SIZES,
         "even_sizes": EVEN_SIZES,
