@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import NamedTuple
 
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.metrics.histograms import Histogram, is_cumulative
 from clusters.core.metrics.series import Series
 
@@ -109,6 +110,9 @@ def parse_page(page: str) -> Reading | None:
     # A size of 0 is not known yet, and a negative quota is none.
     gauges = {s: _single(lines[name]) or None for name, s in _GAUGES.items()}
     gauges |= {s: _single(lines[name]) for name, s in _NUMBERS.items()}
+    # `--bump-revision` writes an entry without a key, which etcd counts from then on.
+    if (keys := gauges[Series.KEYS]) and (counters[Series.WRITES] or 0) > MARGIN:
+        gauges[Series.KEYS] = keys - 1
     durations = (_summed_histogram(lines[name]) for name in _DURATIONS)
     active = _by_peer(lines[_ACTIVE_PEERS])
     return Reading(

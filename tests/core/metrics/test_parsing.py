@@ -118,3 +118,12 @@ def test_a_histogram_that_lost_observations_has_no_difference():
     assert subtract([2, 5], [1, 3]) == [1, 2]
     assert subtract([2, 5], [0, 4]) is subtract([0, 5], [1, 1]) is None
     assert subtract([2, 5], [1]) is None
+
+
+@pytest.mark.parametrize(("revision", "keys"), [(8, 413), (1_000_000_008, 412)])
+def test_the_entry_of_a_raised_revision_is_no_key(revision, keys):
+    lines = (
+        f"etcd_debugging_mvcc_current_revision {revision}\n"
+        "etcd_debugging_mvcc_keys_total 413\n"
+    )
+    assert parse_page(PAGE + lines).gauges[Series.KEYS] == keys
