@@ -68,10 +68,12 @@ def find_sibling(path: str, name: str) -> str:
 
 
 def copy_file(source: Path, target: Path) -> None:
-    """Copy a file of the panel to the user's machine."""
+    """Copy a file of the panel to the user's machine, for its owner only."""
     with source.open("rb") as file:
         chunks = iter(partial(file.read, CHUNK_BYTES), b"")
-        write_chunks(target, chunks, size=source.stat().st_size, field="file")
+        write_chunks(
+            target, chunks, size=source.stat().st_size, field="file", is_private=True
+        )
 
 
 def write_chunks(

@@ -41,6 +41,7 @@ def test_save_by_cluster_name_uses_the_newest_snapshot(manage, home, tmp_path):
     saved = tmp_path / "a-2026-12-18T15-00-00Z-r1.db"
     assert done.out == f"{saved}\n"
     assert saved.read_bytes().startswith(b"newer")
+    assert saved.stat().st_mode & 0o777 == 0o600
     done = manage("save_snapshot", "a", str(tmp_path / "nowhere" / "a.db"))
     assert done.code == 2
     assert done.err.startswith("file: Cannot write")
