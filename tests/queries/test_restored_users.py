@@ -65,7 +65,25 @@ def test_each_way_to_restore_lists_the_users(shop, snapshot):
         undo_problems("shop"),
         preview_recovery("shop").problems,
     ):
-        assert advisory(problems) == {"users_lose_access": "new"}
+        assert advisory(problems)["users_lose_access"] == "new"
+        assert "users_return" not in advisory(problems)
+
+
+def test_users_that_were_read_before_the_snapshot_are_not_compared(shop, snapshot):
+    seen_at = snapshot.taken_at - timedelta(minutes=1)
+    AuthObservation.objects.update(state=AuthState().as_json(), seen_at=seen_at)
+
+    assert list(advisory(in_place_problems(shop, snapshot))) == ["users_not_compared"]
+
+
+def test_a_comparison_with_users_that_cannot_be_read_now_gives_their_age(
+    shop, snapshot
+):
+    AuthObservation.objects.update(seen_at=snapshot.taken_at + timedelta(minutes=1))
+
+    (warning,) = in_place_problems(shop, snapshot)
+
+    assert "new. This is as of 2026-12-18 14:01:00 UTC" in str(warning.text)
 
 
 def test_a_password_that_was_changed_since_is_listed(shop, snapshot):

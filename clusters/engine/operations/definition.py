@@ -16,6 +16,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.hosts.left_behind import record_unreached
 from clusters.engine.operations.migration_records import store_migration_result
 from clusters.models import (
+    AuthObservation,
     ChangeRecorder,
     ChangeSegment,
     Cluster,
@@ -173,6 +174,7 @@ def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
     cluster.etcd_id = as_hex(after.predicted_cluster_id())
     RevisionTime.save_until(cluster)
     Observation.objects.filter(Q(cluster=cluster) | Q(member__cluster=cluster)).delete()
+    AuthObservation.objects.filter(cluster=cluster).delete()
 
 
 def _apply_step(

@@ -1,10 +1,12 @@
 """Compare a cluster's users and roles with those that a restore would bring back."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (where the snapshot's file is)
+from django.utils import timezone
 
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.snapshot_users import read_auth_state
@@ -17,10 +19,13 @@ from clusters.core.auth.restore import (
 )
 from clusters.core.auth.state import PANEL_USER, AuthState
 from clusters.core.backups.manifest import snapshot_file_path
+from clusters.core.clock import format_time
 from clusters.core.errors import Problem
-from clusters.core.text import Text
+from clusters.core.text import Text, say
 from clusters.models import AuthObservation, Cluster, Operation, Snapshot
 from clusters.models.auth import known_clients
+
+_FRESH = timedelta(minutes=1)
 
 
 def restored_user_warnings(
@@ -31,12 +36,26 @@ def restored_user_warnings(
         yield enabling_restore_warning()
     known = AuthObservation.objects.filter(cluster=cluster).first()
     then = _read_users(row)
-    if known is None or then is None:
+    # Users that were last read before the snapshot say nothing about later changes.
+    if known is None or then is None or known.seen_at < _earliest_time(row):
         yield unknown_users_warning()
         return
     now = AuthState.from_json({**known.state, "enabled": is_enabled})
     changed = _new_passwords(cluster, row, then)
-    yield from restore_warnings(now, then, known_clients(cluster), changed)
+    for warning in restore_warnings(now, then, known_clients(cluster), changed):
+        yield _with_age(warning, known.seen_at)
+
+
+def _with_age(warning: Problem, seen_at: datetime) -> Problem:
+    """Say so if etcd could not be asked just now, as without a quorum."""
+    if timezone.now() - seen_at < _FRESH:
+        return warning
+    text = say(
+        "{warning} This is as of {when} UTC, when the users could last be read.",
+        warning=warning.text,
+        when=format_time(seen_at.timestamp()),
+    )
+    return replace(warning, text=text)
 
 
 def _read_users(row: Snapshot) -> AuthState | None:
