@@ -14,11 +14,13 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.progress import NullDisplay, follow_operation
 from clusters.management.progress_display import select_display
 from clusters.models import Operation
-from clusters.models.operation import OperationState
+from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress
 from clusters.queries.codes import translate_code
 
 WAIT_SECONDS = 900
+# After these, clients may need attention.
+_KINDS_THAT_RESTORE = OperationKind.RESTORE, OperationKind.RECOVER, OperationKind.CREATE
 
 
 class OperationStartCommand(PanelCommand):
@@ -114,6 +116,8 @@ class OperationStartCommand(PanelCommand):
             self.print_json(data | self.extra_json(progress))
         elif is_expected:
             self.print_success(progress)
+            if progress.advice and progress.kind in _KINDS_THAT_RESTORE:
+                self.print_line(progress.advice)
         else:
             self._explain(progress, self.print_error)
         return ExitCode.DONE if is_expected else ExitCode.FAILED

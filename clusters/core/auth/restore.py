@@ -15,8 +15,8 @@ from clusters.core.text import say
 # A token ends with a Raft index, which etcd awaits before it judges the token. Restored
 # data starts that index again, and clients log in again only after a rejection.
 RESTART_PASSWORD_CLIENTS = say(
-    "Authentication is on: clients that log in with a password hang once the data is "
-    "replaced, until you restart them."
+    "The data has authentication on, so clients that log in with a password hang once "
+    "it is in use, until you restart them."
 )
 
 
@@ -57,6 +57,10 @@ def restore_warnings(
             names=join_names(returning),
         )
         yield advisory_warning("users_return", text)
+
+
+def restart_clients_warning() -> Problem:
+    return advisory_warning("restart_clients", RESTART_PASSWORD_CLIENTS)
 
 
 def enabling_restore_warning() -> Problem:

@@ -46,6 +46,7 @@ from clusters.engine.health.repair_report import summarize_repair
 from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.job import Backends
 from clusters.engine.operations import log_lines
+from clusters.engine.operations.client_advice import advise_clients
 from clusters.engine.operations.definition import (
     discard_new_members,
     discard_unused_authorities,
@@ -275,6 +276,7 @@ def _build_end_entry(
         changes["advice"] = advise_after_end(
             row, code, Text.from_json(advice)
         ).as_json()
+    changes |= _add_client_advice(row, state, Text.from_json(changes.get("advice")))
 
     def close() -> None:
         if problem is not None and problem.code in {"poison", "internal_error"}:
@@ -297,6 +299,15 @@ def _build_end_entry(
     return JournalEntry(
         line=line, changes={"state": state, **ended, **changes}, body=close
     )
+
+
+def _add_client_advice(
+    row: Operation, state: OperationState, first: Text
+) -> dict[str, Any]:
+    if not (advice := advise_clients(row, state)):
+        return {}
+    both = say("{first} {then}", first=first, then=advice)
+    return {"advice": (both if first else advice).as_json()}
 
 
 def _discard_import_file(row: Operation) -> None:
