@@ -109,19 +109,19 @@ def rewind_database(  # noqa: PLR0913 (independent inputs, three of them optiona
     )
 
 
-def count_unknown_leases(
+def count_contents(
     source: mmap.mmap,
     revision: int,
     pace: Callable[[], None],
     changes: Changes,
     find_ttls: FindTtls,
-) -> UnknownLeases:
-    """Return the `unknown` of `rewind_database`, without writing a file."""
+) -> tuple[int, UnknownLeases]:
+    """Return the `keys` and `unknown` of `rewind_database`, without writing a file."""
     history = _History(source, revision, pace, changes)
     history.compact(revision)
     for _entry in history.select():
         pass
-    return history.count_unknown(history.find_added_leases(find_ttls))
+    return history.keys, history.count_unknown(history.find_added_leases(find_ttls))
 
 
 def read_lease_ttls(source: mmap.mmap) -> dict[int, int]:

@@ -1,16 +1,25 @@
 """The arguments with which the restore commands take a time or a revision."""
 
+import time
 from argparse import Namespace
+from collections.abc import Callable
 from dataclasses import asdict, replace
+from functools import partial
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.core.backups.change_log import LOG_DOWNLOADING
+from clusters.core.errors import ConflictError
 from clusters.management.base import PanelCommand
 from clusters.queries.backups.past_checks import Moment
 from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.lookup import find_history
+from clusters.queries.texts import translate
+
+_DOWNLOAD_POLL_SECONDS = 1
 
 
 def add_moment_arguments(parser: CommandParser) -> None:
@@ -35,12 +44,38 @@ def has_moment(args: Namespace) -> bool:
 def preview_moment(
     command: PanelCommand, args: Namespace
 ) -> tuple[str, Moment, RewindPreview]:
-    """Describe the data; return the cluster's name, and the moment that was shown."""
+    """Return the cluster's name, the moment to request, and its preview."""
     name, snapshot = find_history(args.snapshot, scope=command.actor.scope)
     moment = Moment(at=args.at or "", revision=args.at_revision, snapshot=snapshot)
-    preview = preview_past_snapshot(command.actor, name, **asdict(moment))
-    for note in () if args.json else preview.notes:
-        command.print_line(note)
+    choose = partial(preview_past_snapshot, command.actor, name, **asdict(moment))
+    preview = after_log_download(command, args, choose)
     if preview.requested_at:  # an age would move on
         moment = replace(moment, at=preview.requested_at.isoformat())
     return name, moment, preview
+
+
+def after_log_download(
+    command: PanelCommand, args: Namespace, choose: Callable[[], RewindPreview]
+) -> RewindPreview:
+    """With `--wait`, repeat while the change log is being copied from a destination."""
+    deadline, announced = time.monotonic() + args.timeout, ""
+    while True:
+        try:
+            return choose()
+        except ConflictError as error:
+            can_wait = args.wait and time.monotonic() < deadline
+            if error.code != LOG_DOWNLOADING or not can_wait:
+                raise
+            if (text := translate(error.text)) != announced:
+                command.print_error(announced := text)
+        command.terminal.wait(_DOWNLOAD_POLL_SECONDS)
+
+
+def print_notes(command: PanelCommand, args: Namespace, past: RewindPreview) -> None:
+    for note in () if args.json else past.notes:
+        command.print_line(note)
+
+
+def moment_json(past: RewindPreview) -> dict[str, Any]:
+    """Serialize the preview without its internal field."""
+    return {name: value for name, value in asdict(past).items() if name != "is_live"}

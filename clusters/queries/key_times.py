@@ -1,10 +1,11 @@
 """When the versions of a key were written, and when it was deleted."""
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from clusters.core.keyspace.results import KeyHistory, KeyValue
+from clusters.core.keyspace.results import KeyHistory, KeyValue, PastDelete
 from clusters.models import Cluster, RevisionTime
 from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import to_datetime
@@ -19,12 +20,33 @@ class Deletion:
     before: datetime | None
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DeleteView:
+    """The last revision `before` some `keys` were deleted, no later than `at`."""
+
+    before: int
+    keys: int
+    at: datetime | None
+
+
+def describe_deletes(cluster: Cluster, found: Iterable[PastDelete]) -> list[DeleteView]:
+    times = RevisionTime.read(cluster)
+    current = times.find_lineage(cluster.etcd_id, math.inf)
+
+    def describe(delete: PastDelete) -> DeleteView:
+        seen = times.written_between(current, delete.before + 1)[1]
+        at = to_datetime(math.ceil(seen)) if seen else None
+        return DeleteView(before=delete.before, keys=delete.keys, at=at)
+
+    return list(map(describe, found))
+
+
 def describe_deletion(cluster: Cluster, key: bytes, revision: int) -> Deletion | None:
     """Prefer the change log's last delete, unless `revision` from etcd is later."""
     times = RevisionTime.read(cluster)
     current = times.find_lineage(cluster.etcd_id, math.inf)
-    wanted = ChangeFilter(prefix=key, is_exact=True, only_deletes=True)
-    for change in list_changes(str(cluster.pk), wanted)[0][:1]:
+    wanted = ChangeFilter(prefix=key, is_exact=True, only_deletes=True, limit=1)
+    for change in list_changes(str(cluster.pk), wanted)[0]:
         if change.revision >= max(revision, 1) and change.at.timestamp() >= current:
             at = math.floor(change.at.timestamp())
             start = to_datetime(at - 1) if change.is_timed else None

@@ -44,7 +44,7 @@ def test_a_restore_runs_the_steps_of_its_dry_run(manage, read_only_api):
     path = f"/snapshots/{Snapshot.objects.get().pk}/restore/?dry_run=true"
     answer = read_only_api.post(path, {"in_place": True}).json()
 
-    assert (shown.code, shown.err) == (0, "")
+    assert (shown.code, shown.err.partition(":")[0]) == (0, "Warning (empties_cluster)")
     assert "at the last health check: 5." in shown.out
     assert ". Restore the data of etcd1\n" in shown.out
     assert (answer["lost_revisions"], answer["errors"]) == (5, {})

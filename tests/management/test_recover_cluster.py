@@ -27,6 +27,7 @@ OLD_QUORUM = (
     "Warning (superseded_may_serve): Unless the members on world are off, clients can "
     "write to two clusters. The panel warns of them until it has disabled them, or you "
     "remove their hosts.\n"
+    "Warning (empties_cluster): This data has no keys, so a would be empty.\n"
 )
 
 
@@ -50,6 +51,7 @@ def test_dry_run_prints_the_plan_and_changes_nothing(away, manage):
     shown = manage("recover_cluster", "a", "--dry-run")
     assert (shown.code, shown.err) == (0, OLD_QUORUM)
     assert "world is unreachable: etcd1 moves to other." in shown.out
+    assert shown.out.startswith("The current number of keys is unknown; 0 afterwards.")
     assert "The old members on world may still form a quorum" in shown.out
     assert "from_snapshot: " in shown.out
     refused = manage("recover_cluster", "a", "--dry-run", "--json", "--hosts", "no")

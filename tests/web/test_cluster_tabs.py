@@ -50,7 +50,7 @@ def record_restore(cluster):
     cluster.earlier = {
         "spec": cluster.to_spec().as_json(),
         "since": timezone.now().isoformat(),
-        "snapshot": builders.snapshot_row("demo").key,
+        "snapshot": builders.snapshot_row("demo", etcd_version=cluster.version).key,
     }
     cluster.save()
 
@@ -236,7 +236,7 @@ def test_the_commands_for_processes_have_no_path_of_the_server(db):
     ("undos", "text"),
     [
         (0, "Restored on"),
-        (1, "undoing again returns to the restored data. Redo restore…"),
+        (1, "You can redo it until"),
         (2, "Restored on"),
     ],
 )

@@ -58,9 +58,12 @@ _WARNING_SECONDS = 20
 class KeyRestorePreview:
     """What a restore would do. `keys` are the first of the selected keys.
 
-    `problems` are the warnings that would refuse it.
+    `problems` are the warnings that would refuse it. The numbers of keys now and
+    afterwards are those of the selection.
     """
 
+    keys_now: int
+    keys_afterwards: int
     revision: int
     cluster_id: str
     restored: int
@@ -94,15 +97,17 @@ def preview_key_restore(
     restored = counts.count_restorable(
         changed=changed, without_lease=selection.without_lease
     )
-    if selection.without_lease:
-        skipped = (
-            group.count
-            for group in found.kubernetes
-            if group.is_selected(selection) and not group.is_written(selection)
-        )
-        restored -= sum(skipped)
+    returning = counts.count_restorable(
+        changed=False, without_lease=selection.without_lease
+    )
+    for group in found.kubernetes if selection.without_lease else ():
+        if group.is_selected(selection) and not group.is_written(selection):
+            restored -= group.count
+            returning -= 0 if group.is_changed else group.count
     report_advisory(kubernetes_warnings(found.kubernetes, selection))
     return KeyRestorePreview(
+        keys_now=counts.live,
+        keys_afterwards=counts.live + returning,
         revision=found.revision,
         cluster_id=found.cluster_id,
         restored=restored,

@@ -12,8 +12,8 @@ from django.db import transaction
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
-from clusters.actions.authentication import refresh_users
 from clusters.actions.backups.listing import await_listings
+from clusters.actions.backups.restore_dry_run import read_current, read_undo
 from clusters.actions.backups.upload_verification import (
     verify_external_snapshot,
     verify_snapshot_of_deleted_cluster,
@@ -36,22 +36,20 @@ from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.queries.backups.dry_runs import snapshot_in_place_problems
 from clusters.queries.backups.external import (
     manual_restore_error,
     refuse_external_recovery,
 )
-from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     snapshot_cluster,
-    unreachable_host_problems,
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import (
     find_pre_restore_data,
     save_pre_restore_request,
-    undo_problems,
 )
 
 
@@ -101,15 +99,10 @@ def restore_in_place(
     }
 
     def submit() -> Operation:
-        refresh_observation(name)
+        keys_now = read_current(actor, name, row)
         cluster = find_cluster(name)
         require_current_definition(cluster, OperationKind.RESTORE)
-        refresh_users(actor, name, row)
-        problems = (
-            *in_place_problems(cluster, row),
-            *unreachable_host_problems(cluster),
-            *newer_data_warnings(row),
-        )
+        problems = snapshot_in_place_problems(cluster, row, keys_now)
         require_accepted(actor, problems, accept)
         return start_with_params(
             actor, OperationKind.RESTORE, request, build_restore_params(cluster)
@@ -141,7 +134,7 @@ def undo_restore(
     }
 
     def submit() -> Operation:
-        refresh_observation(name)
+        preview = read_undo(actor, name)
         cluster = find_cluster(name)
         require_current_definition(cluster, OperationKind.RESTORE)
         previous = find_pre_restore_data(cluster)
@@ -154,14 +147,14 @@ def undo_restore(
                     "again."
                 ),
             )
-        refresh_users(actor, name, previous.snapshot if previous else None)
-        require_accepted(actor, undo_problems(name), accept)
+        require_accepted(actor, preview.problems, accept)
         key = (
             previous.snapshot.key
             if previous and previous.snapshot
             else PRE_RESTORE_DATA
         )
         params = {**build_restore_params(cluster), "snapshot": key}
+        params |= {"redo": True} if preview.is_redo else {}
         return start_with_params(actor, OperationKind.RESTORE, request, params)
 
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
@@ -198,9 +191,8 @@ def recover_cluster(  # noqa: PLR0913 (a released signature)
 
     def submit() -> Operation:
         require_confirmation(cluster.name, confirm)
-        refresh_observation(cluster.name)
-        require_current_definition(cluster, OperationKind.RECOVER)
         found = preview_listed_recovery(cluster.name, hosts, snapshot)
+        require_current_definition(cluster, OperationKind.RECOVER)
         require_accepted(actor, found.problems, accept)
         if shown and not found.is_as_shown(shown, has_chosen_hosts=bool(hosts)):
             text = say("The remaining data of {name} has changed.", name=name)
@@ -228,10 +220,11 @@ def preview_listed_recovery(
     name: str, hosts: Sequence[str] = (), snapshot: str = ""
 ) -> RecoveryView:
     """Preview a recovery once the destinations are listed, unless it is needless."""
+    refresh_observation(name)
     if (found := preview_recovery(name, hosts, snapshot)).has_quorum:
         return found
     warnings = await_listings()
-    found = preview_recovery(name, hosts, snapshot)
+    found = preview_recovery(name, hosts, snapshot, reads_log=True)
     return replace(found, problems=(*found.problems, *warnings))
 
 

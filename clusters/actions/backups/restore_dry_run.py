@@ -1,11 +1,14 @@
-"""Check a restore in place without starting it."""
+"""Preview a restore or an undo, from a fresh read of the cluster."""
 
 import uuid
 from collections.abc import Sequence
 from dataclasses import replace
 
 from clusters.actions.authentication import refresh_users
-from clusters.actions.lookup import require_current_definition
+from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.key_counts import count_keys_now
+from clusters.actions.key_requests import find_authorized, request_briefly
+from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.submission import (
     AccessLevel,
     Actor,
@@ -13,13 +16,49 @@ from clusters.actions.submission import (
     get_active_operation,
     require_idle,
 )
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.errors import Problem
+from clusters.core.keyspace.parameters import parse_prefix
+from clusters.core.keyspace.results import PrefixCount
+from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.models import Cluster, Snapshot
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.dry_runs import InPlacePreview, in_place_preview
+from clusters.queries.backups.dry_runs import (
+    InPlacePreview,
+    discarded_writes_warning,
+    in_place_preview,
+)
 from clusters.queries.backups.external import manual_restore_error
-from clusters.queries.backups.restore_validation import snapshot_cluster
+from clusters.queries.backups.past_checks import Moment
+from clusters.queries.backups.replacement import RestoredData, replacement_warnings
+from clusters.queries.backups.restore_validation import (
+    past_in_place_problems,
+    snapshot_cluster,
+)
+from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.undo import (
+    UndoPreview,
+    find_pre_restore_data,
+    undo_preview,
+)
+
+
+def read_current(actor: Actor, name: str, source: Snapshot | None) -> int | None:
+    """Update the health and the users that warnings rest on, and count the keys."""
+    refresh_observation(name)
+    refresh_users(actor, name, source)
+    return count_keys_now(actor, name)
+
+
+def read_in_place(actor: Actor, name: str, row: Snapshot) -> InPlacePreview:
+    """Return what a restore in place would do now, with all of its problems."""
+    keys_now = read_current(actor, name, row)
+    # Load the cluster only now: a row keeps the observation that it first read.
+    return in_place_preview(find_cluster(name), row, keys_now)
 
 
 def preview_restore_in_place(
@@ -32,11 +71,78 @@ def preview_restore_in_place(
         raise manual_restore_error(row.cluster_name, str(row.pk))
     cluster = snapshot_cluster(row)
     authorize(actor, AccessLevel.VIEW, cluster=cluster)
+    _require_restorable(cluster)
+    preview = read_in_place(actor, cluster.name, row)
+    problems = unaccepted_problems(report_advisory(preview.problems), accept)
+    return replace(preview, problems=tuple(problems))
+
+
+def read_undo(actor: Actor, name: str) -> UndoPreview:
+    """Return what an undo would do now, with all of its problems."""
+    authorize(actor, AccessLevel.VIEW, cluster=name)
+    require_managed(name)
+    previous = find_pre_restore_data(find_cluster(name))
+    keys_now = read_current(actor, name, previous.snapshot) if previous else None
+    return undo_preview(name, keys_now)
+
+
+def preview_undo(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> UndoPreview:
+    """Return the plan and its unaccepted problems; raise the undo's conflicts."""
+    preview = read_undo(actor, name)
+    _require_restorable(find_cluster(name))
+    problems = unaccepted_problems(report_advisory(preview.problems), accept)
+    return replace(preview, problems=tuple(problems))
+
+
+def read_past_in_place(
+    actor: Actor, name: str, past: RewindPreview
+) -> tuple[RewindPreview, tuple[Problem, ...]]:
+    """Add the current number of keys to a moment that was just chosen, with all
+    problems of restoring it in place.
+    """
+    source = get_snapshot(past.source) if past.source else None
+    refresh_users(actor, name, source)
+    cluster, keys_now = find_cluster(name), count_keys_now(actor, name)
+    data = RestoredData(
+        source=source, revision=past.revision, keys=past.keys_afterwards
+    )
+    problems = (
+        *past_in_place_problems(cluster, source),
+        *replacement_warnings(cluster, data, keys_now),
+    )
+    return replace(past, keys_now=keys_now), problems
+
+
+def preview_past_in_place(
+    actor: Actor, name: str, moment: Moment, past: RewindPreview, accept: Sequence[str]
+) -> tuple[RewindPreview, tuple[Problem, ...]]:
+    """Return the preview, and what would refuse a restore of its data."""
+    cluster = moment.parse(name).require_cluster()
+    require_managed(name)
+    past, problems = read_past_in_place(actor, name, past)
+    discarded = discarded_writes_warning(cluster, past.revision)
+    return past, unaccepted_problems(report_advisory((*problems, discarded)), accept)
+
+
+def count_selected_keys(
+    actor: Actor, name: str, past: RewindPreview, selection: KeySelection
+) -> RewindPreview:
+    """Give the preview the numbers of keys under the prefix, without reading values.
+
+    Only etcd's own history tells which of them are missing.
+    """
+    cluster = find_authorized(actor, name, AccessLevel.VIEW)
+    prefix, now, merged = parse_prefix(selection.prefix), None, None
+    if not selection.keys:
+        now = request_briefly(cluster, KeyRequest.COUNT, PrefixCount, prefix=prefix)
+    if now and past.is_live:
+        wanted = {"prefix": prefix, "revision": past.revision, "with_current": True}
+        merged = request_briefly(cluster, KeyRequest.PAST_COUNT, int, **wanted)
+    return replace(past, keys_now=now.count if now else None, keys_afterwards=merged)
+
+
+def _require_restorable(cluster: Cluster) -> None:
     require_current_definition(cluster, OperationKind.RESTORE)
     running = get_active_operation(cluster.name)
     if running and not running.is_preemptible:
         require_idle(cluster.name)
-    refresh_users(actor, cluster.name, row)
-    preview = in_place_preview(cluster, row)
-    problems = unaccepted_problems(report_advisory(preview.problems), accept)
-    return replace(preview, problems=tuple(problems))

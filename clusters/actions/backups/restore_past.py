@@ -8,14 +8,18 @@ from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
-from clusters.actions.authentication import refresh_users
 from clusters.actions.backups.restore import (
     build_restore_params,
     require_confirmation,
     start_with_params,
 )
+from clusters.actions.backups.restore_dry_run import read_past_in_place
 from clusters.actions.backups.restore_new import create_from_snapshot
-from clusters.actions.backups.rewind import choose_after_check, choose_test_host
+from clusters.actions.backups.rewind import (
+    choose_after_check,
+    choose_test_host,
+    preview_point,
+)
 from clusters.actions.lookup import require_current_definition
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, hash_request, run_idempotent
@@ -29,19 +33,17 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
-from clusters.queries.backups.newer_data import WRITES_LEFT_BEHIND, left_behind_warnings
 from clusters.queries.backups.past_checks import (
     Moment,
     past_key_problems,
     require_stored,
 )
 from clusters.queries.backups.restore_preview import (
+    NOTE_CODES,
     build_restore_request,
+    successor_notes,
 )
-from clusters.queries.backups.restore_validation import (
-    past_in_place_problems,
-    unverified_problems,
-)
+from clusters.queries.backups.restore_validation import unverified_problems
 
 
 @action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
@@ -68,8 +70,7 @@ def restore_past_in_place(
     def submit() -> Operation:
         choice, warnings = choose_after_check(actor, target)
         require_current_definition(cluster, kind)
-        refresh_users(actor, name, row := _find_source(choice))
-        problems = past_in_place_problems(cluster, row)
+        _, problems = read_past_in_place(actor, name, preview_point(choice, target))
         require_accepted(actor, (*warnings, *problems), accept)
         report_advisory([discarded_writes_warning(cluster, choice.revision)])
         params = build_restore_params(cluster) | _build_params(choice)
@@ -102,8 +103,8 @@ def restore_past_as_new(
         row = require_stored(name, choice.revision, _find_source(choice))
         request = build_restore_request(row, new_name, hosts, accept, settings)
         point = _build_params(choice).get("point", {})
-        found = (*warnings, *left_behind_warnings(row))
-        require_accepted(actor, found, (*accept, WRITES_LEFT_BEHIND))
+        found = (*warnings, *successor_notes(row))
+        require_accepted(actor, found, (*accept, *NOTE_CODES))
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)
             operation.request_hash = hash_request(kind, asked)

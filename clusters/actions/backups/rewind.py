@@ -1,5 +1,6 @@
 """Request a snapshot of a cluster as it was at a past time or revision."""
 
+from dataclasses import replace
 from typing import Any
 
 from django.db import transaction
@@ -9,11 +10,13 @@ from clusters.actions.audit.context import add_details
 from clusters.actions.backups.listing import await_listings
 from clusters.actions.backups.restore import start_with_params
 from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.key_requests import request_briefly
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, run_idempotent, start_operation
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.choice import Choice
 from clusters.core.errors import Problem, field_error
+from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
@@ -81,7 +84,17 @@ def preview_past_snapshot(
     target = parse_target(name, at, revision, snapshot, zone)
     point, warnings = choose_after_check(actor, target)
     report_advisory(warnings)
-    return describe_point(point, target)
+    return preview_point(point, target)
+
+
+def preview_point(point: Choice, target: RewindTarget) -> RewindPreview:
+    """Describe the data, and have etcd count its keys if no file tells."""
+    past = describe_point(point, target)
+    if past.keys_afterwards is not None or not (target.cluster and past.is_live):
+        return past
+    wanted = {"prefix": b"", "revision": past.revision, "with_current": False}
+    keys = request_briefly(target.cluster, KeyRequest.PAST_COUNT, int, **wanted)
+    return replace(past, keys_afterwards=keys)
 
 
 def retry_rewind(actor: Actor, old: Operation) -> Operation:

@@ -26,6 +26,12 @@ class SurvivorAnswer(Answer):
 class RecoveryAnswer(Answer):
     """The data that a recovery would start from. Nothing was changed."""
 
+    keys_now = IntegerField(
+        allow_null=True, help_text="Null: it cannot be read without a quorum."
+    )
+    keys_afterwards = IntegerField(
+        allow_null=True, help_text="Null if unknown, as with a survivor's data."
+    )
     cluster = CharField()
     members = SurvivorAnswer(many=True)
     needed = IntegerField(help_text="Voters needed for a quorum.")

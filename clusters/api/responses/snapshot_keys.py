@@ -61,6 +61,8 @@ class SnapshotDiffAnswer(ComparedAtAnswer):
 class KeyRestorePreviewAnswer(ComparedAtAnswer):
     """What a restore of keys would do."""
 
+    keys_now = IntegerField(help_text="The selected keys that the cluster has.")
+    keys_afterwards = IntegerField(help_text="The same after the restore.")
     restored = IntegerField(help_text="The number of keys that it would write.")
     lease_expired = IntegerField(help_text="The number of keys that it would skip.")
     keys = ComparedKeyAnswer(many=True, help_text="The first of these keys.")

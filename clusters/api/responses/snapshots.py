@@ -2,7 +2,7 @@
 
 from rest_framework.serializers import CharField, DictField, IntegerField, ListField
 
-from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.base import Answer, FoundAnswer, dry_run_errors
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.core.backups.manifest import SnapshotReason
@@ -15,6 +15,7 @@ from clusters.queries.backups.restore_window import (
 from clusters.queries.backups.rewind import RewindPreview
 from clusters.queries.backups.schedules import ScheduleView
 from clusters.queries.backups.snapshots import SnapshotRow
+from clusters.queries.backups.undo import UndoPreview
 
 
 @derived_from(SnapshotRow, exclude=["reason_label"])
@@ -86,6 +87,11 @@ class PlaceAnswer(Answer):
 class RestorePreviewAnswer(Answer):
     """The plan of a restore, in place or as a new cluster."""
 
+    keys_now = IntegerField(
+        allow_null=True,
+        help_text="Read just now. Null if unknown, and for a new cluster.",
+    )
+    keys_afterwards = IntegerField(allow_null=True, help_text="The snapshot's keys.")
     name = CharField()
     size = IntegerField()
     version = CharField()
@@ -113,10 +119,26 @@ class RestorePreviewAnswer(Answer):
     )
 
 
-@derived_from(RewindPreview)
+@derived_from(UndoPreview, exclude=["problems"])
+class UndoPreviewAnswer(Answer):
+    """What an undo would do. Nothing was changed."""
+
+    keys_now = described("Read just now. Null if unknown.")
+    keys_afterwards = described("Null if unknown.")
+    snapshot = described("The data to restore. Empty if only old volumes have it.")
+    is_redo = described("The restore was undone, and this would reverse that.")
+    errors = dry_run_errors()
+
+
+@derived_from(RewindPreview, exclude=["is_live"])
 class RewindPreviewAnswer(Answer):
     """A point-in-time snapshot before it is written."""
 
+    keys_now = described(
+        "For a restore into the cluster, its keys or those under `prefix`. Null if "
+        "unknown."
+    )
+    keys_afterwards = described("The same afterwards, or in new data. Null if unknown.")
     requested_at = described("The time that `at` means.")
     uncertain_seconds = described(
         "Writes in this many seconds before that time may be missing."

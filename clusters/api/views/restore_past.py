@@ -6,6 +6,10 @@ from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.backups.restore_dry_run import (
+    count_selected_keys,
+    preview_past_in_place,
+)
 from clusters.actions.backups.restore_past import (
     restore_past_as_new,
     restore_past_in_place,
@@ -27,7 +31,6 @@ from clusters.api.views.changes import (
 from clusters.core.errors import SpecError
 from clusters.queries.backups.past_checks import (
     check_as_new,
-    check_in_place,
     check_keys,
 )
 
@@ -60,10 +63,15 @@ class PastRestore(ClusterApiView):
             preview = preview_past_snapshot(actor, name, **asdict(moment))
             if selection:
                 check_keys(name, moment, selection)
+                preview = count_selected_keys(actor, name, preview, selection)
             elif not params["in_place"]:
                 check_as_new(name, preview, params["name"], accept=accept, **new)
-            elif problems := check_in_place(name, moment, preview, accept):
-                raise SpecError(problems)
+            else:
+                preview, problems = preview_past_in_place(
+                    actor, name, moment, preview, accept
+                )
+                if problems:
+                    raise SpecError(problems)
             return Response(serialize(RewindPreviewAnswer, preview))
         if selection:
             operation = restore_past_keys(actor, name, moment, selection, accept=accept)

@@ -3,6 +3,7 @@
 import asyncio
 import uuid
 from collections.abc import AsyncGenerator
+from dataclasses import asdict
 from typing import ClassVar
 
 from django.http import StreamingHttpResponse
@@ -14,7 +15,10 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions.backups.restore import preview_listed_recovery
-from clusters.actions.backups.restore_dry_run import preview_restore_in_place
+from clusters.actions.backups.restore_dry_run import (
+    preview_restore_in_place,
+    preview_undo,
+)
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.actions.backups.snapshots import SnapshotFile
 from clusters.actions.token_scope import TokenScope, require_token_scope
@@ -41,6 +45,7 @@ from clusters.api.responses.snapshots import (
     RewindPreviewAnswer,
     ScheduleAnswer,
     SnapshotAnswer,
+    UndoPreviewAnswer,
 )
 from clusters.api.schema import page_serializer
 from clusters.api.streaming import DOWNLOADS, stream_response
@@ -293,15 +298,24 @@ class UndoRestore(ClusterApiView):
     @extend_schema(
         operation_id="undo_restore",
         summary="Undo a restore in place",
-        parameters=[IDEMPOTENCY_KEY],
+        description="A dry run needs no `confirm`.",
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
         request=UndoBody,
-        responses={202: ACCEPTED},
+        responses={
+            202: ACCEPTED,
+            200: OpenApiResponse(UndoPreviewAnswer, "The result of a dry run."),
+        },
     )
     def post(self, request: Request, name: str) -> Response:
-        parse_query(request, NoQuery)
-        body = UndoBody(data=request.data)
+        is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
+        body = UndoBody(data=request.data, partial=is_dry_run)
         body.is_valid(raise_exception=True)
         actor = self.get_actor(idempotency_key(request))
+        if is_dry_run:
+            accept = body.validated_data.get("accept", ())
+            found = preview_undo(actor, name, accept=accept)
+            answer = asdict(found) | {"errors": group_by_field(found.problems)}
+            return Response(serialize(UndoPreviewAnswer, answer))
         return accepted_response(
             actions.undo_restore(actor, name, **body.validated_data)
         )

@@ -14,6 +14,7 @@ from clusters.core.keyspace.errors import FUTURE_REVISION, REVISION_COMPACTED
 from clusters.core.text import Text, say
 
 SEVERAL_HISTORIES = "several_histories"
+TIME_BEFORE_WINDOW = "time_before_window"
 
 
 def describe_history(key: str, revision: int, at: float) -> Text:
@@ -122,7 +123,7 @@ def before_window_error(first: float, last: float) -> SpecError:
             "a revision or an earlier snapshot.",
             when=format_time(first + 1),
         )
-    return field_error("at", "time_before_window", text)
+    return field_error("at", TIME_BEFORE_WINDOW, text)
 
 
 def describe_time(at: float, revision: int, uncertain_seconds: int) -> Text:

@@ -62,6 +62,11 @@ class KeyCounts:
     def lease_expired(self) -> int:
         return self.missing_lease_expired + self.changed_lease_expired
 
+    @property
+    def live(self) -> int:
+        """Return how many of the compared keys the cluster has."""
+        return self.changed + self.added + self.unchanged
+
     def count_restorable(self, *, changed: bool, without_lease: bool) -> int:
         """Return how many keys a restore with these options would write."""
         total = self.missing + changed * self.changed

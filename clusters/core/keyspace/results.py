@@ -186,6 +186,21 @@ class PrefixCount:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class PastDelete:
+    """The last revision `before` a delete, and by how many `keys` the count fell."""
+
+    before: int
+    keys: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PastDeletes:
+    """The deletes under a prefix that etcd's history has, newest first."""
+
+    deletes: tuple[PastDelete, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class WriteResult:
     """The revision after a write, and the number of keys written or deleted."""
 

@@ -27,6 +27,8 @@ class KeyRequest(StrEnum):
     LEASES = "keys.leases"
     SPACE = "keys.space"
     COUNT = "keys.count"
+    PAST_COUNT = "keys.past_count"
+    DELETES = "keys.deletes"
     SEARCH = "keys.search"
     EXPORT = "keys.export"
     WATCH = "keys.watch"

@@ -72,6 +72,7 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
     from clusters.etcd.keyspace import (
         export,
         leases,
+        past_keys,
         search,
         space,
         tree,
@@ -88,6 +89,8 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.LEASES: leases.list_leases,
         KeyRequest.SPACE: space.measure_space,
         KeyRequest.COUNT: writes.count_prefix,
+        KeyRequest.PAST_COUNT: past_keys.count_past_keys,
+        KeyRequest.DELETES: past_keys.find_deletes,
         KeyRequest.SEARCH: search.search_keys,
         KeyRequest.EXPORT: export.export_part,
         KeyRequest.WATCH: watch.watch_keys,

@@ -183,6 +183,7 @@ def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     highest = max(before, restored.revision if restored else 0)
     return {
         "snapshot": key,
+        "revision": restored.revision if restored else 0,
         "replaced": read_result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get(
             "key", ""
         ),

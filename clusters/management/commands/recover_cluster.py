@@ -12,7 +12,7 @@ from clusters import actions, queries
 from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
-from clusters.management.operation_start import OperationStartCommand
+from clusters.management.key_totals import RestoreCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.tables import format_table
@@ -24,7 +24,7 @@ from clusters.queries.backups.recovery_preview import SurvivorView
 from clusters.queries.lookup import find_optional_snapshot
 
 
-class Command(OperationStartCommand):
+class Command(RestoreCommand):
     """Saves the surviving data before it changes anything."""
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
@@ -68,6 +68,8 @@ class Command(OperationStartCommand):
         hosts = [name for part in args.hosts for name in part.split(",") if name]
         snapshot = find_optional_snapshot(args.snapshot, self.actor.scope)
         found = preview_listed_recovery(args.name, hosts, snapshot)
+        if all(problem.can_accept for problem in found.problems):
+            self.lead_with_keys(args, found.keys_now, found.keys_afterwards)
         if args.dry_run:
             return self._print_dry_run(args, found)
         if not args.json:

@@ -11,19 +11,30 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions.backups.restore_dry_run import preview_restore_in_place
+from clusters.actions.backups.restore_dry_run import (
+    preview_past_in_place,
+    preview_restore_in_place,
+)
 from clusters.actions.backups.restore_past import (
     restore_past_as_new,
     restore_past_in_place,
 )
+from clusters.actions.key_counts import count_keys_now
 from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.core.backups.key_counts import describe_new_cluster_keys
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import Problem
 from clusters.core.request import ClusterRequest
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
-from clusters.management.moments import add_moment_arguments, has_moment, preview_moment
-from clusters.management.operation_start import OperationStartCommand
+from clusters.management.key_totals import RestoreCommand
+from clusters.management.moments import (
+    add_moment_arguments,
+    has_moment,
+    moment_json,
+    preview_moment,
+    print_notes,
+)
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import (
     add_keep_revision,
@@ -34,15 +45,16 @@ from clusters.management.snapshots import add_snapshot_argument
 from clusters.models import Operation
 from clusters.queries import OperationProgress
 from clusters.queries.backups.external import manual_restore_error
-from clusters.queries.backups.past_checks import check_as_new, check_in_place
+from clusters.queries.backups.past_checks import check_as_new
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
 from clusters.queries.backups.restore_tls import tls_of_request
+from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.lookup import find_snapshot_to_restore
 from clusters.queries.texts import translate
 
 
-class Command(OperationStartCommand):
+class Command(RestoreCommand):
     """Requires either --as or --in-place, so that neither happens by mistake."""
 
     help = gettext_noop("Restore a snapshot or a time, as a new cluster or in place.")
@@ -118,6 +130,8 @@ class Command(OperationStartCommand):
         row = queries.snapshot_row(found)
         if row.is_external:
             raise manual_restore_error(row.cluster, row.id)
+        name = snapshot_cluster(get_snapshot(found)).name
+        self.lead_with_keys(args, count_keys_now(self.actor, name), row.keys)
         if args.confirm is None and self.terminal.is_interactive():
             preview_restore_in_place(self.actor, found)  # warn before the question
         confirm = read_confirmation(self, args, row.cluster, question)
@@ -141,13 +155,22 @@ class Command(OperationStartCommand):
         problems: tuple[Problem, ...] = ()
         if args.in_place:
             settings.refuse_in_place()
-            problems = check_in_place(name, moment, past, args.accept)
-        elif args.dry_run:
+            with self.warnings_held_back():
+                past, problems = preview_past_in_place(
+                    self.actor, name, moment, past, args.accept
+                )
+                self.lead_with_keys(args, past.keys_now, past.keys_afterwards)
+        else:
+            self._lead_with_new_keys(args, past.keys_afterwards)
+        print_notes(self, args, past)
+        if args.dry_run and not args.in_place:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
             check_as_new(name, past, args.new_name, **chosen)
         if args.dry_run:
             if args.json:
-                self.print_json(asdict(past) | {"problems": problems_json(problems)})
+                self.print_json(
+                    moment_json(past) | {"problems": problems_json(problems)}
+                )
             for line in () if args.json else plan_lines((), problems):
                 self.print_line(line)
             return dry_run_exit_code(problems)
@@ -177,6 +200,7 @@ class Command(OperationStartCommand):
         found: UUID | str,
         settings: RestoreSettings,
     ) -> ExitCode:
+        self._lead_with_new_keys(args, get_snapshot(found).manifest["keys"])
         if args.dry_run:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
             self._print_preview(args, preview_restore(found, args.new_name, **chosen))
@@ -199,8 +223,13 @@ class Command(OperationStartCommand):
             self.print_line(translate(tls.reason))
         return self.report_operation(args, operation)
 
+    def _lead_with_new_keys(self, args: Namespace, keys: int | None) -> None:
+        self.lead_with_keys(args, None, keys, describe_new_cluster_keys(keys))
+
     def _preview_in_place(self, args: Namespace, found: UUID) -> ExitCode:
-        preview = preview_restore_in_place(self.actor, found, accept=args.accept)
+        with self.warnings_held_back():
+            preview = preview_restore_in_place(self.actor, found, accept=args.accept)
+            self.lead_with_keys(args, preview.keys_now, preview.keys_afterwards)
         if args.json:
             problems = problems_json(preview.problems)
             self.print_json(asdict(preview) | {"problems": problems})

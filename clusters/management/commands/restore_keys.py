@@ -8,21 +8,30 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.backups.deleted_keys import find_last_delete
 from clusters.actions.backups.key_restore import (
     KeyRestorePreview,
     preview_key_restore,
     restore_keys,
 )
+from clusters.actions.backups.restore_dry_run import count_selected_keys
 from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
+from clusters.core.backups.key_counts import describe_selected_keys
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
-from clusters.management.moments import add_moment_arguments, has_moment, preview_moment
-from clusters.management.operation_start import OperationStartCommand
+from clusters.management.key_totals import RestoreCommand
+from clusters.management.moments import (
+    add_moment_arguments,
+    has_moment,
+    moment_json,
+    preview_moment,
+    print_notes,
+)
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.snapshot_keys import (
     add_subject_arguments,
@@ -32,10 +41,12 @@ from clusters.management.snapshot_keys import (
 )
 from clusters.queries import OperationProgress
 from clusters.queries.backups.past_checks import check_keys
+from clusters.queries.backups.rewind import RewindPreview
+from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.texts import translate
 
 
-class Command(OperationStartCommand):
+class Command(RestoreCommand):
     """Compares the selected keys, then writes them while the cluster serves."""
 
     help = gettext_noop("Restore single keys from a snapshot, without downtime.")
@@ -98,10 +109,12 @@ class Command(OperationStartCommand):
             return self._restore_moment(args, selection)
         name, snapshot_id = find_subjects(self, args, is_restore=True)
         subjects = (self.actor, name, snapshot_id, selection)
-        preview = after_download(
-            self,
-            partial(preview_key_restore, *subjects, args.revision, accept=args.accept),
-        )
+        compare = partial(preview_key_restore, *subjects, args.revision)
+        with self.warnings_held_back():
+            preview = after_download(self, partial(compare, accept=args.accept))
+            self._lead(args, preview)
+        if args.snapshot == name:
+            self._point_to_delete(args, name, get_snapshot(snapshot_id).revision)
         if args.dry_run:
             self._print_preview(args, preview)
             return ExitCode.DONE
@@ -123,10 +136,16 @@ class Command(OperationStartCommand):
         if args.cluster and not (args.cluster == name and moment.parse(name).cluster):
             text = say("For another cluster, first write a snapshot of that time.")
             raise field_error("cluster", "other_cluster", text)
+        moment.parse(name).require_cluster()
+        past = count_selected_keys(self.actor, name, past, selection)
+        self._lead(args, past)
+        print_notes(self, args, past)
+        if args.at and not past.requested_at:
+            self._point_to_delete(args, name, past.revision)
         if args.dry_run:
             check_keys(name, moment, selection)
             if args.json:
-                self.print_json(asdict(past))
+                self.print_json(moment_json(past))
             return ExitCode.DONE
         operation = with_accepted_warnings(
             self,
@@ -141,6 +160,22 @@ class Command(OperationStartCommand):
             ),
         )
         return self.report_operation(args, operation)
+
+    def _lead(self, args: Namespace, found: KeyRestorePreview | RewindPreview) -> None:
+        counts = found.keys_now, found.keys_afterwards
+        self.lead_with_keys(args, *counts, describe_selected_keys(args.prefix, *counts))
+
+    def _point_to_delete(self, args: Namespace, name: str, revision: int) -> None:
+        """Say so if the newest stored data lacks writes from before the delete."""
+        if args.prefix is None or args.json:
+            return
+        last = find_last_delete(self.actor, name, args.prefix)
+        if last and last.before > revision:
+            template = _(
+                "This data is older than the last delete under the prefix. For the "
+                "values just before it, use: --at-revision %s"
+            )
+            self.print_error(template % last.before)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(progress.explanation)

@@ -1,7 +1,7 @@
 """Take a snapshot from the command line."""
 
 from argparse import Namespace
-from dataclasses import asdict
+from functools import partial
 from typing import Any
 
 from django.core.management.base import CommandParser
@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.management.base import ExitCode
+from clusters.management.moments import after_log_download, moment_json, print_notes
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
 from clusters.queries import OperationProgress
@@ -64,14 +65,12 @@ class Command(OperationStartCommand):
             return self.report_operation(args, operation)
         at, revision = args.at or "", args.revision
         history = find_optional_snapshot(args.snapshot, self.actor.scope)
-        preview = preview_past_snapshot(
-            self.actor, args.name, at=at, revision=revision, snapshot=history
-        )
-        if not args.json:
-            for note in preview.notes:
-                self.print_line(note)
-        elif args.dry_run:
-            self.print_json(asdict(preview))
+        wanted = {"at": at, "revision": revision, "snapshot": history}
+        choose = partial(preview_past_snapshot, self.actor, args.name, **wanted)
+        preview = after_log_download(self, args, choose)
+        print_notes(self, args, preview)
+        if args.json and args.dry_run:
+            self.print_json(moment_json(preview))
         if args.dry_run:
             return ExitCode.DONE
         at = preview.requested_at.isoformat() if preview.requested_at else at

@@ -1,6 +1,6 @@
 """The steps of a restore in place or a recovery, and the writes that it would lose."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -16,6 +16,7 @@ from clusters.models import Cluster, Snapshot
 from clusters.models.operation import OperationKind
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.recovery_preview import RecoveryView
+from clusters.queries.backups.replacement import RestoredData, replacement_warnings
 from clusters.queries.backups.restore_preview import RestorePreview
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
@@ -45,14 +46,22 @@ class InPlacePreview(RestorePreview):
     problems: tuple[Problem, ...]
 
 
-def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
+def snapshot_in_place_problems(
+    cluster: Cluster, row: Snapshot, keys_now: int | None
+) -> Iterator[Problem]:
+    """Yield all problems, for the preview and the restore alike."""
+    yield from in_place_problems(cluster, row)
+    yield from unreachable_host_problems(cluster)
+    yield from replacement_warnings(cluster, RestoredData.of(row), keys_now)
+    yield from newer_data_warnings(row)
+
+
+def in_place_preview(
+    cluster: Cluster, row: Snapshot, keys_now: int | None
+) -> InPlacePreview:
     """Describe the restore of one of the cluster's own snapshots."""
     spec = cluster.to_spec()
-    problems = (
-        *in_place_problems(cluster, row),
-        *unreachable_host_problems(cluster),
-        *newer_data_warnings(row),
-    )
+    problems = tuple(snapshot_in_place_problems(cluster, row, keys_now))
     is_planned = all(problem.can_accept for problem in problems)
     request = {"snapshot": row.key}
     lost_revisions = _count_lost(cluster, row.revision)
@@ -64,6 +73,8 @@ def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
     )
     tls_note = say("The CAs and client certificates stay the same.")
     return InPlacePreview(
+        keys_now=keys_now,
+        keys_afterwards=row.manifest["keys"],
         name=spec.name,
         size=spec.size,
         version=spec.version,

@@ -1,4 +1,4 @@
-"""Count the leases to which a point-in-time snapshot would give the default TTL."""
+"""Count a point-in-time snapshot's keys, and the leases that get the default TTL."""
 
 import time
 from contextlib import suppress
@@ -21,10 +21,17 @@ class _TooSlowError(Exception):
     """The count has taken _MAX_SECONDS."""
 
 
-def preview_unknown_leases(point: Choice) -> UnknownLeases | None:
-    """Return None if the files are not on the panel's disk, or are too large."""
+def preview_contents(point: Choice) -> tuple[int | None, UnknownLeases | None]:
+    """Return None for what is in files that are elsewhere, or too large."""
+    if counted := _count(point):
+        return counted
+    source = point.source
+    return source.keys if source and source.revision == point.revision else None, None
+
+
+def _count(point: Choice) -> tuple[int, UnknownLeases] | None:
     from clusters.backups.lease_ttls import find_ttls
-    from clusters.backups.rewind import CompactedError, count_unknown_leases
+    from clusters.backups.rewind import CompactedError, count_contents
     from clusters.backups.snapshot_files import open_intact
 
     source, revision = point.source, point.revision
@@ -49,7 +56,7 @@ def preview_unknown_leases(point: Choice) -> UnknownLeases | None:
         suppress(BackendError, CompactedError, _TooSlowError),
         open_intact(snapshots, source) as data,
     ):
-        return count_unknown_leases(data, revision, pace, changes, ttls)
+        return count_contents(data, revision, pace, changes, ttls)
     return None
 
 

@@ -1,6 +1,5 @@
 """What would refuse the restore of a moment, for dry runs and the restore itself."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -8,18 +7,13 @@ from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.key_validation import selection_problems
 from clusters.core.backups.kubernetes_keys import names_kubernetes_keys, objects_warning
 from clusters.core.errors import Problem, SpecError, field_error
-from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import say
 from clusters.models import Snapshot
-from clusters.models.external_rules import require_managed, require_permitted
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.dry_runs import discarded_writes_warning
 from clusters.queries.backups.restore_preview import (
     preview_restore,
-)
-from clusters.queries.backups.restore_validation import (
-    past_in_place_problems,
 )
 from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
 from clusters.queries.backups.snapshots import get_snapshot
@@ -35,18 +29,6 @@ class Moment:
 
     def parse(self, name: str) -> RewindTarget:
         return parse_target(name, self.at, self.revision, self.snapshot)
-
-
-def check_in_place(
-    name: str, moment: Moment, past: RewindPreview, accept: Sequence[str]
-) -> tuple[Problem, ...]:
-    """Return what would refuse a restore of the previewed data, for a dry run."""
-    cluster = moment.parse(name).require_cluster()
-    require_managed(name)
-    source = get_snapshot(past.source) if past.source else None
-    discarded = discarded_writes_warning(cluster, past.revision)
-    found = report_advisory((*past_in_place_problems(cluster, source), discarded))
-    return tuple(unaccepted_problems(found, accept))
 
 
 def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) -> None:

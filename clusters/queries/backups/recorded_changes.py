@@ -49,6 +49,7 @@ class Change:
     deletes: int
     base: str
     cursor: str
+    etcd_id: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,12 +62,14 @@ class ChangeFilter:
     since: float = 0
     until: float = float("inf")
     cursor: str = ""
+    limit: int = PAGE_SIZE
 
 
 def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change], str]:
     """Return one page, and the cursor of the next."""
     deadline, order = time.monotonic() + _SEARCH_SECONDS, 1 if wanted.since else -1
     found: list[Change] = []
+    limit = wanted.limit
     segments = [
         (run, one)
         for run in load_window(cluster_uuid).runs
@@ -78,10 +81,10 @@ def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change],
         if not _is_after_cursor(wanted, end):
             continue
         changes = _scan(cluster_uuid, run, segment, wanted)
-        page = islice(changes, PAGE_SIZE) if wanted.since else deque(changes, PAGE_SIZE)
+        page = islice(changes, limit) if wanted.since else deque(changes, limit)
         found += list(page)[::order]
-        if len(found) >= PAGE_SIZE or (found and wanted.is_exact):
-            return found[:PAGE_SIZE], found[:PAGE_SIZE][-1].cursor
+        if len(found) >= limit or (found and wanted.is_exact):
+            return found[:limit], found[:limit][-1].cursor
         if time.monotonic() > deadline:
             return found, end
     return found, ""
@@ -158,6 +161,7 @@ def _scan(
             deletes=deletes,
             base=str(Snapshot.id_of(base.key)) if base else "",
             cursor=cursor,
+            etcd_id=get_etcd_id(run.log),
         )
 
 

@@ -30,6 +30,7 @@ from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
 from clusters.core.text import say
 from clusters.models import Host, Member, Snapshot
 from clusters.models.history import load_history
+from clusters.queries.backups.lease_preview import preview_contents
 from clusters.queries.backups.recovery_reports import describe_lost_writes
 from clusters.queries.backups.recovery_validation import (
     SurvivorSummary,
@@ -37,6 +38,7 @@ from clusters.queries.backups.recovery_validation import (
     recovery_problems,
     version_warning,
 )
+from clusters.queries.backups.replacement import RestoredData, replacement_warnings
 from clusters.queries.backups.restore_validation import may_have_authentication
 from clusters.queries.backups.restored_users import restored_user_warnings
 from clusters.queries.backups.rewind import find_subject
@@ -86,6 +88,10 @@ class RecoveryView:
     unreachable hosts can do until the panel disables them.
     """
 
+    # No member can count the current keys without a quorum.
+    keys_now: int | None = None
+    # Known only if stored data is the source.
+    keys_afterwards: int | None = None
     cluster: str
     members: tuple[SurvivorView, ...]
     needed: int
@@ -134,11 +140,16 @@ class RecoveryView:
 
 
 def preview_recovery(
-    name: str, hosts: Sequence[str] = (), snapshot_id: str = ""
+    name: str,
+    hosts: Sequence[str] = (),
+    snapshot_id: str = "",
+    *,
+    reads_log: bool = False,
 ) -> RecoveryView:
     """Preview from the last health check; `hosts` replace unreachable ones.
 
-    If no member has data, a snapshot's ID selects its history.
+    If no member has data, a snapshot's ID selects its history. Only if it `reads_log`,
+    which can take seconds, are the keys in a change log counted.
     """
     cluster = find_cluster(name)
     spec = cluster.to_spec()
@@ -193,8 +204,12 @@ def preview_recovery(
         is_enabled = may_have_authentication(cluster)
         base = Snapshot.objects.get(key=stored.key)
         problems += tuple(restored_user_warnings(cluster, base, is_enabled=is_enabled))
+    data = _describe_data(snapshot, point, reads_log=reads_log)
+    if all(problem.can_accept for problem in problems):
+        problems += tuple(replacement_warnings(cluster, data, None))
     located = tuple(_with_location(member, spec, target) for member in members)
     return RecoveryView(
+        keys_afterwards=data.keys,
         cluster=name,
         members=located,
         needed=needed,
@@ -214,6 +229,15 @@ def preview_recovery(
         request=request,
         recorded_revision=request.get("point", {}).get("revision"),
     )
+
+
+def _describe_data(
+    snapshot: Snapshot | None, point: Choice | None, *, reads_log: bool
+) -> RestoredData:
+    if not (snapshot and point and point.uses_log):
+        return RestoredData.of(snapshot)
+    keys = preview_contents(point)[0] if reads_log else None
+    return RestoredData(source=snapshot, revision=point.revision, keys=keys)
 
 
 def _read_history(name: str, snapshot_id: str, remaining: SurvivorSummary) -> Wanted:

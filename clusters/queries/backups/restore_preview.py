@@ -1,12 +1,13 @@
 """The validated request for a restore as a new cluster, and its preview."""
 
 import uuid
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_settings import RestoreSettings, snapshot_problems
-from clusters.core.errors import SpecError
+from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.builder import build_spec
 from clusters.core.provisioning.versions import with_full_version
@@ -14,10 +15,14 @@ from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.newer_data import (
+    WRITES_LEFT_BEHIND,
     left_behind_warnings,
     newer_data_warnings,
 )
-from clusters.queries.backups.restore_request import request_from_snapshot
+from clusters.queries.backups.restore_request import (
+    request_from_snapshot,
+    takes_over_clients,
+)
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.discovery.resources import discovery_resources
@@ -26,17 +31,29 @@ from clusters.queries.provisioning.names import name_problems
 from clusters.queries.provisioning.previews import request_warnings
 from clusters.queries.texts import translate
 
+# No interface asks to accept these for a new cluster, which replaces no data.
+NOTE_CODES = WRITES_LEFT_BEHIND, restart_clients_warning().code
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RestorePreview:
     """The cluster that a restore would create. `cas` is a RestoredCas."""
 
+    keys_now: int | None = None
+    keys_afterwards: int
     name: str
     size: int
     version: str
     hosts: tuple[str, ...]
     cas: str
     tls_note: str
+
+
+def successor_notes(row: Snapshot) -> Iterator[Problem]:
+    """Yield what the old cluster's clients must know."""
+    yield from left_behind_warnings(row)
+    if row.manifest["authentication"] and takes_over_clients(row):
+        yield restart_clients_warning()
 
 
 def build_restore_request(
@@ -76,9 +93,10 @@ def preview_restore(
     if problems := name_problems(spec.name):
         raise SpecError(problems)
     newer = () if is_base else newer_data_warnings(row)
-    report_advisory((*request_warnings(request), *newer, *left_behind_warnings(row)))
+    report_advisory((*request_warnings(request), *newer, *successor_notes(row)))
     tls = tls_of_request(row, request)
     return RestorePreview(
+        keys_afterwards=row.manifest["keys"],
         name=spec.name,
         size=spec.size,
         version=spec.version,

@@ -14,16 +14,17 @@ from clusters.core.backups.choice import (
     describe_choice,
     list_newest,
 )
+from clusters.core.backups.choice_messages import TIME_BEFORE_WINDOW
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
 from clusters.core.backups.rewind import describe_leases, describe_recorded_source
 from clusters.core.clock import format_time
-from clusters.core.errors import NotFoundError, field_error
+from clusters.core.errors import NotFoundError, SpecError, field_error
 from clusters.core.text import Text, say, say_count
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.models.clock import database_now
 from clusters.models.history import load_history
 from clusters.models.snapshot import of_last_cluster
-from clusters.queries.backups.lease_preview import preview_unknown_leases
+from clusters.queries.backups.lease_preview import preview_contents
 from clusters.queries.backups.recorded_changes import read_events
 from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import SnapshotRow, get_snapshot, snapshot_rows
@@ -40,8 +41,13 @@ class RewindPreview:
     """A point-in-time snapshot before it is written.
 
     `source` is the ID of the snapshot to rewind, or empty if a new one will be taken.
+    `is_live` means that the running cluster continues that data, so that etcd has the
+    revision unless it is compacted. Only a restore into the cluster has `keys_now`.
     """
 
+    keys_now: int | None = None
+    keys_afterwards: int | None = None
+    is_live: bool = False
     revision: int
     requested_at: datetime | None
     uncertain_seconds: int
@@ -137,7 +143,34 @@ def find_point(target: RewindTarget) -> Choice:
                 Snapshot.taken.filter(deleted_at=None), target.cluster.name, "at"
             )
         return choose(history, wanted)
-    return choose(history, wanted, _read_clock().timestamp(), read_times)
+    try:
+        return choose(history, wanted, _read_clock().timestamp(), read_times)
+    except SpecError as error:
+        if not base and error.problems[0].code == TIME_BEFORE_WINDOW:
+            _refuse_predecessor(target, wanted)
+        raise
+
+
+def _refuse_predecessor(target: RewindTarget, wanted: Wanted) -> None:
+    """Name an earlier cluster of the same name, if its history has the time."""
+    name = target.cluster.name if target.cluster else ""
+    name = target.base.cluster_name if target.base else name
+    rows = Snapshot.taken.filter(cluster_name=name, deleted_at=None)
+    others = rows.exclude(cluster_uuid=target.cluster_uuid)
+    for cluster_uuid in dict.fromkeys(others.values_list("cluster_uuid", flat=True)):
+        try:
+            source = choose(load_history(cluster_uuid), wanted).source
+        except SpecError:
+            continue
+        if source:
+            text = say(
+                "An earlier cluster named {name} has the data of that time. Give the "
+                "ID of its snapshot {id} instead of the name, or choose the time on "
+                "that snapshot's Restore page.",
+                name=name,
+                id=str(Snapshot.id_of(source.key))[:8],
+            )
+            raise field_error("at", TIME_BEFORE_WINDOW, text)
 
 
 def list_histories(cluster_uuid: str) -> list[tuple[str, str]]:
@@ -155,7 +188,8 @@ def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
         "The data comes from the history in a new snapshot, unless etcd has compacted "
         "that revision. Users and roles are the current ones."
     )
-    leases = describe_leases(preview_unknown_leases(point))
+    keys, unknown = preview_contents(point)
+    leases = describe_leases(unknown)
     if point.source:
         when = format_time(point.source.timestamp)
         source = say(
@@ -167,7 +201,12 @@ def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
             source = describe_recorded_source(when)
         elif point.source.revision == point.revision:
             source = say("The snapshot of {when} UTC has that data.", when=when)
+    cluster = target.cluster
     return RewindPreview(
+        keys_afterwards=keys,
+        is_live=cluster is not None
+        and point.etcd_id == cluster.etcd_id
+        and not point.is_replaced,
         revision=point.revision,
         requested_at=target.at,
         uncertain_seconds=point.uncertain_seconds,

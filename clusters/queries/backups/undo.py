@@ -11,9 +11,17 @@ from clusters.core.auth.restore import unknown_users_warning
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
-from clusters.models import Cluster, Snapshot
+from clusters.core.text import Text, say
+from clusters.models import Cluster, ClusterMigration, Operation, Snapshot
 from clusters.models.restores import find_last_restore
+from clusters.queries.backups.replacement import (
+    CUT_OVER_CODES,
+    REDOES_CUT_OVER,
+    TOOK_PORTS,
+    UNDOES_CUT_OVER,
+    RestoredData,
+    replacement_warnings,
+)
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     may_have_authentication,
@@ -39,12 +47,28 @@ class PreRestoreView:
     """A cluster's pre-restore data; `since` is the time of the restore.
 
     `is_undone` means that the restore was undone, so this is the restored data.
+    Offer the undo only if it `can_undo`.
     """
 
     since: datetime
     kept_until: datetime
     snapshot: SnapshotRow | None = None
     is_undone: bool = False
+    can_undo: bool = True
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UndoPreview:
+    """What an undo would do. If it would be refused, `problems` has no warnings.
+
+    `snapshot` is the ID of the data, or empty if only the old volumes have it.
+    """
+
+    keys_now: int | None
+    keys_afterwards: int | None
+    snapshot: str
+    is_redo: bool
+    problems: tuple[Problem, ...]
 
 
 def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
@@ -75,6 +99,7 @@ def pre_restore_view(name: str) -> PreRestoreView | None:
         kept_until=until,
         snapshot=snapshot,
         is_undone=find_last_restore(cluster).is_undone,
+        can_undo=not any(_undo_errors(cluster, previous)),
     )
 
 
@@ -90,24 +115,33 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
             "use the source's current data instead, cut over again.",
             **names,
         )
-        yield Problem(
-            field="accept", code="redoes_cut_over", text=text, can_accept=True
-        )
+        yield Problem(field="accept", code=REDOES_CUT_OVER, text=text, can_accept=True)
     elif last.request.get("client_ports"):
-        text = say(
-            "{name} has taken the ports of {source}, whose clients would then use the "
-            "wrong data. To go back, run `etcdpanel delete-cluster {name} --snapshot`, "
-            "and restart the source on those ports.",
-            **names,
-        )
-        yield Problem(field="name", code="undo_of_migration", text=text)
+        yield Problem(field="name", code=TOOK_PORTS, text=_explain_ports(cluster, last))
     else:
         text = say(
             "This undoes the cut-over from {source}. {name} loses the source's data "
             "and all later writes, so move its clients back to {source} first.",
             **names,
         )
-        yield advisory_problem("accept", "undoes_cut_over", text)
+        yield advisory_problem("accept", UNDOES_CUT_OVER, text)
+
+
+def _explain_ports(cluster: Cluster, cut_over: Operation) -> Text:
+    names = {"name": cluster.name, "source": cut_over.request["migration"]}
+    if not ClusterMigration.objects.filter(target=cluster).exists():
+        return say(
+            "{name} has taken the ports of {source}, whose clients would then use the "
+            "wrong data. The migration has ended. If you need the data from before it, "
+            "restore its snapshot as a new cluster.",
+            **names,
+        )
+    return say(
+        "{name} has taken the ports of {source}, whose clients would then use the "
+        "wrong data. To go back, run `etcdpanel delete-cluster {name} --snapshot`, "
+        "and restart the source on those ports.",
+        **names,
+    )
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
@@ -117,6 +151,15 @@ def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
     """
     previous = find_pre_restore_data(cluster)
     return {"earlier": True} if previous and previous.snapshot is None else {}
+
+
+def _undo_errors(cluster: Cluster, previous: PreRestoreData) -> Iterator[Problem]:
+    """Yield what refuses an undo, without reading a file: the Overview polls this."""
+    yield from (one for one in _cut_over_problems(cluster) if not one.can_accept)
+    row = previous.snapshot
+    version = row.manifest["etcd_version"] if row else previous.spec.version
+    yield from restore_problems(cluster.to_spec(), version)
+    yield from unreachable_host_problems(cluster)
 
 
 def undo_problems(name: str) -> Iterator[Problem]:
@@ -137,3 +180,24 @@ def undo_problems(name: str) -> Iterator[Problem]:
     else:
         yield from in_place_problems(cluster, previous.snapshot)
     yield from unreachable_host_problems(cluster)
+
+
+def undo_preview(name: str, keys_now: int | None) -> UndoPreview:
+    """Describe an undo, with the warnings that it shares with other restores."""
+    cluster = find_cluster(name)
+    previous, problems = find_pre_restore_data(cluster), tuple(undo_problems(name))
+    data = RestoredData.of(previous.snapshot if previous else None)
+    if previous:
+        has_own = any(problem.code in CUT_OVER_CODES for problem in problems)
+        shared = replacement_warnings(cluster, data, keys_now)
+        problems += tuple(
+            p for p in shared if not (has_own and p.code in CUT_OVER_CODES)
+        )
+    errors = tuple(problem for problem in problems if not problem.can_accept)
+    return UndoPreview(
+        keys_now=keys_now,
+        keys_afterwards=data.keys,
+        snapshot=str(data.source.pk) if data.source else "",
+        is_redo=previous is not None and find_last_restore(cluster).is_undone,
+        problems=errors or problems,
+    )

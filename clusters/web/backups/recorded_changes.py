@@ -10,6 +10,7 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
 from clusters import queries
+from clusters.actions.backups.deleted_keys import list_past_deletes
 from clusters.actions.key_requests import find_authorized
 from clusters.actions.submission import AccessLevel
 from clusters.core.backups.change_log import GapReason
@@ -31,6 +32,7 @@ from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 # In the units of the chart's viewBox, for each of puts and deletes.
 _HEIGHT = 40
+_DELETES = 20
 _TICKS, _RECENT_SECONDS = 5, 3600
 _MIN_SECONDS, _MAX_SECONDS = 300, 31 * 86_400
 
@@ -112,6 +114,9 @@ def changes(request: HttpRequest, name: str) -> HttpResponse:
             cursor=data.get("cursor", ""),
         )
         context["changes"], context["next"] = list_changes(str(cluster.pk), wanted)
+        if not context["window"].ranges:
+            actor, prefix = get_actor(request), data.get("prefix", "")
+            context["past_deletes"] = list_past_deletes(actor, name, prefix, _DELETES)
     except (SpecError, ConflictError) as error:
         context |= form_error_context(error, "since", "until")
         status = error_status(error)

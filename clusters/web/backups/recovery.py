@@ -14,8 +14,10 @@ from clusters.queries.backups.rewind import list_histories
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import (
     choices_context,
+    counts_context,
     form_error_context,
     raises_revision,
+    render_confirmation,
 )
 from clusters.web.responses import (
     error_status,
@@ -78,10 +80,15 @@ def _render_form(
     context = extra | {
         "name": found.cluster,
         "recovery": found,
+        **(
+            {}
+            if errors and not hosts
+            else counts_context(found.keys_now, found.keys_afterwards)
+        ),
         "histories": list_histories(queries.cluster_uuid(found.cluster))
         if errors
         else (),
         "notes": host_notes | (notes or {}),
         **choices_context(request, (p for p in found.problems if p not in hosts)),
     }
-    return render(request, "snapshots/recover.html", context, status=status)
+    return render_confirmation(request, "snapshots/recover.html", context, status)

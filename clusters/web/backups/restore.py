@@ -9,17 +9,22 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
+from clusters.actions.backups.restore_dry_run import read_in_place, read_undo
+from clusters.actions.key_counts import count_keys_now
 from clusters.actions.policy import authorize_action
+from clusters.core.backups.key_counts import (
+    describe_key_counts,
+    describe_new_cluster_keys,
+)
 from clusters.core.errors import ConflictError, Problem, SpecError
-from clusters.models import Cluster
+from clusters.models import Cluster, ClusterMigration
 from clusters.models.external_rules import require_managed
-from clusters.queries.backups.dry_runs import in_place_preview
 from clusters.queries.backups.newer_data import newer_data_warnings
+from clusters.queries.backups.replacement import TOOK_PORTS
 from clusters.queries.backups.restore_validation import (
     snapshot_cluster,
 )
 from clusters.queries.backups.snapshots import get_snapshot
-from clusters.queries.backups.undo import undo_problems
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
@@ -32,7 +37,13 @@ from clusters.web.responses import (
 )
 
 # Each choice of `when`, and the parameter that it needs.
-_WHEN = {"newest": "", "revision": "revision", "time": "at", "snapshot": "snapshot"}
+_WHEN = {
+    "newest": "",
+    "delete": "",
+    "revision": "revision",
+    "time": "at",
+    "snapshot": "snapshot",
+}
 _MAX_CHOICES = 100
 
 
@@ -92,12 +103,17 @@ def undo(request: HttpRequest, name: str) -> HttpResponse:
             status = error_status(error)
         else:
             return redirect("operation", operation_id=operation.pk)
+    preview = read_undo(get_actor(request), name)
+    migrations = ClusterMigration.objects.filter(target__name=name)
+    took_ports = any(problem.code == TOOK_PORTS for problem in preview.problems)
     context |= {
         "name": name,
         "earlier": queries.pre_restore_view(name),
-        **choices_context(request, undo_problems(name)),
+        "can_go_back": took_ports and migrations.exists(),
+        **counts_context(preview.keys_now, preview.keys_afterwards),
+        **choices_context(request, preview.problems),
     }
-    return render(request, "snapshots/undo.html", context, status=status)
+    return render_confirmation(request, "snapshots/undo.html", context, status)
 
 
 def _render_form(
@@ -107,8 +123,6 @@ def _render_form(
 ) -> HttpResponse:
     snapshot = queries.snapshot_row(snapshot_id)
     data, row = request.POST, get_snapshot(snapshot_id)
-    can_replace = snapshot.is_there and not snapshot.is_external
-    in_place = in_place_preview(snapshot_cluster(row), row) if can_replace else None
     is_in_place = data.get("way") == "in_place"
     shown_fields = (
         ("accept", "snapshot")
@@ -120,7 +134,16 @@ def _render_form(
     chooser = chooser_context(
         request, row.cluster_name, row.cluster_uuid, cluster, snapshot
     )
+    in_place, counts = None, {}
+    if cluster and not snapshot.is_external and chooser["offers_in_place"]:
+        in_place = read_in_place(get_actor(request), cluster.name, row)
+        counts = counts_context(in_place.keys_now, in_place.keys_afterwards)
+    elif cluster and chooser["offers_in_place"]:
+        keys_now = count_keys_now(get_actor(request), cluster.name)
+        counts = counts_context(keys_now, snapshot.keys)
     context = {
+        **counts,
+        "new_key_counts": translate(describe_new_cluster_keys(snapshot.keys)),
         "name": snapshot.cluster,
         "snapshot": snapshot,
         "chooser": chooser,
@@ -132,7 +155,7 @@ def _render_form(
         **(form_error_context(error, "confirm", *shown_fields) if error else {}),
     }
     status = error_status(error) if error else 200
-    return render(request, "snapshots/restore.html", context, status=status)
+    return render_confirmation(request, "snapshots/restore.html", context, status)
 
 
 def chooser_context(
@@ -151,12 +174,14 @@ def chooser_context(
         key: params.get(key, "").strip() for key in ("at", "revision", "snapshot")
     }
     implied = (when for when, key in _WHEN.items() if values.get(key))
+    what = "keys" if cluster and params.get("what") == "keys" else "all"
     when = (
         params.get("when", "")
         if params.get("when") in _WHEN
-        else next(implied, "newest")
+        else next(implied, "newest" if params.get("history") else "delete")
     )
-    what = "keys" if cluster and params.get("what") == "keys" else "all"
+    if when == "delete" and what != "keys":
+        when = "newest"
     # A cluster that serves has newer data than any that is stored.
     is_needless = (
         cluster and when == "newest" and observed_facts(cluster).get("serving")
@@ -194,6 +219,10 @@ def raises_revision(request: HttpRequest) -> bool:
     return "revision_shown" not in request.POST or "raise_revision" in request.POST
 
 
+def counts_context(now: int | None, afterwards: int | None) -> dict[str, Any]:
+    return {"key_counts": translate(describe_key_counts(now, afterwards))}
+
+
 def choices_context(
     request: HttpRequest, problems: Iterable[Problem]
 ) -> dict[str, Any]:
@@ -207,6 +236,21 @@ def choices_context(
     }
 
 
+def render_confirmation(
+    request: HttpRequest, template: str, context: dict[str, Any], status: int
+) -> HttpResponse:
+    """Render a page; if only warnings stopped its request, say which have changed."""
+    choices = context.get("in_place") or context
+    if context.get("is_unaccepted") and "revision_shown" in request.POST:
+        shown = request.POST.getlist("shown_warning")
+        current = dict(choices.get("warnings", ()))
+        context["bounce"] = {
+            "added": [text for code, text in current.items() if code not in shown],
+            "removed": [code for code in shown if code not in current],
+        }
+    return render(request, template, context, status=status)
+
+
 def form_error_context(
     error: SpecError | ConflictError, *fields: str
 ) -> dict[str, Any]:
@@ -215,6 +259,7 @@ def form_error_context(
         return {"conflict": error_context(error)}
     notes = {problem.field: translate(problem.text) for problem in error.problems}
     return {
+        "is_unaccepted": all(problem.can_accept for problem in error.problems),
         "notes": notes,
         "others": [text for field, text in notes.items() if field not in fields],
         "warnings": [

@@ -17,7 +17,7 @@ from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
 from clusters.forms import OPTION_FIELDS, option_texts, request_fields
-from clusters.queries.backups.newer_data import left_behind_warnings
+from clusters.queries.backups.restore_preview import successor_notes
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.backups.restore_tls import (
     PASSWORD_NEEDED,
@@ -108,7 +108,7 @@ def form_context(
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(request, default),
         "tls": _tls_choices(request, snapshot),
-        "notes": [translate(p.text) for p in left_behind_warnings(row)],
+        "notes": [(p.code, translate(p.text)) for p in successor_notes(row)],
     }
     warnings = {problem.code: False for problem in known}
     if not _was_sent(request):

@@ -24,6 +24,7 @@ from clusters.core.backups.key_comparison import (
     ComparisonQuery,
     KeyState,
 )
+from clusters.core.backups.key_counts import describe_selected_keys
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.key_validation import other_cluster_warning
 from clusters.core.backups.kubernetes_keys import KubernetesKeys, kubernetes_warnings
@@ -191,6 +192,7 @@ def _comparison_context(
     found = compare_snapshot(get_actor(request), name, snapshot.id, query)
     return {
         "found": found,
+        "key_counts": _describe_counts(query.prefix, found),
         "state": state,
         "rows": [(key, _LABELS[KeyState(key.state)]) for key in found.keys],
         "filters": _build_filters(found),
@@ -199,6 +201,16 @@ def _comparison_context(
         or bool(found.counts and found.counts.lease_expired),
         **_restore_context(request, name, snapshot, found.kubernetes),
     }
+
+
+def _describe_counts(prefix: str, found: Comparison) -> str:
+    """Describe the restore of the missing keys. Only the first page has the counts."""
+    if not (counts := found.counts):
+        return ""
+    returning = counts.count_restorable(changed=False, without_lease=False)
+    return translate(
+        describe_selected_keys(prefix, counts.live, counts.live + returning)
+    )
 
 
 def _build_filters(found: Comparison) -> list[tuple[str, object, str]]:

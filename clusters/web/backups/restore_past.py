@@ -10,12 +10,21 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_http_methods
 
 from clusters import queries
+from clusters.actions.backups.deleted_keys import find_last_delete
+from clusters.actions.backups.restore_dry_run import (
+    count_selected_keys,
+    read_past_in_place,
+)
 from clusters.actions.backups.restore_past import (
     restore_past_as_new,
     restore_past_in_place,
     restore_past_keys,
 )
 from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.core.backups.key_counts import (
+    describe_new_cluster_keys,
+    describe_selected_keys,
+)
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.keyspace.parameters import parse_prefix
@@ -25,7 +34,6 @@ from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
 from clusters.queries.backups.past_checks import Moment, past_key_problems
 from clusters.queries.backups.recorded_changes import count_later_deletes
-from clusters.queries.backups.restore_validation import past_in_place_problems
 from clusters.queries.backups.rewind import RewindPreview, find_subject, list_histories
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.texts import translate
@@ -33,7 +41,9 @@ from clusters.web.backups import restore_as_new
 from clusters.web.backups.restore import (
     choices_context,
     chooser_context,
+    counts_context,
     form_error_context,
+    render_confirmation,
 )
 from clusters.web.responses import error_status, get_actor, requires
 
@@ -61,6 +71,9 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
     except (SpecError, ConflictError) as error:
         failure = error
     try:
+        if chooser["what"] == "keys" and chooser["when"] in {"delete", "newest"}:
+            last = find_last_delete(get_actor(request), name, chooser["prefix"])
+            chooser["last_delete"] = last
         context |= _preview_context(request, name, chooser, target.cluster, failure)
     except (SpecError, ConflictError) as error:
         failure = error
@@ -68,9 +81,9 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
     if failure:
         fields = (*_FIELDS, *restore_as_new.handled_fields(request))
         context |= form_error_context(failure, *fields)
-    is_first_visit = request.method != "POST" and not params
+    is_first_visit = request.method != "POST" and params.keys() <= {"what", "prefix"}
     status = error_status(failure) if failure and not is_first_visit else 200
-    return render(request, "snapshots/restore.html", context, status=status)
+    return render_confirmation(request, "snapshots/restore.html", context, status)
 
 
 def _submit(request: HttpRequest, name: str) -> Operation:
@@ -108,8 +121,10 @@ def _preview_context(
     cluster: Cluster | None,
     failure: SpecError | ConflictError | None,
 ) -> dict[str, Any]:
+    last = chooser.get("last_delete")
     wanted: dict[str, Any] = {
         "newest": {"at": "latest"},
+        "delete": {"revision": last.before} if last else {"at": "latest"},
         "time": {"at": chooser["at"]},
         "revision": {"revision": parse_integer(chooser["revision"]) or 0},
     }[chooser["when"]]
@@ -129,21 +144,30 @@ def _preview_context(
     if cluster and chooser["what"] == "keys":
         return context | _keys_context(request, cluster, chooser["prefix"], past)
     if cluster and cluster.is_managed and chooser["where"] == "same":
+        past, problems = read_past_in_place(get_actor(request), name, past)
+        cluster.refresh_from_db()  # with the preview's health check
         return context | {
-            "in_place": choices_context(request, past_in_place_problems(cluster, row)),
+            **counts_context(past.keys_now, past.keys_afterwards),
+            "in_place": choices_context(request, problems),
             "lost": translate(discarded_writes_warning(cluster, past.revision).text),
         }
     if snapshot and chooser["where"] == "new":
         context["new"] = restore_as_new.form_context(request, snapshot, failure)
+        context["key_counts"] = translate(
+            describe_new_cluster_keys(past.keys_afterwards)
+        )
     return context
 
 
 def _keys_context(
     request: HttpRequest, cluster: Cluster, prefix: str, past: RewindPreview
 ) -> dict[str, Any]:
-    context = choices_context(request, past_key_problems(KeySelection(prefix=prefix)))
+    selection = KeySelection(prefix=prefix)
+    context = choices_context(request, past_key_problems(selection))
+    counted = count_selected_keys(get_actor(request), cluster.name, past, selection)
+    counts = describe_selected_keys(prefix, counted.keys_now, counted.keys_afterwards)
     with suppress(ConflictError):  # the operation waits for files or reports damage
         context["deletes"] = count_later_deletes(
             cluster, parse_prefix(prefix), past.revision
         )
-    return {"keys": context}
+    return {"keys": context, "key_counts": translate(counts)}

@@ -46,13 +46,14 @@ def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
         for row in rows[1:]
         if not (row.pinned or row.before_key_drop or _is_requested(row))
     ]
+    undo = queries.pre_restore_view(name)
     return {
         "snapshots": rows,
         "shown_snapshots": [row for row in rows if row not in automatic],
         "automatic_snapshots": automatic,
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
-        "undo": queries.pre_restore_view(name),
+        "undo": undo if undo and undo.can_undo else None,
         "failed_test": verification_failure(cluster),
         "backup_warnings": partial(backup_warnings, cluster),  # only if external
         "mass_deletes": partial(recent_mass_deletes, cluster),  # only if recorded

@@ -107,7 +107,10 @@ HELPERS = {
     "LogNotice",
     "MemberLine",
     # These only read, after a preview or a policy has checked the role.
-    "preview_listed_recovery",
+    *("preview_listed_recovery", "read_in_place", "read_past_in_place"),
+    # These only read, and check the role.
+    *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
+    *("preview_past_in_place", "preview_undo", "read_undo"),
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",

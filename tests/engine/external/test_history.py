@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups import listing
+from clusters.actions.backups.deleted_keys import find_last_delete
 from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.backups.rewind import preview_past_snapshot
 from clusters.backups.rewind import read_users
@@ -21,6 +22,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.engine.backups import survivors
 from clusters.engine.change_log import recording
 from clusters.engine.health import full_check
+from clusters.management.terminal.current import current_terminal
 from clusters.models import ChangeSegment, Operation, Place, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
 from clusters.queries.advisory import collect_advisory
@@ -126,6 +128,80 @@ def test_deletes_are_undone_exactly_from_the_backups_tab(log, keys, admin_client
     assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
     assert log.finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
     assert keys.values() == before | {"compacted": b"1"}
+
+
+def test_some_keys_are_taken_from_just_before_their_delete_without_a_change_log(
+    keys, finish, admin_client, manage
+):
+    keys.put({f"app/{number}": b"old" for number in range(30)})
+    keys.take_snapshot()
+    revision = put(keys, **{"app/0": "edited", "app/new": "added"})
+    before, prefix = keys.values(), f"{keys.prefix}app/"
+    keys.client.delete_prefix(prefix)
+    full_check.observe_cluster(keys.cluster)
+
+    def read(url):
+        return admin_client.get(url).content.decode()
+
+    changes = read(f"/clusters/prod/changes/?prefix={prefix}")
+    assert f'revision={revision}">Undo these deletes' in changes
+    shown = manage("restore_keys", "prod", "--prefix", prefix, "--dry-run")
+    assert shown.out.startswith(f"Under {prefix}: 0 keys now, 30 afterwards.")
+    assert f"--at-revision {revision}" in shown.err
+    url = f"/clusters/prod/restore/?what=keys&prefix={prefix}"
+    assert 'id="later-delete"' in read(f"{url}&when=newest")
+    assert 'id="no-delete"' in read(f"{url}none")
+    page = read(url)
+    assert f"Under {prefix}: 0 keys now, 31 afterwards." in page
+    assert "Just before the last delete, of 31 keys." in page
+    shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
+    assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
+    assert finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
+    assert keys.values() == before
+
+
+def test_the_last_delete_comes_from_the_change_log_after_a_compaction(log, keys):
+    with log.recording():
+        log.take_base()
+        revision = put(keys, a="1", b="2")
+        keys.delete_all()
+        log.reach(logs.compact(keys))
+    found = find_last_delete(ACTOR, "prod", keys.prefix)
+    assert (found.before, found.keys) == (revision, 2)
+    past = preview_past_snapshot(ACTOR, "prod", revision=revision)
+    assert past.keys_afterwards == log.write(revision=revision).manifest["keys"]
+
+
+def test_a_time_of_a_predecessor_names_it_and_waits_for_its_log(
+    tmp_path, log, keys, etcd, manage, monkeypatch
+):
+    logs.add_destination(tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        log.reach(revision := put(keys, a="1"))
+        at = datetime.fromtimestamp(int(time.time()) + 2, UTC)
+        until(lambda: time.time() > at.timestamp() + 1)
+        log.reach(put(keys, a="2"))
+    base = str(Snapshot.objects.get().pk)
+    sync()
+    replace_panel(log)
+    full_check.observe_cluster(store_external("prod", etcd.settings))
+    problem = refusal(at=at.isoformat())
+    assert (problem.code, base[:8] in str(problem.text)) == ("time_before_window", True)
+
+    command = (
+        "restore_cluster",
+        base,
+        "--at",
+        at.isoformat(),
+        "--as",
+        "b",
+        "--dry-run",
+    )
+    assert manage(*command).code == 3
+    monkeypatch.setattr(type(current_terminal()), "wait", lambda *_: sync())
+    done = manage(*command, "--wait", "--json")
+    assert (done.code, done.json()["revision"]) == (0, revision)
 
 
 def test_keys_return_from_etcds_own_history_and_their_snapshot_expires(

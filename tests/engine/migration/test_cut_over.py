@@ -16,6 +16,7 @@ from clusters.actions.migration.requests import (
     migrate_cluster,
     rehearse_migration,
 )
+from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.migration.results import Proof
 from clusters.core.text import quote
@@ -32,6 +33,7 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
+from clusters.queries.backups.dry_runs import in_place_preview
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.migration.summary import summarize_migration
 from clusters.queries.operations.progress import operation_progress, operation_row
@@ -210,6 +212,10 @@ def test_a_retrying_writer_loses_nothing_when_the_target_takes_its_port(move):
     leased = set(PortLease.objects.values_list("port", flat=True))
     assert leased == {*ports, *(one.peer_port for one in members)}
     assert [problem.code for problem in undo_problems("shop")] == ["undo_of_migration"]
+    target = Cluster.objects.get(name="shop")
+    before = Snapshot.objects.get(key=target.earlier["snapshot"])
+    found = {one.code for one in in_place_preview(target, before, 1).problems}
+    assert {"undo_of_migration", "empties_cluster"} <= found
 
 
 @pytest.mark.parametrize("tls", [False, True])
@@ -220,6 +226,7 @@ def test_a_source_with_users_and_another_ca_leaves_the_target_usable(move, tls):
     move.connect(tls=tls)
     assert move.cut_over() == DONE
     assert move.view.proof == Proof(keys=1, leases=0, users=1, roles=1)
+    assert Operation.objects.first().advice == RESTART_PASSWORD_CLIENTS.as_json()
     assert bool(Cluster.objects.get(name="shop").login) != tls
     assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
     assert move.run(actions.take_snapshot(ACTOR, "shop")) == DONE

@@ -1,10 +1,16 @@
 """Backup, verification, restore and recovery of clusters with authentication."""
 
-import pytest
+from contextlib import closing
 
+import pytest
+import requests
+
+from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.metrics.parsing import parse_page
+from clusters.core.metrics.series import Series
 from clusters.etcd import auth
-from clusters.etcd.compat import etcdrpc
+from clusters.etcd.compat import etcdrpc, grpc, open_client
 from tests.scenarios.backups.test_restore import snapshots_for
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.data_loss import lose_container, lose_process
@@ -14,6 +20,28 @@ from tests.up.panels import until
 
 FIRST = EtcdLogin(user="root", password="first: one")
 SECOND = EtcdLogin(user="root", password="second")
+ADVICE = str(RESTART_PASSWORD_CLIENTS)
+
+
+class PasswordClient:
+    """Keeps its token until etcd rejects it, as etcd's Go client does."""
+
+    def __init__(self, endpoint):
+        host, _, port = endpoint.rpartition(":")
+        self.address = host, int(port)
+        login = etcdrpc.AuthenticateRequest(name="root", password=FIRST.password)
+        with closing(open_client(*self.address, 30)) as client:
+            self.token = etcdrpc.AuthStub(client.channel).Authenticate(login, 30).token
+
+    def put(self, key):
+        """Write over a new connection; return the name of the gRPC status."""
+        request, metadata = etcdrpc.PutRequest(key=key), (("token", self.token),)
+        with closing(open_client(*self.address, 30)) as client:
+            try:
+                client.kvstub.Put(request, timeout=4, metadata=metadata)
+            except grpc.RpcError as error:
+                return error.code().name
+        return "OK"
 
 
 def call_member(endpoint, login, call):
@@ -133,6 +161,37 @@ def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, nam
         driven.succeeded(driven.delete(other))
 
 
+@pytest.mark.parametrize("host", ["local"])
+@pytest.mark.parametrize("line", ["3.5", "3.7"])
+def test_a_password_client_hangs_until_it_is_restarted_as_advised(
+    locked, line, host, name
+):
+    driven, endpoint = locked, endpoints(locked, name)[0]
+    assert set_login(driven, name, FIRST)[0] == 200
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
+    snapshot = driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
+    # The token's Raft index must exceed what the restored cluster reaches by itself.
+    client = PasswordClient(endpoint)
+    assert {client.put(b"later") for _ in range(100)} == {"OK"}
+    client = PasswordClient(endpoint)
+
+    path, body = f"/snapshots/{snapshot}/restore/", {"in_place": True, "confirm": name}
+    preview = driven.ask("POST", f"{path}?dry_run=true", body)[1]
+    assert (preview["keys_now"], preview["keys_afterwards"]) == (21, 20)
+    assert [warning["message"] for warning in preview["warnings"]] == [ADVICE]
+    assert submit_and_wait(driven, "POST", path, body)["advice"] == ADVICE
+    metrics = requests.get(f"http://{endpoint}/metrics", timeout=30).text
+    assert "etcd_debugging_mvcc_keys_total 21\n" in metrics
+    assert parse_page(metrics).gauges[Series.KEYS] == 20
+    assert client.put(b"hangs") in {"DEADLINE_EXCEEDED", "UNAVAILABLE"}
+    assert PasswordClient(endpoint).put(b"key-0") == "OK"
+
+    lines = driven.manage(
+        "undo_restore", name, "--confirm", name, "--wait"
+    ).splitlines()
+    assert (lines[0], lines[-1]) == ("20 keys now, 21 afterwards.", ADVICE)
+
+
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_authenticated_cluster_is_recovered_from_quorum_loss(locked, line, host, name):
@@ -145,7 +204,10 @@ def test_authenticated_cluster_is_recovered_from_quorum_loss(locked, line, host,
         else:
             lose_process(driven.panel, name, member)
     until(lambda: _recommended_action(driven, name) == "recover", 120)
-    submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+    path = f"/clusters/{name}/recover/"
+    warnings = driven.ask("POST", f"{path}?dry_run=true", {})[1]["warnings"]
+    assert ADVICE in [warning["message"] for warning in warnings]
+    assert submit_and_wait(driven, "POST", path, {"confirm": name})["advice"] == ADVICE
     assert keys(driven, name, FIRST) == before
     wait_for_note(driven, name, "logged_in")
     (snapshot,) = snapshots_for(driven, name, "recovery")

@@ -255,6 +255,7 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     chooser = follow(visitor, page.root.id("key-menu"), "Restore keys…")
     assert (chooser.status, chooser.root.id("id_prefix")["value"]) == (200, "/")
     assert not chooser.root.id("id_at").has("aria-invalid")
+    assert chooser.root.one("input", value="delete").has("checked")
 
     deleted = follow(visitor, page.root, "Show the deleted keys")
     assert names(deleted) == ["1", "2", "3"]

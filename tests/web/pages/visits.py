@@ -223,11 +223,21 @@ def backups(browser, values):
         "shop-eu/snapshots/point-in-time/?revision=21",
         "shop-eu/restore/?revision=21",
         "shop-eu/restore/?revision=21&what=keys&prefix=/app/",
+        "shop-eu/restore/?when=newest&what=keys&prefix=/app/",
+        "restored-1/changes/",
         "reset-1/restore/",
         "restored-1/undo-restore/",
         "no-quorum/recover/",
         "recovered-1/recover/",
     )
+    stale = {
+        "confirm": "restored-1",
+        "revision_shown": 1,
+        "shown_warning": "newer_data",
+    }
+    browser.post("/clusters/restored-1/undo-restore/", stale, status=INVALID)
+    Cluster.objects.filter(name="restored-1").update(version="3.4.0")
+    browser.get("/clusters/restored-1/undo-restore/")
     browser.get(f"/snapshots/{values['snapshot_id']}/restore/?what=all&where=new")
     gone = f"/snapshots/{values['deleted_cluster_snapshot_id']}/"
     get_all(browser, gone, "restore/", "restore-keys/", "delete/")

@@ -111,6 +111,10 @@ _ANSWERS = {
         other_size=99_983,
     ),
     KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
+    KeyRequest.PAST_COUNT: 1505,
+    KeyRequest.DELETES: results.PastDeletes(
+        deletes=(results.PastDelete(before=34, keys=301),)
+    ),
     KeyRequest.SEARCH: results.SearchPage(
         revision=REVISION,
         total=1204,

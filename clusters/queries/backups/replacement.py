@@ -1,0 +1,117 @@
+"""The warnings that every restore in place, undo and recovery shares."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from clusters.core.auth.restore import restart_clients_warning
+from clusters.core.backups.key_counts import emptying_warnings
+from clusters.core.backups.revisions import MARGIN
+from clusters.core.errors import Problem, advisory_problem
+from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.step import StepState
+from clusters.queries.backups.restore_validation import may_have_authentication
+
+TOOK_PORTS = "undo_of_migration"
+UNDOES_CUT_OVER, REDOES_CUT_OVER = "undoes_cut_over", "redoes_cut_over"
+CUT_OVER_CODES = frozenset({TOOK_PORTS, UNDOES_CUT_OVER, REDOES_CUT_OVER})
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoredData:
+    """The data that would replace a cluster's. None is unknown.
+
+    Without a `source`, the members have it, with the current users.
+    """
+
+    source: Snapshot | None = None
+    revision: int | None = None
+    keys: int | None = None
+
+    @classmethod
+    def of(cls, row: Snapshot | None) -> "RestoredData":
+        if row is None:
+            return cls()
+        return cls(source=row, revision=row.revision, keys=row.manifest["keys"])
+
+
+def replacement_warnings(
+    cluster: Cluster, data: RestoredData, keys_now: int | None
+) -> Iterator[Problem]:
+    """Yield advisory warnings about the keys, a cut-over and the clients."""
+    yield from emptying_warnings(cluster.name, keys_now, data.keys)
+    if data.source and data.revision:
+        yield from _cut_over_warnings(cluster, data.source.key, data.revision)
+    source = data.source
+    if (
+        source.manifest["authentication"]
+        if source
+        else may_have_authentication(cluster)
+    ):
+        yield restart_clients_warning()
+
+
+def _cut_over_warnings(cluster: Cluster, key: str, revision: int) -> Iterator[Problem]:
+    steps = StepRecord.objects.filter(
+        operation__cluster=cluster, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
+    )
+    commits = list(steps.select_related("operation").order_by("-operation__created_at"))
+    now = _find_cut_over(commits, "", math.inf)
+    if (then := _find_cut_over(commits, key, revision)) == now:
+        return
+    if then and not now:
+        text = say(
+            "This data is from the cut-over from {source}, which was undone. It lacks "
+            "the later writes to {source}. To get those, cut over again instead.",
+            source=then.request["migration"],
+        )
+        yield advisory_problem("accept", REDOES_CUT_OVER, text)
+    elif now:
+        yield _earlier_data_warning(cluster, now)
+
+
+def _earlier_data_warning(cluster: Cluster, cut_over: Operation) -> Problem:
+    names = {"name": cluster.name, "source": cut_over.request["migration"]}
+    if cut_over.request.get("client_ports"):
+        text = say(
+            "This data is from before the cut-over from {source}. {name} has taken the "
+            "ports of {source}, whose clients would then use the wrong data. Choose "
+            "data from after the cut-over, or restore this as a new cluster.",
+            **names,
+        )
+        return advisory_problem("accept", TOOK_PORTS, text)
+    text = say(
+        "This data is from before the cut-over from {source}. {name} loses the "
+        "source's data and all later writes, so move its clients back to {source} "
+        "first.",
+        **names,
+    )
+    return advisory_problem("accept", UNDOES_CUT_OVER, text)
+
+
+def _find_cut_over(
+    commits: list[StepRecord], key: str, revision: float
+) -> Operation | None:
+    """Return the cut-over whose data a snapshot's revision continues, if any.
+
+    Revisions decide, since times of whole seconds cannot order a snapshot and the
+    operation that took it. An infinite revision stands for the current data.
+    """
+    for commit in commits:
+        operation, result = commit.operation, commit.result
+        is_own = not key or key.startswith(f"{operation.cluster_id}/")
+        is_raised = operation.request.get("raise_revision", True)
+        # Without a bump, the revisions of two branches cannot be told apart.
+        floor = (
+            result.get("highest_revision", 0) - MARGIN / 2 if is_raised else math.inf
+        )
+        is_later = is_own and revision >= floor
+        if operation.is_cut_over and (is_later or key == result.get("snapshot")):
+            return operation
+        if is_later and not operation.is_cut_over:
+            key = result.get("snapshot", "")
+            stored = Snapshot.objects.filter(key=key).values_list("revision", flat=True)
+            revision = result.get("revision") or stored.first() or revision
+    return None
