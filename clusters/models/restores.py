@@ -1,13 +1,16 @@
 """The restores that have replaced a cluster's data."""
 
+import math
 from typing import NamedTuple
 
 from django.db.models import QuerySet
 
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.plan import StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.operation import Operation, OperationKind
-from clusters.models.step import StepState
+from clusters.models.snapshot import Snapshot
+from clusters.models.step import StepRecord, StepState
 
 
 class LastRestore(NamedTuple):
@@ -39,3 +42,33 @@ def find_last_restore(cluster: Cluster) -> LastRestore:
             return LastRestore(operation, is_undone)
         is_undone = not is_undone
     return LastRestore(None, is_undone)
+
+
+def find_cut_over_of(
+    cluster: Cluster, key: str = "", revision: float = math.inf
+) -> Operation | None:
+    """Return the cut-over whose data a snapshot's revision, or the cluster, continues.
+
+    Revisions decide, since times of whole seconds cannot order a snapshot and the
+    operation that took it, and the snapshots between them may have been deleted.
+    """
+    steps = StepRecord.objects.filter(
+        operation__cluster=cluster, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
+    )
+    commits = steps.select_related("operation").order_by("-operation__created_at")
+    for commit in commits:
+        operation, result = commit.operation, commit.result
+        is_own = not key or key.startswith(f"{operation.cluster_id}/")
+        is_raised = operation.request.get("raise_revision", True)
+        # Without a bump, the revisions of two branches cannot be told apart.
+        floor = (
+            result.get("highest_revision", 0) - MARGIN / 2 if is_raised else math.inf
+        )
+        is_later = is_own and revision >= floor
+        if operation.is_cut_over and (is_later or key == result.get("snapshot")):
+            return operation
+        if is_later and not operation.is_cut_over:
+            key = result.get("snapshot", "")
+            stored = Snapshot.objects.filter(key=key).values_list("revision", flat=True)
+            revision = result.get("revision") or stored.first() or revision
+    return None

@@ -8,8 +8,8 @@ from django.utils import timezone
 
 from clusters.actions.migration.late_writes import preview_late_copy
 from clusters.core.backups.manifest import BranchPosition
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError
-from clusters.core.etcd.ids import as_hex
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
     RecordedWrite,
@@ -185,23 +185,25 @@ def test_a_cut_over_keeps_continuous_backup_or_warns(source, target, is_saved):
 def test_restoring_the_data_of_an_undone_cut_over_switches_again(
     target, store, is_descendant
 ):
-    spec = replace(target.to_spec(), token="a-cut-over")
-    cut_over = Operation.objects.create(
-        cluster=target,
-        cluster_name="a",
-        kind="restore",
-        state="succeeded",
-        finished_at=ago(minutes=9),
-        request={"migration": "external"},
-        plan={"spec": spec.as_json()},
-    )
-    cut_over.steps.create(seq=1, kind="keep_data", state="succeeded")
-    store_migration("external", "a", switched_at=None, proof=None)
-    target.etcd_id = as_hex(spec.predicted_cluster_id()) if is_descendant else "2"
-    Cluster.objects.filter(name="a").update(snapshot=store(target).key)
-    restore = Operation.objects.create(cluster=target, cluster_name="a", kind="restore")
+    def commit(request, **result):
+        operation = Operation.objects.create(
+            cluster=target,
+            cluster_name="a",
+            kind="restore",
+            state="succeeded",
+            finished_at=ago(),
+            request=request,
+        )
+        step = {"kind": "keep_data", "state": "succeeded", "result": result}
+        return operation, operation.steps.create(seq=1, **step)
 
-    store_migration_result(restore, restore.steps.create(seq=1, kind="keep_data"))
+    own, migrated = store(target, revision=1), store(target, revision=MARGIN + 9)
+    commit({"migration": "external"}, highest_revision=MARGIN + 7)
+    commit({"undo": True}, highest_revision=2 * MARGIN + 9, snapshot=own.key)
+    store_migration("external", "a", switched_at=None, proof=None)
+    key = migrated.key if is_descendant else own.key
+
+    store_migration_result(*commit({}, highest_revision=3 * MARGIN + 9, snapshot=key))
 
     assert view().stage == ("switched" if is_descendant else "rehearsed")
 

@@ -33,7 +33,6 @@ from clusters.actions.submission import (
     require_no_migration_running,
     run_idempotent,
 )
-from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.backups.key_counts import describe_key_counts
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.members.validation import BREAKS_QUORUM
@@ -44,7 +43,6 @@ from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 from clusters.queries.migration.differences import compare_clusters
 from clusters.queries.migration.validation import (
-    has_authentication,
     migration_problems,
     pairing_problems,
     source_problems,
@@ -63,18 +61,14 @@ class CutOverPreview:
 
     keys_now: int | None
     keys_afterwards: int | None
-    restarts_password_clients: bool
     problems: tuple[Problem, ...]
 
     @property
-    def lines(self) -> list[str]:
-        texts = [describe_key_counts(self.keys_now, self.keys_afterwards)]
-        texts += [RESTART_PASSWORD_CLIENTS] if self.restarts_password_clients else []
-        return list(map(translate, texts))
+    def summary(self) -> str:
+        return translate(describe_key_counts(self.keys_now, self.keys_afterwards))
 
     def as_json(self) -> dict[str, Any]:
-        counts = {"keys_now": self.keys_now, "keys_afterwards": self.keys_afterwards}
-        return {**counts, "summary": self.lines}
+        return {"keys_now": self.keys_now, "keys_afterwards": self.keys_afterwards}
 
     def find_unaccepted(self, accept: Collection[str]) -> list[Problem]:
         return [p for p in self.problems if not (p.can_accept and p.code in accept)]
@@ -104,7 +98,6 @@ def preview_cut_over(
     return CutOverPreview(
         keys_now=keys_now,
         keys_afterwards=count_keys_now(actor, name) if is_valid else None,
-        restarts_password_clients=has_authentication(pair[0]),
         problems=tuple(migration_problems(pair[0], pair[1], client_ports, keys_now)),
     )
 

@@ -55,7 +55,6 @@ class CutOverPreviewAnswer(_Compared):
 
     keys_now = IntegerField(allow_null=True, help_text="The target's; null if unknown.")
     keys_afterwards = IntegerField(allow_null=True, help_text="The source's keys now.")
-    summary = ListField(child=CharField(), help_text="What clients will notice.")
     errors = dry_run_errors()
 
 

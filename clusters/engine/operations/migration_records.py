@@ -5,12 +5,9 @@ from contextlib import suppress
 from django.db.models import Q
 from django.utils import timezone
 
-from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.revisions import revision_bump
-from clusters.core.etcd.ids import as_hex
 from clusters.core.migration.rules import needs_password
 from clusters.core.plan import StepKind
-from clusters.core.spec import ClusterSpec
 from clusters.engine.steps.restore_state import HIGHEST_REVISION_KEY, read_result
 from clusters.models import (
     Cluster,
@@ -20,10 +17,13 @@ from clusters.models import (
     StepRecord,
 )
 from clusters.models.credentials import LoginLostError, encrypt_login
-from clusters.models.history import load_history
 from clusters.models.late_writes import reopen_copies
 from clusters.models.migrated_settings import carry_settings
-from clusters.models.restores import find_last_cut_over, find_last_restore
+from clusters.models.restores import (
+    find_cut_over_of,
+    find_last_cut_over,
+    find_last_restore,
+)
 from clusters.models.step import StepState
 
 
@@ -121,19 +121,8 @@ def _find_restored_cut_over(target: Cluster) -> Operation | None:
     undone = ClusterMigration.objects.filter(
         target=target, switched_at=None, source_revision__gt=0
     )
-    restored = Snapshot.objects.filter(key=target.snapshot, cluster_uuid=target.pk)
-    if not undone.exists() or (row := restored.first()) is None:
-        return None
-    cut_over = find_last_cut_over(target)
-    if cut_over is None or cut_over.plan is None:
-        return None
-    manifest = Manifest.from_json(row.manifest)
-    ancestors = {manifest.cluster_id, manifest.branch.parent}
-    branch = load_history(str(target.pk)).find_branch(manifest)
-    while branch := branch and branch.parent:
-        ancestors.add(branch.etcd_id)
-    etcd_id = ClusterSpec.from_json(cut_over.plan["spec"]).predicted_cluster_id()
-    return cut_over if as_hex(etcd_id) in ancestors else None
+    cut_over = find_last_cut_over(target) if undone.exists() else None
+    return cut_over if cut_over == find_cut_over_of(target) else None
 
 
 def _store_undo(target: Cluster, last: Operation, *, is_undone: bool) -> None:

@@ -98,8 +98,7 @@ class Command(ProvisioningCommand):
         if args.dry_run:
             return self._preview(args)
         if not args.json and args.confirm == args.to:
-            for line in preview_cut_over(self.actor, *names).lines:
-                self.print_line(line)
+            self.print_line(preview_cut_over(self.actor, *names).summary)
         given = {"confirm": args.confirm, "client_ports": args.client_ports}
         operation = with_accepted_warnings(
             self,
@@ -117,7 +116,7 @@ class Command(ProvisioningCommand):
             listed = {"problems": problems_json(problems)}
             self.print_json(found.as_json() | pair | listed)
         else:
-            for line in (*found.lines, *pair_lines(pair), *plan_lines((), problems)):
+            for line in (found.summary, *pair_lines(pair), *plan_lines((), problems)):
                 self.print_line(line)
         return dry_run_exit_code(problems)
 

@@ -1,17 +1,14 @@
 """The warnings that every restore in place, undo and recovery shares."""
 
-import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.key_counts import emptying_warnings
-from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import Problem, advisory_problem
-from clusters.core.plan import StepKind
-from clusters.core.text import say
-from clusters.models import Cluster, Operation, Snapshot, StepRecord
-from clusters.models.step import StepState
+from clusters.core.text import Text, quote, say, with_details
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.restores import find_cut_over_of
 from clusters.queries.backups.restore_validation import may_have_authentication
 
 TOOK_PORTS = "undo_of_migration"
@@ -54,18 +51,14 @@ def replacement_warnings(
 
 
 def _cut_over_warnings(cluster: Cluster, key: str, revision: int) -> Iterator[Problem]:
-    steps = StepRecord.objects.filter(
-        operation__cluster=cluster, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
-    )
-    commits = list(steps.select_related("operation").order_by("-operation__created_at"))
-    now = _find_cut_over(commits, "", math.inf)
-    if (then := _find_cut_over(commits, key, revision)) == now:
+    now = find_cut_over_of(cluster)
+    if (then := find_cut_over_of(cluster, key, revision)) == now:
         return
     if then and not now:
         text = say(
             "This data is from the cut-over from {source}, which was undone. It lacks "
             "the later writes to {source}. To get those, cut over again instead.",
-            source=then.request["migration"],
+            source=name_source(then),
         )
         yield advisory_problem("accept", REDOES_CUT_OVER, text)
     elif now:
@@ -73,7 +66,7 @@ def _cut_over_warnings(cluster: Cluster, key: str, revision: int) -> Iterator[Pr
 
 
 def _earlier_data_warning(cluster: Cluster, cut_over: Operation) -> Problem:
-    names = {"name": cluster.name, "source": cut_over.request["migration"]}
+    names = {"name": cluster.name, "source": name_source(cut_over)}
     if cut_over.request.get("client_ports"):
         text = say(
             "This data is from before the cut-over from {source}. {name} has taken the "
@@ -91,27 +84,6 @@ def _earlier_data_warning(cluster: Cluster, cut_over: Operation) -> Problem:
     return advisory_problem("accept", UNDOES_CUT_OVER, text)
 
 
-def _find_cut_over(
-    commits: list[StepRecord], key: str, revision: float
-) -> Operation | None:
-    """Return the cut-over whose data a snapshot's revision continues, if any.
-
-    Revisions decide, since times of whole seconds cannot order a snapshot and the
-    operation that took it. An infinite revision stands for the current data.
-    """
-    for commit in commits:
-        operation, result = commit.operation, commit.result
-        is_own = not key or key.startswith(f"{operation.cluster_id}/")
-        is_raised = operation.request.get("raise_revision", True)
-        # Without a bump, the revisions of two branches cannot be told apart.
-        floor = (
-            result.get("highest_revision", 0) - MARGIN / 2 if is_raised else math.inf
-        )
-        is_later = is_own and revision >= floor
-        if operation.is_cut_over and (is_later or key == result.get("snapshot")):
-            return operation
-        if is_later and not operation.is_cut_over:
-            key = result.get("snapshot", "")
-            stored = Snapshot.objects.filter(key=key).values_list("revision", flat=True)
-            revision = result.get("revision") or stored.first() or revision
-    return None
+def name_source(cut_over: Operation) -> Text:
+    """A token that is limited to the target must not learn the source's name."""
+    return with_details(say("the source"), quote(cut_over.request["migration"]))

@@ -20,6 +20,7 @@ from clusters.queries.backups.replacement import (
     TOOK_PORTS,
     UNDOES_CUT_OVER,
     RestoredData,
+    name_source,
     replacement_warnings,
 )
 from clusters.queries.backups.restore_validation import (
@@ -107,7 +108,7 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
     last, is_undone = find_last_restore(cluster)
     if last is None or not last.is_cut_over:
         return
-    names = {"name": cluster.name, "source": last.request["migration"]}
+    names = {"name": cluster.name, "source": name_source(last)}
     if is_undone:
         text = say(
             "This redoes the cut-over from {source}. {name} returns to its data before "
@@ -128,7 +129,7 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _explain_ports(cluster: Cluster, cut_over: Operation) -> Text:
-    names = {"name": cluster.name, "source": cut_over.request["migration"]}
+    names = {"name": cluster.name, "source": name_source(cut_over)}
     if not ClusterMigration.objects.filter(target=cluster).exists():
         return say(
             "{name} has taken the ports of {source}, whose clients would then use the "

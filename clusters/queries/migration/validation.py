@@ -6,6 +6,7 @@ from dataclasses import replace
 from django.db.models import Q
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.errors import Problem
 from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.health.watermark import RevisionWatermark
@@ -95,6 +96,8 @@ def _data_problems(
     lacks = has_users and not source.external.to_settings().user
     size = facts.get("db_size") or 0
     yield from rules.data_problems(spec, source.version, size, lacks_password=lacks)
+    if has_users:
+        yield restart_clients_warning()
     if not may_have_authentication(target):
         return
     if not has_users:
