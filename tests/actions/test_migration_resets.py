@@ -158,6 +158,24 @@ def test_the_copies_that_a_recovery_loses_are_listed_again(
     assert (view().replaced_cluster, len(uncopied_write_warnings("a"))) == (replaced, 1)
 
 
+@pytest.mark.parametrize(
+    ("replaced_id", "lost"), [("2", ["equal"]), ("3", ["early", "equal", "late"])]
+)
+def test_a_restore_of_another_branch_lists_all_copies_again(
+    target, store, replaced_id, lost
+):
+    store_migration("external", "a", late_writes=COPIES)
+    restored, target.etcd_id = store(target, revision=2000), replaced_id
+    result = {"replaced": store(target, revision=3000).key}
+    Cluster.objects.filter(name="a").update(snapshot=restored.key, earlier=result)
+    restore = Operation.objects.create(cluster=target, cluster_name="a", kind="restore")
+
+    commit = restore.steps.create(seq=1, kind="keep_data", result=result)
+    store_migration_result(restore, commit)
+
+    assert [write.key for write in view().late_writes] == lost
+
+
 def test_a_reset_of_the_target_lists_all_copies_again(target):
     store_migration("external", "a", late_writes=COPIES, switched_at=ago(minutes=5))
     reset(target)

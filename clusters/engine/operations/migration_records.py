@@ -46,7 +46,7 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
         elif cut_over := _find_restored_cut_over(target):
             _store_undo(target, cut_over, is_undone=False)
         else:
-            _store_older_data(target)
+            _store_older_data(target, record.result.get("replaced", ""))
 
 
 def requeue_source_check(operation: Operation) -> None:
@@ -103,8 +103,11 @@ def _store_switch(operation: Operation) -> None:
                 targets.update(sealed_login=encrypt_login(login))
 
 
-def _store_older_data(target: Cluster) -> None:
-    """List the copies again that a restore or recovery of the target has lost."""
+def _store_older_data(target: Cluster, replaced_key: str) -> None:
+    """List the copies again that a restore or recovery of the target has lost.
+
+    A snapshot of another branch may lack them, however high its revision is.
+    """
     row = ClusterMigration.objects.filter(
         target=target, switched_at__isnull=False
     ).first()
@@ -113,7 +116,12 @@ def _store_older_data(target: Cluster) -> None:
     restored = Snapshot.objects.filter(key=target.snapshot).first()
     is_own = restored is not None and restored.cluster_uuid == str(target.pk)
     revision = restored.revision if restored and is_own else 0
-    reopen_copies(row, revision, is_reset=is_own and revision < row.target_revision)
+    is_reset = is_own and revision < row.target_revision
+    if restored and target.earlier:  # a recovery continues the live branch
+        etcd_id = restored.manifest["cluster_id"]
+        same = Snapshot.objects.filter(key=replaced_key, manifest__cluster_id=etcd_id)
+        revision = revision if same.exists() else 0
+    reopen_copies(row, revision, is_reset=is_reset)
 
 
 def _find_restored_cut_over(target: Cluster) -> Operation | None:
