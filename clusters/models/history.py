@@ -2,9 +2,10 @@
 
 import uuid
 from contextlib import suppress
+from dataclasses import replace
 
 from clusters.core.backups.history import History, RunningState
-from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.manifest import Manifest, SnapshotReason
 from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.plan import StepKind
@@ -25,20 +26,19 @@ def load_history(cluster_uuid: str) -> History:
     with suppress(ValueError):  # manifests and folders may have any name
         cluster = Cluster.objects.filter(pk=uuid.UUID(cluster_uuid)).first()
     rows = list(Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None))
-    times, state = RevisionTimes(()), None
+    stored = [Manifest.from_json(r.manifest) for r in rows if not r.is_point_in_time]
+    times, state = RevisionTimes(()), None if cluster else _load_last_restore(stored)
     if cluster:
         observed = Observation.objects.filter(cluster=cluster).first()
         reached = RevisionWatermark.from_facts(
             observed.cluster_facts if observed else {}
         )
         times = RevisionTime.read(cluster).with_reset(cluster.etcd_id, reached)
-        state = _load_state(cluster, reached)
-    history = History(
-        (Manifest.from_json(row.manifest) for row in rows if not row.is_point_in_time),
-        load_window(cluster_uuid),
-        times,
-        state,
-    )
+        start = _load_start(str(cluster.pk), cluster.snapshot)
+        state = replace(
+            start, etcd_id=cluster.etcd_id, has_unaccepted_reset=reached.went_back
+        )
+    history = History(stored, load_window(cluster_uuid), times, state)
     history.remote = {row.key for row in rows if not row.is_here}
     history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
     if cluster:
@@ -46,18 +46,35 @@ def load_history(cluster_uuid: str) -> History:
     return history
 
 
-def _load_state(cluster: Cluster, reached: RevisionWatermark) -> RunningState:
-    rows = Snapshot.objects.filter(key=cluster.snapshot, deleted_at=None)
-    row = rows.first() if cluster.snapshot else None
+def _load_start(cluster_uuid: str, key: str) -> RunningState:
+    """Return the state after a restore of that snapshot, without the cluster ID."""
+    row = Snapshot.objects.filter(key=key, deleted_at=None).first() if key else None
     start = Manifest.from_json(row.manifest) if row else None
-    is_own = row is not None and row.cluster_uuid == str(cluster.pk)
+    is_own = row is not None and row.cluster_uuid == cluster_uuid
     return RunningState(
-        etcd_id=cluster.etcd_id,
-        is_restored=bool(cluster.snapshot),
+        etcd_id="",
+        is_restored=bool(key),
         restored=start if is_own else None,
         origin=None if is_own else start,
-        has_unaccepted_reset=reached.went_back,
     )
+
+
+def _load_last_restore(stored: list[Manifest]) -> RunningState | None:
+    """Return the state of a cluster that was deleted before its restore was backed up.
+
+    Its last snapshot has the replaced data. Only the operation tells that it was.
+    """
+    last = max(stored, key=lambda one: one.order, default=None)
+    if last is None or last.reason != SnapshotReason.BEFORE_RESTORE:
+        return None
+    commits = StepRecord.objects.filter(
+        kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
+    )
+    with suppress(ValueError):  # another program may have written the manifest
+        operation = uuid.UUID(last.operation.partition("/")[0])
+        if commit := commits.filter(operation__pk=operation).first():
+            return _load_start(last.cluster_uuid, commit.result.get("snapshot", ""))
+    return None
 
 
 def _load_failures(history: History, cluster: Cluster, rows: list[Snapshot]) -> None:

@@ -8,7 +8,7 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.core.backups.choice import choose
 from clusters.core.backups.manifest import BranchPosition
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, SpecError
 from clusters.engine.backups import scheduler
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
@@ -120,6 +120,39 @@ def test_a_name_gives_no_older_data_than_the_last_restore_did(store):
     after = store(cluster_id="2", revision=10**9, reason="after_restore", branch=start)
 
     assert find_snapshot("a") == after.pk
+
+
+def delete_after_restore(store, restored, commit="succeeded"):
+    """Delete `a` before it has a snapshot of the data that a restore gave it."""
+    restore = Operation.objects.create(cluster_name="a", kind="restore")
+    result = {"snapshot": restored.key}
+    restore.steps.create(seq=1, kind="keep_data", state=commit, result=result)
+    own = str(Cluster.objects.get().pk)
+    replaced = {"revision": 900, "operation": f"{restore.pk}/take_offline_snapshot"}
+    store(cluster_uuid=own, reason="before_restore", **replaced)
+    Cluster.objects.all().delete()
+
+
+@pytest.mark.parametrize("commit", ["succeeded", "queued"])
+def test_a_cluster_that_is_deleted_right_after_a_restore_has_that_data(store, commit):
+    own = str(builders.cluster_row("a").pk)
+    restored, later = (store(cluster_uuid=own, revision=n) for n in (100, 800))
+
+    delete_after_restore(store, restored, commit)
+
+    named, newest = (restored, 100) if commit == "succeeded" else (later, 900)
+    assert find_snapshot("a") == named.pk
+    assert choose(load_history(own)).revision == newest
+
+
+def test_so_has_a_target_that_is_deleted_right_after_its_cut_over(moved, store):
+    empty, copied = moved
+
+    delete_after_restore(store, copied)
+
+    assert choose(load_history(empty.cluster_uuid)).source.key == copied.key
+    with pytest.raises(SpecError, match="--at latest"):
+        find_snapshot("a")
 
 
 def test_after_a_reset_a_new_panel_restores_nothing_by_name(store, manage, tmp_path):
