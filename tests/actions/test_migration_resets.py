@@ -218,12 +218,14 @@ def test_restoring_the_data_of_an_undone_cut_over_switches_again(
     own, migrated = store(target, revision=1), store(target, revision=MARGIN + 9)
     commit({"migration": "external"}, highest_revision=MARGIN + 7)
     commit({"undo": True}, highest_revision=2 * MARGIN + 9, snapshot=own.key)
-    store_migration("external", "a", switched_at=None, proof=None)
+    store_migration("external", "a", switched_at=None, proof=None, late_writes=COPIES)
     key = migrated.key if is_descendant else own.key
+    Cluster.objects.filter(name="a").update(snapshot=key, earlier={"spec": {}})
 
     store_migration_result(*commit({}, highest_revision=3 * MARGIN + 9, snapshot=key))
 
     assert view().stage == ("switched" if is_descendant else "rehearsed")
+    assert len(view().late_writes) == (len(COPIES) if is_descendant else 0)
 
 
 def written(revision, *keys):

@@ -43,9 +43,9 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
         last, is_undone = find_last_restore(target)
         if operation.request.get("undo") and last and last.is_cut_over:
             _store_undo(target, last, is_undone=is_undone)
-        elif cut_over := _find_restored_cut_over(target):
-            _store_undo(target, cut_over, is_undone=False)
         else:
+            if cut_over := _find_restored_cut_over(target):
+                _store_undo(target, cut_over, is_undone=False)
             _store_older_data(target, record.result.get("replaced", ""))
 
 
