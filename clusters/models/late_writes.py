@@ -81,7 +81,18 @@ def reopen_copies(read: ClusterMigration, revision: int, *, is_reset: bool) -> N
 def _reopen(write: RecordedWrite, revision: int) -> RecordedWrite:
     if write.copied_revision <= revision and write.outcome != CopyOutcome.EQUAL:
         return write
-    return replace(write, is_settled=False, outcome="", copied_revision=0, existed=None)
+    # An earlier copy that the target still has is no change by its clients.
+    kept = [
+        one for one in (*write.earlier_copies, write.copied_revision) if one <= revision
+    ]
+    return replace(
+        write,
+        is_settled=False,
+        outcome="",
+        copied_revision=max(kept, default=0),
+        earlier_copies=tuple(kept[:-1]),
+        existed=any(kept) or None,
+    )
 
 
 @transaction.atomic

@@ -27,7 +27,7 @@ from clusters.models import (
     RevisionTime,
     SnapshotSchedule,
 )
-from clusters.models.late_writes import load_writes, store_check
+from clusters.models.late_writes import load_writes, reopen_copies, store_check
 from clusters.models.migrated_settings import carry_settings
 from clusters.queries.migration.validation import migration_problems
 from clusters.queries.migration.views import migration_view, uncopied_write_warnings
@@ -174,6 +174,17 @@ def test_a_restore_of_another_branch_lists_all_copies_again(
     store_migration_result(restore, commit)
 
     assert [write.key for write in view().late_writes] == lost
+
+
+def test_an_earlier_copy_that_a_recovery_keeps_is_no_conflict(target):
+    again = COPIES["late"] | {"earlier_copies": [1001, 1002, 1004]}
+    row = store_migration("external", "a", late_writes={"key": again})
+
+    reopen_copies(row, 1003, is_reset=False)
+
+    write = load_writes(ClusterMigration.objects.get())["key"]
+    assert not write.is_settled
+    assert (write.copied_revision, write.earlier_copies) == (1002, (1001,))
 
 
 def test_a_reset_of_the_target_lists_all_copies_again(target):
