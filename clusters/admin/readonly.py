@@ -15,7 +15,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.queries.codes import translate_code
-from clusters.queries.texts import translate_stored
+from clusters.queries.texts import showing_details, translate_stored
 
 
 class ReadOnlyMixin:
@@ -82,7 +82,8 @@ def format_time(at: datetime | None) -> str:
 
 
 def format_stored_text(text: Mapping[str, Any] | None) -> str:
-    return translate_stored(text) or "-"
+    with showing_details():  # no API token reaches the admin site
+        return translate_stored(text) or "-"
 
 
 # Long content scrolls; tabindex lets keyboard users scroll it too.

@@ -16,7 +16,7 @@ from clusters.engine import routing
 from clusters.engine.backups.key_comparison import prepare_comparison
 from clusters.engine.keyspace.requests import prepare_key_request
 from clusters.engine.logs.member_log import prepare_log_read
-from clusters.engine.migration.late_writes import prepare_copy
+from clusters.engine.migration.late_writes import prepare_late_writes
 from clusters.engine.worker_identity import worker_absent_error
 from clusters.live_reads.server import Call, LiveReadServer
 from clusters.models import Installation
@@ -29,7 +29,7 @@ _TWO_CLUSTERS = (
 KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     READ_LOG: prepare_log_read,
     **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
-    **{kind: partial(prepare_copy, kind) for kind in _TWO_CLUSTERS},
+    **{kind: partial(prepare_late_writes, kind) for kind in _TWO_CLUSTERS},
     COMPARE_KEYS: partial(prepare_comparison, COMPARE_KEYS),
     COMPARE_VALUES: partial(prepare_comparison, COMPARE_VALUES),
 }

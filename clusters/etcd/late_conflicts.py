@@ -1,18 +1,20 @@
 """Read both sides of a late transaction, and overwrite the target's."""
 
+import hashlib
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import compress
 from typing import Any
 
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace import errors
-from clusters.core.keyspace.encoding import NUL, key_from_text
+from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.formats import preview
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
+    Compared,
     HandledWrite,
     RecordedWrite,
-    history_replaced_error,
     outdated_conflict_error,
 )
 from clusters.core.migration.results import (
@@ -22,90 +24,92 @@ from clusters.core.migration.results import (
     KeySide,
 )
 from clusters.core.text import say
-from clusters.etcd.late_writes import Side, swap_keys
+from clusters.etcd.late_writes import LateKey, Side, read_key, swap_keys
 from clusters.etcd.revision_keys import PutResult, RevisionKeys
 
 # The bytes to show of each value, and of all values of one side.
 _PREVIEW_BYTES, _ALL_PREVIEW_BYTES = 4096, 256 * 1024
+_NO_SUCH_REVISION = (errors.REVISION_COMPACTED, errors.future_revision_error().code)
 
 
 def read_conflict(
     source: Side, target: Side, writes: Sequence[RecordedWrite]
 ) -> Conflict:
-    keys = RevisionKeys(target.session, NUL, 0)
+    live = RevisionKeys(target.session, NUL, 0)
+    keys = _read_keys(source, target, writes, live.revision)
+    lost = [_loses_lease(live, one) for one in keys]
     limit = min(_PREVIEW_BYTES, _ALL_PREVIEW_BYTES // len(writes))
-
-    def compare(write: RecordedWrite) -> ConflictingKey:
-        wanted = _read_source(source, write)
-        return ConflictingKey(
-            key=write.key,
-            source=_describe(wanted, limit),
-            target=_describe(_read_target(target, write, keys.revision), limit),
-            loses_lease=bool(wanted and wanted.lease)
-            and not keys.has_lease(wanted.lease),
-        )
-
+    revision = max(write.revision for write in writes)
     return Conflict(
-        revision=max(write.revision for write in writes),
-        target_revision=keys.revision,
-        keys=tuple(map(compare, writes)),
+        fingerprint=str(Compared(revision, live.revision, _digest(keys, lost))),
+        keys=tuple(
+            ConflictingKey(
+                key=one.write.key,
+                source=_describe(one.wanted, limit),
+                target=_describe(one.found, limit),
+                loses_lease=loses_lease,
+            )
+            for one, loses_lease in zip(keys, lost, strict=True)
+        ),
         is_complete=writes[0].group != INCOMPLETE,
     )
 
 
 def overwrite(
-    source: Side, target: Side, writes: Sequence[RecordedWrite], shown: int
+    source: Side, target: Side, writes: Sequence[RecordedWrite], shown: Compared
 ) -> tuple[HandledWrite, ...]:
-    """Write all keys, unless one has changed since the target's revision `shown`.
+    """Write all keys, unless one has changed since it was `shown`.
 
     A key whose lease the target lacks gets none.
     """
-    keys, pairs = RevisionKeys(target.session, NUL, 0), []
-    for write in writes:
-        wanted = _read_source(source, write)
-        if wanted and wanted.lease and not keys.has_lease(wanted.lease):
-            wanted.lease = 0
-        pairs.append((write.key, wanted, _read_target(target, write, shown)))
-    match swap_keys(keys, pairs):
-        case PutResult.WRITTEN:
-            return tuple(
-                HandledWrite(
-                    write=replace(
-                        write, existed=bool(kv), copied_revision=keys.written_revision
-                    ),
-                    outcome=CopyOutcome.PUT if kv else CopyOutcome.DELETE,
-                )
-                for write, (_, kv, _) in zip(writes, pairs, strict=True)
-            )
-        case PutResult.TOO_LARGE:
-            raise ConflictError(
-                say("The transaction is too large for {name}.", name=target.name),
-                code="transaction_too_large",
-                advice=say("Raise its option max_request_bytes or max_txn_ops."),
-            )
-        case _:
-            raise outdated_conflict_error()
-
-
-def _read_source(source: Side, write: RecordedWrite) -> Any:
-    found = source.read(key_from_text(write.key))
-    if found and found.mod_revision < write.revision:
-        raise history_replaced_error(source.name)
-    if found and found.mod_revision > write.revision:
+    live = RevisionKeys(target.session, NUL, 0)
+    keys = _read_keys(source, target, writes, shown.target_revision)
+    lost = [_loses_lease(live, one) for one in keys]
+    if _digest(keys, lost) != shown.digest:
         raise outdated_conflict_error()
-    return found
+    for one in compress(keys, lost):
+        one.wanted.lease = 0
+    result = swap_keys(live, keys)
+    if result == PutResult.TOO_LARGE:
+        raise ConflictError(
+            say("The transaction is too large for {name}.", name=target.name),
+            code="transaction_too_large",
+            advice=say("Raise its option max_request_bytes or max_txn_ops."),
+        )
+    if result != PutResult.WRITTEN:
+        raise outdated_conflict_error()
+    copied = live.written_revision
+    return tuple(
+        HandledWrite(
+            write=replace(write, existed=bool(wanted), copied_revision=copied),
+            outcome=CopyOutcome.PUT if wanted else CopyOutcome.DELETE,
+        )
+        for write, wanted, _ in keys
+    )
 
 
-def _read_target(target: Side, write: RecordedWrite, revision: int) -> Any:
+def _read_keys(
+    source: Side, target: Side, writes: Sequence[RecordedWrite], revision: int
+) -> list[LateKey]:
     try:
-        return target.read(key_from_text(write.key), revision)
+        keys = [read_key(source, target, write, revision) for write in writes]
     except BackendError as error:
-        if error.code in {
-            errors.REVISION_COMPACTED,
-            errors.future_revision_error().code,
-        }:
+        if error.code in _NO_SUCH_REVISION:
             raise outdated_conflict_error() from error
         raise
+    if any(kv and kv.mod_revision > write.revision for write, kv, _ in keys):
+        raise outdated_conflict_error()
+    return keys
+
+
+def _loses_lease(live: RevisionKeys, key: LateKey) -> bool:
+    lease = key.wanted.lease if key.wanted else 0
+    return bool(lease) and not live.has_lease(lease)
+
+
+def _digest(keys: Sequence[LateKey], lost: Sequence[bool]) -> str:
+    state = [(one.write.key, one.wanted is None) for one in keys], lost
+    return hashlib.sha256(repr(state).encode()).hexdigest()[:8]
 
 
 def _describe(kv: Any, limit: int) -> KeySide | None:

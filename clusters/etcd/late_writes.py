@@ -86,24 +86,34 @@ class Side(NamedTuple):
         return next(iter(self.session.range(key, revision=revision).kvs), None)
 
 
-def swap_keys(keys: RevisionKeys, changes: Sequence[tuple[str, Any, Any]]) -> PutResult:
-    """Give each key its second state, if all of them still have their third."""
-    puts, deletes = [], {}
-    for key, kv, old in changes:
-        revision = old.mod_revision if old else 0
-        if kv:
-            puts.append(ConditionalPut(kv.key, kv.value, kv.lease, revision))
-        else:
-            deletes[key_from_text(key)] = revision
-    return keys.change_all(puts, deletes)
-
-
-class _Key(NamedTuple):
+class LateKey(NamedTuple):
     """A late write, with the key as the source has it and as the target does."""
 
     write: RecordedWrite
     wanted: Any
     found: Any
+
+
+def read_key(
+    source: Side, target: Side, write: RecordedWrite, target_revision: int = 0
+) -> LateKey:
+    key = key_from_text(write.key)
+    wanted = source.read(key)
+    if wanted and wanted.mod_revision < write.revision:
+        raise history_replaced_error(source.name)
+    return LateKey(write, wanted, target.read(key, target_revision))
+
+
+def swap_keys(target: RevisionKeys, keys: Sequence[LateKey]) -> PutResult:
+    """Write all keys, unless one has changed on the target since it was read."""
+    puts, deletes = [], {}
+    for write, kv, old in keys:
+        revision = old.mod_revision if old else 0
+        if kv:
+            puts.append(ConditionalPut(kv.key, kv.value, kv.lease, revision))
+        else:
+            deletes[key_from_text(write.key)] = revision
+    return target.change_all(puts, deletes)
 
 
 class LateCopier:
@@ -140,7 +150,7 @@ class LateCopier:
     def _handle(
         self, writes: Sequence[RecordedWrite], *, is_preview: bool
     ) -> list[HandledWrite]:
-        keys = list(map(self._read, writes))
+        keys = [read_key(self._source, self._target, write) for write in writes]
         if any(one.wanted and one.wanted.mod_revision > self._revision for one in keys):
             return [HandledWrite(write=write, outcome=None) for write in writes]
         outcomes = [self._decide(*one) for one in keys]
@@ -154,8 +164,7 @@ class LateCopier:
         elif is_preview:
             refusal = CopyOutcome.TOO_LARGE if self._exceeds_limits(changed) else None
         elif changed:
-            swaps = [(write.key, wanted, found) for write, wanted, found in changed]
-            refusal = _REFUSALS.get(swap_keys(self._keys, swaps))
+            refusal = _REFUSALS.get(swap_keys(self._keys, changed))
         handled = []
         for (write, wanted, found), outcome in zip(keys, outcomes, strict=True):
             done = replace(write, existed=True) if found else write
@@ -166,16 +175,11 @@ class LateCopier:
             is_new = result == CopyOutcome.PUT and not found
             is_unsure = is_new and not self._target_changes.is_complete
             handled.append(
-                HandledWrite(write=done, outcome=result, may_recreate=is_unsure)
+                HandledWrite(
+                    write=done, outcome=result, may_have_been_deleted=is_unsure
+                )
             )
         return handled
-
-    def _read(self, write: RecordedWrite) -> _Key:
-        key = key_from_text(write.key)
-        wanted, found = self._source.read(key), self._target.read(key)
-        if wanted and wanted.mod_revision < write.revision:
-            raise history_replaced_error(self._source.name)
-        return _Key(write, wanted, found)
 
     def _decide(self, write: RecordedWrite, wanted: Any, found: Any) -> CopyOutcome:
         if _content(wanted) == _content(found):
@@ -189,7 +193,7 @@ class LateCopier:
         has_lease = not wanted.lease or self._keys.has_lease(wanted.lease)
         return CopyOutcome.PUT if has_lease else CopyOutcome.LEASE_MISSING
 
-    def _exceeds_limits(self, keys: Sequence[_Key]) -> bool:
+    def _exceeds_limits(self, keys: Sequence[LateKey]) -> bool:
         size = sum(len(kv.key) + len(kv.value) for _, kv, _ in keys if kv)
         needed = {"max_txn_ops": len(keys), "max_request_bytes": size}
         return any(n > get_limit(self._options, o) for o, n in needed.items())

@@ -29,7 +29,7 @@ def migration_lines(command: PanelCommand, view: MigrationView) -> Iterator[str]
             "pause": view.rehearsal.pause_seconds,
         }
         if view.rehearsal.is_outdated:
-            yield _("The target has other members or hosts since. Rehearse again.")
+            yield _("The target's members or hosts have changed. Rehearse again.")
     if view.proof:
         template = _(
             "Equal at revision %(revision)s: keys %(keys)s, leases %(leases)s, "
@@ -96,8 +96,8 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
 
 def describe_recreated_keys() -> str:
     return _(
-        "The target has compacted its history. A key that it has created and deleted "
-        "since the cut-over counts as new, and is written."
+        "The target's history since the cut-over is compacted or too long to read. A "
+        "key that it has created and deleted counts as new, and is written."
     )
 
 

@@ -1,6 +1,6 @@
 """Store a migration's late writes. Workers and requests may do so at the same time."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace
 from datetime import datetime
 from typing import Any
@@ -74,8 +74,16 @@ def reopen_copies(read: ClusterMigration, revision: int, *, is_reset: bool) -> N
     if (row := rows.select_for_update().first()) is None:
         return
     read.is_target_reset = row.is_target_reset or is_reset
-    writes = (_reopen(write, revision) for write in load_writes(row).values())
-    rows.update(late_writes=_dump(writes), is_target_reset=read.is_target_reset)
+    writes = {key: _reopen(one, revision) for key, one in load_writes(row).items()}
+    reopened = (
+        replace(write, transaction=group)
+        for write in writes.values()
+        if write.is_open
+        for group in (*write.earlier_groups, write.group)
+    )
+    rows.update(
+        late_writes=_dump(_join(writes, reopened)), is_target_reset=read.is_target_reset
+    )
 
 
 def _reopen(write: RecordedWrite, revision: int) -> RecordedWrite:
@@ -121,23 +129,28 @@ def store_check(read: ClusterMigration, check: SourceCheck) -> None:
                 existed=old.existed,
                 copied_revision=old.copied_revision,
                 earlier_copies=old.earlier_copies,
+                earlier_groups=(*old.earlier_groups, *[old.group] * (not old.is_open)),
             )
-    transactions = join_transactions(still_open)
-    for key, group in transactions.items():
-        if key in writes:
-            writes[key] = replace(writes[key], transaction=group)
-    # A skipped write is judged again with a later transaction that builds on it.
-    waiting = {write.group for write in writes.values() if not write.is_settled}
     rows.update(
-        late_writes=_dump(
-            replace(write, is_settled=False, outcome="")
-            if write.is_open and write.group in waiting
-            else write
-            for write in writes.values()
-        ),
+        late_writes=_dump(_join(writes, still_open)),
         checked_revision=check.revision,
         has_unlisted_writes=row.has_unlisted_writes or has_unlisted,
     )
+
+
+def _join(
+    writes: dict[str, RecordedWrite], still_open: Iterable[RecordedWrite]
+) -> Iterator[RecordedWrite]:
+    """Join transactions. A skipped one is judged again with one that builds on it."""
+    groups = join_transactions(still_open)
+    joined = [
+        replace(write, transaction=groups.get(key, write.transaction))
+        for key, write in writes.items()
+    ]
+    waiting = {write.group for write in joined if not write.is_settled}
+    for write in joined:
+        is_reopened = write.is_open and write.group in waiting
+        yield replace(write, is_settled=False, outcome="") if is_reopened else write
 
 
 @transaction.atomic

@@ -12,6 +12,7 @@ from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
+    HandledWrite,
     RecordedWrite,
     SourceCheck,
     join_transactions,
@@ -27,7 +28,12 @@ from clusters.models import (
     RevisionTime,
     SnapshotSchedule,
 )
-from clusters.models.late_writes import load_writes, reopen_copies, store_check
+from clusters.models.late_writes import (
+    load_writes,
+    reopen_copies,
+    settle_writes,
+    store_check,
+)
 from clusters.models.migrated_settings import carry_settings
 from clusters.queries.migration.validation import migration_problems
 from clusters.queries.migration.views import migration_view, uncopied_write_warnings
@@ -210,9 +216,12 @@ def test_a_cut_over_keeps_continuous_backup_or_warns(source, target, is_saved):
     assert is_recorded == rows.filter(cluster=target, **settings).exists() != is_saved
 
 
+@pytest.mark.parametrize(
+    "switched_at", [None, ago(minutes=5)], ids=["undone", "switched"]
+)
 @pytest.mark.parametrize("is_descendant", [False, True])
-def test_restoring_the_data_of_an_undone_cut_over_switches_again(
-    target, store, is_descendant
+def test_a_migration_is_switched_while_the_target_has_its_data(
+    target, store, is_descendant, switched_at
 ):
     def commit(request, **result):
         operation = Operation.objects.create(
@@ -229,7 +238,9 @@ def test_restoring_the_data_of_an_undone_cut_over_switches_again(
     own, migrated = store(target, revision=1), store(target, revision=MARGIN + 9)
     commit({"migration": "external"}, highest_revision=MARGIN + 7)
     commit({"undo": True}, highest_revision=2 * MARGIN + 9, snapshot=own.key)
-    store_migration("external", "a", switched_at=None, proof=None, late_writes=COPIES)
+    store_migration(
+        "external", "a", switched_at=switched_at, proof=None, late_writes=COPIES
+    )
     key = migrated.key if is_descendant else own.key
     Cluster.objects.filter(name="a").update(snapshot=key, earlier={"spec": {}})
 
@@ -249,6 +260,23 @@ def test_transactions_that_share_a_key_are_joined():
     assert join_transactions(writes) == dict.fromkeys("abdef", 1) | {"c": 2}
     writes.append(replace(writes[-1], transaction=INCOMPLETE))
     assert join_transactions(writes)["c"] == INCOMPLETE
+
+
+def test_transactions_that_a_recovery_loses_are_joined_again(target):
+    row = store_migration("external", "a")
+    for copied, writes in (
+        (1001, written(8, "alice", "bob")),
+        (1002, written(9, "alice")),
+    ):
+        last = writes[0].revision
+        store_check(row, SourceCheck(revision=last, writes=writes, is_complete=True))
+        copies = (replace(one, copied_revision=copied) for one in writes)
+        settle_writes(row, [HandledWrite(write=w, outcome="put") for w in copies])
+
+    reopen_copies(row, 1000, is_reset=False)
+
+    stored = load_writes(ClusterMigration.objects.get()).values()
+    assert [(one.is_settled, one.group) for one in stored] == [(False, 8)] * 2
 
 
 def test_a_later_check_continues_an_open_transaction(target):

@@ -55,6 +55,14 @@ def test_only_the_names_of_unsupported_flags_are_kept():
     assert parse_flags(line.split()) == {}
 
 
+def test_repeated_feature_gates_are_joined_and_unknown_ones_named():
+    line = (
+        "--feature-gates=LeaseCheckpoint=true --feature-gates SetMemberLocalAddr=true"
+    )
+    assert options_of(line) == {"lease_checkpoint": True}
+    assert find_unsupported_flags(line.split()) == ("feature-gates=SetMemberLocalAddr",)
+
+
 def test_a_proposal_caps_limits_and_leaves_out_what_the_release_lacks():
     source = {"max_request_bytes": 100 << 20, "debug": True, "max_wals": 3}
     assert propose_options(source, {}, Version(3, 7, 0)) == {
@@ -96,7 +104,7 @@ def test_each_other_difference_is_named():
         ("version", "upgrade, from etcd 3.5.21 to 3.7.1"),
         ("option_dropped", "debug=true. --debug was removed"),
         ("option_changed", "log_level=warn; shop has info"),
-        ("option_changed", "Only shop is known to have max_wals=3"),
+        ("option_changed", "shop sets max_wals=3"),
         ("option_dropped", "--auth-token"),
         ("compaction_unread", "will fill up"),
         ("options_unread", "--auto-compaction-retention, --max-request-bytes"),

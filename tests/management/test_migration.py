@@ -95,7 +95,7 @@ def test_a_late_write_is_compared_and_then_decided_as_printed(manage, monkeypatc
     done = manage(*shown.splitlines()[-1].partition("manage.py ")[2].split())
 
     assert given.CANARY in shown
-    assert "now has the source's values" in done.out
+    assert "overwritten on the target: 1" in done.out
     assert manage("resolve_late_write", "a", "/late", "--keep").code == 2
 
 

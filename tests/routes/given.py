@@ -72,7 +72,7 @@ def copy_every_late_write(_cluster, _kind, result, revision=0, writes=(), **_):
         keys = tuple(
             ConflictingKey(key=w.key, source=side, target=None) for w in writes
         )
-        return Conflict(revision=writes[-1].revision, target_revision=1000, keys=keys)
+        return Conflict(fingerprint=f"{writes[-1].revision}-1000-0", keys=keys)
     return tuple(HandledWrite(write=one, outcome=CopyOutcome.PUT) for one in writes)
 
 

@@ -17,9 +17,7 @@ def _finished(values):
 
 
 _CUT_OVER = {"to": "a", "confirm": "a", "accept": ["disables_authentication"]}
-_OVERWRITE = {
-    "key": "/a", "decision": "overwrite", "revision": 9, "target_revision": 1000,
-}
+_OVERWRITE = {"key": "/a", "decision": "overwrite", "fingerprint": "9-1000-0"}
 
 row = section(f"{CLUSTER_API}migration/", token=Token.REFUSED, external=External.WORKS)
 row("", get(VIEWER, token=Token.TARGET),

@@ -8,14 +8,16 @@ from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry, save_if_possible
 from clusters.actions.external.migrated_source import check_source
 from clusters.actions.key_requests import request_once
+from clusters.actions.migration.requests import read_migration
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.keyspace.encoding import key_to_text
-from clusters.core.keyspace.parameters import check_number, parse_key
+from clusters.core.keyspace.parameters import parse_key
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     INCOMPLETE,
+    Compared,
     HandledWrite,
     RecordedWrite,
     outdated_conflict_error,
@@ -41,14 +43,18 @@ def read_conflict(actor: Actor, name: str, key: str) -> Conflict:
     return found
 
 
-@action("migration.keep", Policy.CHANGE_PANEL, cluster="name", target="key")
-def keep_target(actor: Actor, name: str, key: str, *, revision: int = 0) -> int:
-    """Give up the transaction of `key`; return its number of keys.
+def list_conflict(actor: Actor, name: str, key: str) -> tuple[list[str], str]:
+    """Return the stored keys of a transaction, and a fingerprint with which to keep."""
+    read_migration(actor, name)
+    writes = _find_transaction(get_migration(name), key)
+    return [one.key for one in writes], str(Compared(max(w.revision for w in writes)))
 
-    `revision` is that of the conflict that the user saw. No cluster is read.
-    """
+
+@action("migration.keep", Policy.CHANGE_PANEL, cluster="name", target="key")
+def keep_target(actor: Actor, name: str, key: str, *, fingerprint: str = "") -> int:
+    """Give up the transaction of `key`; return its number of keys. No key is read."""
     row = get_migration(name)
-    writes = _find_transaction(row, key, revision)
+    writes = _find_transaction(row, key, fingerprint)
     with transaction.atomic():
         kept = (HandledWrite(write=one, outcome=CopyOutcome.KEPT) for one in writes)
         settle_writes(row, kept)
@@ -57,41 +63,35 @@ def keep_target(actor: Actor, name: str, key: str, *, revision: int = 0) -> int:
 
 
 @action("migration.overwrite", Policy.CHANGE_PANEL, cluster="name", target="key")
-def overwrite_target(
-    actor: Actor, name: str, key: str, *, revision: int, target_revision: int
-) -> int:
-    """Write the transaction of `key` to the target; return its number of keys.
-
-    Both revisions are those of the conflict that the user saw.
-    """
-    target = get_migration(name).target
+def overwrite_target(actor: Actor, name: str, key: str, *, fingerprint: str) -> int:
+    """Write the transaction of `key` to the target; return its number of keys."""
+    shown, target = Compared.parse(fingerprint), get_migration(name).target
     require_not_taken_over(target.name)
     require_keys_writable(target)
-    check_number(target_revision, "target_revision", low=1)
     row = check_source(name)
-    writes = _find_transaction(row, key, check_number(revision, "revision", low=1))
+    writes = _find_transaction(row, key, fingerprint)
     if writes[0].group == INCOMPLETE:
         raise ConflictError(
             say("Some keys of this transaction are not listed."),
             code="transaction_incomplete",
-            advice=say("Copy the keys with `etcdpanel copy-keys`, then keep them."),
+            advice=say("Copy the keys with `etcdpanel copy-keys`, then choose Keep."),
         )
     handled = request_once(
         target,
         KeyRequest.OVERWRITE,
         tuple[HandledWrite, ...],
         writes=writes,
-        revision=target_revision,
+        fingerprint=fingerprint,
     )
     settle_writes(row, handled)
     entry = build_entry(actor, get_running_name(), target=key, cluster=target)
-    entry.new = {"count": len(writes), "revision": revision}
+    entry.new = {"count": len(writes), "revision": shown.revision}
     save_if_possible(entry)  # etcd has applied it
     return len(writes)
 
 
 def _find_transaction(
-    row: ClusterMigration, key: str, shown: int = 0
+    row: ClusterMigration, key: str, fingerprint: str = ""
 ) -> tuple[RecordedWrite, ...]:
     writes = load_writes(row) if row.switched_at else {}
     write = writes.get(key_to_text(parse_key(key)))
@@ -104,6 +104,7 @@ def _find_transaction(
         if one.group == write.group
         and (one.is_open or one.outcome == CopyOutcome.EQUAL)
     )
-    if check_number(shown, "revision") and shown != max(w.revision for w in found):
+    revision = max(one.revision for one in found)
+    if fingerprint and Compared.parse(fingerprint).revision != revision:
         raise outdated_conflict_error()
     return found

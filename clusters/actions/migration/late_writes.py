@@ -71,7 +71,7 @@ def _report(row: ClusterMigration, revision: int, done: list[HandledWrite]) -> L
             if one.outcome
         ),
         has_unlisted_writes=row.has_unlisted_writes,
-        may_recreate_keys=any(one.may_recreate for one in done),
+        may_recreate_keys=any(one.may_have_been_deleted for one in done),
     )
 
 

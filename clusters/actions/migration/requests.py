@@ -37,10 +37,12 @@ from clusters.core.backups.key_counts import describe_key_counts
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
+from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration, Operation, PortLease
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.queries.advisory import report_advisory
 from clusters.queries.migration.differences import compare_clusters
 from clusters.queries.migration.validation import (
     migration_problems,
@@ -70,8 +72,8 @@ class CutOverPreview:
     def as_json(self) -> dict[str, Any]:
         return {"keys_now": self.keys_now, "keys_afterwards": self.keys_afterwards}
 
-    def find_unaccepted(self, accept: Collection[str]) -> list[Problem]:
-        return [p for p in self.problems if not (p.can_accept and p.code in accept)]
+    def find_unaccepted(self, accept: Collection[str]) -> tuple[Problem, ...]:
+        return unaccepted_problems(report_advisory(self.problems), accept)
 
 
 def read_migration(actor: Actor, name: str) -> MigrationView:
@@ -83,7 +85,7 @@ def read_migration(actor: Actor, name: str) -> MigrationView:
 
 
 def _require_both_visible(actor: Actor, *clusters: Cluster | None) -> None:
-    """No token is limited to a source that has been disconnected."""
+    """A disconnected source is outside every limited token's scope."""
     if not all(actor.scope.includes(one.pk if one else None) for one in clusters):
         raise limited_token_error()
 
@@ -94,12 +96,15 @@ def preview_cut_over(
     """Count the keys of the source `name` and of the target, and list the problems."""
     pair = [find_authorized(actor, each, AccessLevel.VIEW) for each in (name, target)]
     is_valid = not any(chain(source_problems(pair[0]), pairing_problems(*pair)))
-    keys_now = count_keys_now(actor, target) if is_valid else None
-    return CutOverPreview(
-        keys_now=keys_now,
-        keys_afterwards=count_keys_now(actor, name) if is_valid else None,
-        problems=tuple(migration_problems(pair[0], pair[1], client_ports, keys_now)),
-    )
+    keys = _count_keys(actor, *pair) if is_valid else (None, None)
+    problems = tuple(migration_problems(pair[0], pair[1], client_ports, keys))
+    return CutOverPreview(keys_now=keys[0], keys_afterwards=keys[1], problems=problems)
+
+
+def _count_keys(
+    actor: Actor, source: Cluster, target: Cluster
+) -> tuple[int | None, int | None]:
+    return count_keys_now(actor, target.name), count_keys_now(actor, source.name)
 
 
 @action("migration.rehearse", Policy.CHANGE_PANEL, cluster="name", target="target")
@@ -190,8 +195,8 @@ def _submit(actor: Actor, kind: OperationKind, request: Mapping[str, Any]) -> Op
     refresh_observation(request["name"])
     source, target = find_cluster(request["migration"]), find_cluster(request["name"])
     is_cut_over, ports = kind == OperationKind.RESTORE, request.get("client_ports", ())
-    keys_now = count_keys_now(actor, target.name) if is_cut_over else None
-    problems = migration_problems(source, target, ports, keys_now)
+    keys = _count_keys(actor, source, target) if is_cut_over else (None, None)
+    problems = migration_problems(source, target, ports, keys)
     relevant = (one for one in problems if is_cut_over or not one.can_accept)
     require_accepted(actor, relevant, request["accept"])
     running = get_active_operation(source.name)

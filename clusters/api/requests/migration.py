@@ -53,15 +53,7 @@ class ResolutionBody(ConflictQuery):
     """The decision about a late transaction, as it was compared."""
 
     decision = ChoiceField(("keep", "overwrite"), help_text="For the target's keys.")
-    revision = StrictIntegerField(
-        min_value=1, max_value=MAX_REVISION, help_text="The conflict's `revision`."
-    )
-    target_revision = StrictIntegerField(
-        min_value=0,
-        max_value=MAX_REVISION,
-        default=0,
-        help_text="To overwrite, the conflict's `target_revision`.",
-    )
+    fingerprint = StrictCharField(help_text="That of the comparison.")
 
 
 class LateCopyBody(StrictSerializer):

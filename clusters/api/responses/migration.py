@@ -15,7 +15,7 @@ class MigrationRehearsalAnswer(Answer):
 
     pause_seconds = described("From the request to cut over until its proof ends.")
     largest_value = described("Bytes of the largest key with its value.")
-    is_outdated = described("The target has other members or hosts since.")
+    is_outdated = described("The target's members or hosts have changed.")
 
 
 @derived_from(results.Proof)

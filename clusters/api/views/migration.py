@@ -207,10 +207,8 @@ class LateConflict(KeysApiView):
         body = ResolutionBody(data=request.data)
         body.is_valid(raise_exception=True)
         actor, given = self.get_actor(), body.validated_data
-        if given.pop("decision") == "overwrite":
-            count = overwrite_target(actor, name, **given)
-        else:
-            count = keep_target(actor, name, given["key"], revision=given["revision"])
+        decide = keep_target if given.pop("decision") == "keep" else overwrite_target
+        count = decide(actor, name, **given)
         return respond(ResolutionAnswer, {"count": count})
 
 

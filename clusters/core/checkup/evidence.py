@@ -6,7 +6,12 @@ from dataclasses import asdict, dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Self
 
-from clusters.core.etcd.flag_releases import FEATURE_GATES, FORMER_NAMES, current_name
+from clusters.core.etcd.flag_releases import (
+    FEATURE_GATES,
+    FORMER_NAMES,
+    GATES,
+    current_name,
+)
 from clusters.core.etcd.options import ALL_OPTIONS, OptionKind
 from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.etcd.v2_keys import V2Usage
@@ -131,13 +136,27 @@ def parse_flags(arguments: Sequence[str]) -> dict[str, str]:
     flags = dict(_read_flags(arguments))
     if "config-file" in flags:
         return {}
+    if gates := _read_gates(arguments):
+        flags["feature-gates"] = ",".join(gates)
     return {name: value for name, value in flags.items() if name in STORED_FLAGS}
 
 
 def find_unsupported_flags(arguments: Sequence[str]) -> tuple[str, ...]:
     names = {name for name, _ in _read_flags(arguments)}
     refused = (name for name in sorted(names) if name.replace("-", "_") in REFUSED)
-    return tuple(name for name in refused if not _OWN_FLAGS.fullmatch(name))
+    gates = (gate.partition("=")[0].strip() for gate in _read_gates(arguments))
+    return (
+        *(name for name in refused if not _OWN_FLAGS.fullmatch(name)),
+        *(f"feature-gates={gate[:60]}" for gate in gates if gate not in GATES.values()),
+    )
+
+
+def _read_gates(arguments: Sequence[str]) -> list[str]:
+    """etcd joins the values if the flag is repeated."""
+    values = (
+        value for name, value in _read_flags(arguments) if name == "feature-gates"
+    )
+    return [gate for value in values for gate in value.split(",") if gate.strip()]
 
 
 def _read_flags(arguments: Sequence[str]) -> Iterator[tuple[str, str]]:

@@ -1,9 +1,11 @@
 """The writes to a source after its cut-over, as they are stored and sent to workers."""
 
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import NamedTuple, Self
 
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, field_error
 from clusters.core.migration.results import CONFLICTS, CopyOutcome
 from clusters.core.text import say
 
@@ -24,7 +26,8 @@ class RecordedWrite:
     since that copy, or else since the cut-over; None if that is unknown.
 
     Open writes with the same `transaction` are copied together or not at all. It is the
-    first of their revisions, or 0 in the rows of earlier releases.
+    first of their revisions, or 0 in the rows of earlier releases. `earlier_groups` are
+    the key's settled transactions, which a recovery of the target may open again.
     """
 
     key: str
@@ -36,6 +39,7 @@ class RecordedWrite:
     outcome: str = ""
     transaction: int = 0
     earlier_copies: tuple[int, ...] = ()
+    earlier_groups: tuple[int, ...] = ()
 
     @property
     def is_open(self) -> bool:
@@ -62,7 +66,28 @@ class HandledWrite:
 
     write: RecordedWrite
     outcome: CopyOutcome | None
-    may_recreate: bool = False
+    may_have_been_deleted: bool = False
+
+
+class Compared(NamedTuple):
+    """What a user has seen of a conflict: a revision of each cluster, and a digest.
+
+    The digest covers what changes without a revision that the panel lists: leases.
+    """
+
+    revision: int
+    target_revision: int = 0
+    digest: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.revision}-{self.target_revision}-{self.digest}"
+
+    @classmethod
+    def parse(cls, fingerprint: str) -> Self:
+        if found := re.fullmatch(r"(\d{1,18})-(\d{1,18})-(\w{0,64})", fingerprint):
+            return cls(int(found[1]), int(found[2]), found[3])
+        text = say("Use the fingerprint that the comparison gave.")
+        raise field_error("fingerprint", "invalid", text)
 
 
 def join_transactions(writes: Iterable[RecordedWrite]) -> dict[str, int]:

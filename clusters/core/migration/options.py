@@ -156,7 +156,7 @@ def _limit_differences(
             "The source accepts larger requests than {name}, so some writes may fail "
             "after the cut-over. The source has {source}; {name} has {target}.",
             name=name,
-            source=", ".join(format_options(lower)),
+            source=", ".join(_format_limit(*each) for each in lower.items()),
             target=", ".join(format_options({o: get_limit(options, o) for o in lower})),
         )
         yield Difference(DifferenceCode.LOWER_REQUEST_LIMIT, text)
@@ -169,6 +169,12 @@ def _limit_differences(
             limit=f"{limit:,}",
         )
         yield Difference(DifferenceCode.VALUE_TOO_LARGE, text)
+
+
+def _format_limit(name: str, value: Value) -> str:
+    """A probe gives one more than the panel's maximum for any higher limit."""
+    high = ALL_OPTIONS[name].high
+    return f"{name}>{high}" if value == high + 1 else f"{name}={value}"
 
 
 def _find_lower_limits(source: SourceSettings, options: Options) -> list[str]:
@@ -207,7 +213,7 @@ def _option_differences(
         yield Difference(DifferenceCode.OPTION_DROPPED, text)
     if more := {o: v for o, v in options.items() if o not in source.options}:
         text = say(
-            "Only {name} is known to have {options}.",
+            "{name} sets {options}, which the source is not known to set.",
             name=name,
             options=", ".join(format_options(more)),
         )
@@ -231,7 +237,7 @@ def _unread_differences(
     unread = [as_flag(o) for o in usual if o not in {*source.options, *options}]
     text = say(
         "The panel cannot read the source's ETCD_ variables or configuration file. "
-        "Set the options that it has there on {name}.",
+        "If they set options, set those on {name} too.",
         name=name,
     )
     if unread:

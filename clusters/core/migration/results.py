@@ -120,12 +120,11 @@ class ConflictingKey:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Conflict:
-    """The keys of one late transaction, as of a revision of each cluster.
+    """The keys of one late transaction. A decision names their `fingerprint`.
 
     Unless it `is_complete`, it has further keys that are not listed.
     """
 
-    revision: int
-    target_revision: int
+    fingerprint: str
     keys: tuple[ConflictingKey, ...]
     is_complete: bool = True

@@ -11,7 +11,7 @@ from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import NOTHING, say
+from clusters.core.text import NOTHING, say, say_count
 from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
@@ -121,17 +121,19 @@ def needs_password(target: ClusterSpec) -> bool:
 
 
 def own_keys_warning(name: str, count: int | None) -> Problem:
-    """Warn of the target's keys. Without a `count`, it may have none left."""
+    """Warn of the target's keys. `count` is None if it could not be read."""
     text = say(
         "{name} has been written to, and its keys cannot be counted now. The cut-over "
         "replaces all of them.",
         name=name,
     )
     if count is not None:
-        text = say(
-            "The cut-over replaces all keys of {name}: {count}.",
+        text = say_count(
+            count,
+            "The cut-over replaces the {number} key of {name}.",
+            "The cut-over replaces the {number} keys of {name}.",
             name=name,
-            count=f"{count:,}",
+            number=f"{count:,}",
         )
     text = join_sentences(text, COPY_KEYS)
     return Problem(field="accept", code=TARGET_HAS_KEYS, text=text, can_accept=True)

@@ -11,7 +11,7 @@ from django.db.models import QuerySet
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
-from clusters.core.migration.late_writes import RecordedWrite
+from clusters.core.migration.late_writes import Compared, RecordedWrite
 from clusters.core.text import say
 from clusters.engine import shutdown
 from clusters.engine.error_isolation import isolate_errors
@@ -87,7 +87,9 @@ def _check(row: ClusterMigration) -> None:
         store_check(row, check)
 
 
-def prepare_copy(kind: KeyRequest, params: Mapping[str, Any]) -> Callable[[], Any]:
+def prepare_late_writes(
+    kind: KeyRequest, params: Mapping[str, Any]
+) -> Callable[[], Any]:
     """Return the call that handles `writes` in the target `cluster` and its source."""
     rows = ClusterMigration.objects.select_related("source", "target")
     row = rows.filter(target=params["cluster"]).first()
@@ -108,12 +110,10 @@ def prepare_copy(kind: KeyRequest, params: Mapping[str, Any]) -> Callable[[], An
             target = Side(row.target.name, new, row.target_revision)
             if kind == KeyRequest.CONFLICT:
                 return to_wire(late_conflicts.read_conflict(source, target, writes))
-            revision = params["revision"]
             if kind == KeyRequest.OVERWRITE:
-                return to_wire(
-                    late_conflicts.overwrite(source, target, writes, revision)
-                )
-            copier = LateCopier(source, target, revision, row.target.options)
+                shown = Compared.parse(params["fingerprint"])
+                return to_wire(late_conflicts.overwrite(source, target, writes, shown))
+            copier = LateCopier(source, target, params["revision"], row.target.options)
             return to_wire(copier.run(writes, is_preview=not kind.is_write))
 
     return call

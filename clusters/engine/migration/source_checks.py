@@ -30,7 +30,7 @@ def require_unchanged(session: "KeySession", revision: int) -> None:
     ]:
         names = (str(name_row(row)) for row in rank_writes(writes, 1) if row.prefix)
         prefixes = ", ".join(list(names)[:_MAX_NAMED])
-        text = say("The source is still written: {where}.", where=prefixes or "…")
+        text = say("The source still receives writes: {where}.", where=prefixes or "…")
         raise changing_error(text)
     if not changes.is_complete:
         raise changing_error(

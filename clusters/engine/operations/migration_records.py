@@ -19,6 +19,7 @@ from clusters.models import (
 from clusters.models.credentials import LoginLostError, encrypt_login
 from clusters.models.late_writes import reopen_copies
 from clusters.models.migrated_settings import carry_settings
+from clusters.models.operation import OperationKind
 from clusters.models.restores import (
     find_cut_over_of,
     find_last_cut_over,
@@ -39,14 +40,7 @@ def store_migration_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind == StepKind.COMMIT_DATA and operation.is_cut_over:
         _store_switch(operation)
     elif record.kind == StepKind.COMMIT_DATA:
-        target = Cluster.objects.get(name=operation.cluster_name)
-        last, is_undone = find_last_restore(target)
-        if operation.request.get("undo") and last and last.is_cut_over:
-            _store_undo(target, last, is_undone=is_undone)
-        else:
-            if cut_over := _find_restored_cut_over(target):
-                _store_undo(target, cut_over, is_undone=False)
-            _store_older_data(target, record.result.get("replaced", ""))
+        _store_restore(operation, record)
 
 
 def requeue_source_check(operation: Operation) -> None:
@@ -103,6 +97,19 @@ def _store_switch(operation: Operation) -> None:
                 targets.update(sealed_login=encrypt_login(login))
 
 
+def _store_restore(operation: Operation, commit: StepRecord) -> None:
+    """A migration is switched while its target continues the cut-over's data."""
+    target = Cluster.objects.get(name=operation.cluster_name)
+    last, is_undone = find_last_restore(target)
+    if operation.request.get("undo") and last and last.is_cut_over:
+        _store_undo(target, last, is_undone=is_undone)
+        return
+    cut_over = find_last_cut_over(target)
+    if cut_over and operation.kind == OperationKind.RESTORE:
+        _store_undo(target, cut_over, is_undone=find_cut_over_of(target) != cut_over)
+    _store_older_data(target, commit.result.get("replaced", ""))
+
+
 def _store_older_data(target: Cluster, replaced_key: str) -> None:
     """List the copies again that a restore or recovery of the target has lost.
 
@@ -117,20 +124,11 @@ def _store_older_data(target: Cluster, replaced_key: str) -> None:
     is_own = restored is not None and restored.cluster_uuid == str(target.pk)
     revision = restored.revision if restored and is_own else 0
     is_reset = is_own and revision < row.target_revision
-    if restored and target.earlier:  # a recovery continues the live branch
+    if restored and target.earlier:  # only a restore can switch branches
         etcd_id = restored.manifest["cluster_id"]
         same = Snapshot.objects.filter(key=replaced_key, manifest__cluster_id=etcd_id)
         revision = revision if same.exists() else 0
     reopen_copies(row, revision, is_reset=is_reset)
-
-
-def _find_restored_cut_over(target: Cluster) -> Operation | None:
-    """Return the undone cut-over whose data a restore has brought back, if any."""
-    undone = ClusterMigration.objects.filter(
-        target=target, switched_at=None, source_revision__gt=0
-    )
-    cut_over = find_last_cut_over(target) if undone.exists() else None
-    return cut_over if cut_over == find_cut_over_of(target) else None
 
 
 def _store_undo(target: Cluster, last: Operation, *, is_undone: bool) -> None:
@@ -140,7 +138,9 @@ def _store_undo(target: Cluster, last: Operation, *, is_undone: bool) -> None:
     """
     rows = ClusterMigration.objects.filter(target=target)
     if is_undone:
-        rows.update(operation=None, switched_at=None, proof=None)
+        rows.exclude(switched_at=None).update(
+            operation=None, switched_at=None, proof=None
+        )
         return
     proofs = StepRecord.objects.filter(
         Q(operation=last) | Q(operation__request__proves=str(last.pk)),

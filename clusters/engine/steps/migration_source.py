@@ -51,7 +51,7 @@ _REFUSALS = {
         "The data of the source went back: it was emptied or restored."
     ),
 }
-_SEE_MIGRATION = say("The operation's page has the details.")
+_SEE_OPERATION = say("The operation's page has the details.")
 
 
 class CheckSource(StepHandler):
@@ -178,7 +178,7 @@ def _reading_source(job: Job) -> Iterator[Cluster]:
     except PanelError as error:
         # Those who may see only the target read this operation too.
         text = with_details(_REFUSALS.get(error.code, _REFUSED), error.text)
-        advice = with_details(_SEE_MIGRATION, external_advice(error))
+        advice = with_details(_SEE_OPERATION, external_advice(error))
         raise BackendError(text, code=error.code, advice=advice) from error
 
 

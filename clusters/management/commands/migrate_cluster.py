@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.migration.requests import (
+    CutOverPreview,
     migrate_cluster,
     preview_cut_over,
     read_migration,
@@ -42,6 +43,7 @@ class Command(ProvisioningCommand):
     )
     performs = migrate_cluster
     source = ""
+    preview: CutOverPreview | None = None
 
     def add_arguments(self, parser: CommandParser) -> None:
         add = parser.add_argument
@@ -97,8 +99,10 @@ class Command(ProvisioningCommand):
             return self.report_operation(args, rehearse_migration(self.actor, *names))
         if args.dry_run:
             return self._preview(args)
-        if not args.json and args.confirm == args.to:
-            self.print_line(preview_cut_over(self.actor, *names).summary)
+        if args.confirm == args.to:
+            self.preview = preview_cut_over(self.actor, *names)
+        if self.preview and not args.json:
+            self.print_line(self.preview.summary)
         given = {"confirm": args.confirm, "client_ports": args.client_ports}
         operation = with_accepted_warnings(
             self,
@@ -157,6 +161,7 @@ class Command(ProvisioningCommand):
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         found, target = super().extra_json(progress), progress.cluster
+        found |= self.preview.as_json() if self.preview else {}
         if progress.state not in self.expected_states:
             return found
         if progress.kind == OperationKind.CREATE:
@@ -187,4 +192,5 @@ def _require_one_step(args: Namespace) -> None:
             raise field_error(field, "other_step", say("Only together with --prepare."))
     for field in ("client_ports", "dry_run"):
         if getattr(args, field) and (args.prepare or args.rehearse):
-            raise field_error(field, "other_step", say("Only together with --confirm."))
+            text = say("Not with --prepare or --rehearse.")
+            raise field_error(field, "other_step", text)

@@ -34,11 +34,11 @@ class Command(PanelCommand):
             action="store_true",
             help=_("write the whole transaction to the target"),
         )
-        for flag, cluster in (
-            ("--revision", _("the source's revision that you have compared")),
-            ("--target-revision", _("the target's revision that you have compared")),
-        ):
-            parser.add_argument(flag, type=int, default=0, metavar="N", help=cluster)
+        parser.add_argument(
+            "--fingerprint",
+            default="",
+            help=_("refuse if the keys have changed since the comparison that gave it"),
+        )
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
         return self.access if args.keep or args.overwrite else AccessLevel.READ_VALUES
@@ -47,9 +47,9 @@ class Command(PanelCommand):
         if args.keep or args.overwrite:
             self._decide(args)
             return ExitCode.DONE
-        if args.revision or args.target_revision:
+        if args.fingerprint:
             text = say("Only together with --keep or --overwrite.")
-            raise field_error("revision", "other_step", text)
+            raise field_error("fingerprint", "other_step", text)
         found = conflicts.read_conflict(self.actor, args.name, args.key)
         if args.json:
             self.print_json(asdict(found))
@@ -60,15 +60,12 @@ class Command(PanelCommand):
     def _decide(self, args: Namespace) -> None:
         subject = (self.actor, args.name, args.key)
         if args.keep:
-            count = conflicts.keep_target(*subject, revision=args.revision)
-            template = _("The target is unchanged. Keys decided: %s.")
+            count = conflicts.keep_target(*subject, fingerprint=args.fingerprint)
+            template = _("Keys that the target keeps as they are: %s.")
         else:
-            shown = {"revision": args.revision, "target_revision": args.target_revision}
-            if not all(shown.values()):
-                now = conflicts.read_conflict(*subject)
-                shown = {name: n or getattr(now, name) for name, n in shown.items()}
-            count = conflicts.overwrite_target(*subject, **shown)
-            template = _("The target now has the source's values. Keys decided: %s.")
+            shown = args.fingerprint or conflicts.read_conflict(*subject).fingerprint
+            count = conflicts.overwrite_target(*subject, fingerprint=shown)
+            template = _("Keys overwritten on the target: %s.")
         if args.json:
             self.print_json({"count": count})
         else:
@@ -83,14 +80,13 @@ class Command(PanelCommand):
                 yield "  " + _(
                     "The target lacks its lease, so a copy would not expire."
                 )
-        words = ["--revision", str(found.revision)]
+        words = ["--fingerprint", found.fingerprint]
         subject = ["--", args.name, shlex.quote(args.key)]
         line = self.command_line("resolve_late_write", "--keep", *words, *subject)
         yield _("To keep the target's keys: %s") % line
         if not found.is_complete:
             yield _("Some keys of this transaction are not listed.")
             return
-        words += ["--target-revision", str(found.target_revision)]
         line = self.command_line("resolve_late_write", "--overwrite", *words, *subject)
         yield _("To overwrite them: %s") % line
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.migration.options import (
     Difference,
     DifferenceCode,
@@ -44,7 +45,16 @@ class Comparison:
     @property
     def warnings(self) -> list[Problem]:
         found = (one for one in self.differences if one.code in _WARNED)
-        return [advisory_problem("accept", one.code.value, one.text) for one in found]
+        return [
+            *(advisory_problem("accept", one.code.value, one.text) for one in found),
+            *warn_of_other_flags(self.options),
+        ]
+
+
+def warn_of_other_flags(options: Options) -> list[Problem]:
+    """They are advisory here, since the source already runs with them."""
+    found = other_flag_warnings(options, {})
+    return [advisory_problem("accept", one.code, one.text) for one in found]
 
 
 def load_source_settings(source: Cluster) -> SourceSettings:

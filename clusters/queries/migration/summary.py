@@ -7,8 +7,9 @@ from clusters.core.errors import SpecError
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.migration.rules import older_version_problem
 from clusters.core.request import ClusterRequest
+from clusters.queries.advisory import report_advisory
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.migration.differences import compare_clusters
+from clusters.queries.migration.differences import compare_clusters, warn_of_other_flags
 from clusters.queries.migration.prepare import (
     certificate_advice,
     find_release,
@@ -32,7 +33,9 @@ def propose_target(name: str, target: str, version: str = "") -> ClusterRequest:
         raise SpecError(errors)
     if version and is_newer_line(source.version, str(find_release(version))):
         raise SpecError([older_version_problem(source.version)])
-    return target_request(source, target, version)
+    request = target_request(source, target, version)
+    report_advisory(warn_of_other_flags(request.options))
+    return request
 
 
 def summarize_pair(

@@ -7,6 +7,7 @@ from django.db.models import Q
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.auth.restore import restart_clients_warning
+from clusters.core.backups.key_counts import emptying_warnings
 from clusters.core.errors import Problem
 from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.health.watermark import RevisionWatermark
@@ -40,11 +41,11 @@ def migration_problems(
     source: Cluster,
     target: Cluster,
     client_ports: Sequence[int] = (),
-    keys_now: int | None = None,
+    keys: tuple[int | None, int | None] = (None, None),
 ) -> Iterator[Problem]:
     """Yield the problems of a cut-over. A rehearsal has only its errors.
 
-    `keys_now` is a fresh count of the target's keys, if there is one.
+    `keys` are fresh counts of the target's keys and of the source's, if known.
     """
     if errors := [*source_problems(source), *pairing_problems(source, target)]:
         yield from errors
@@ -58,6 +59,8 @@ def migration_problems(
     yield from compared.warnings
     if client_ports:
         yield from new_client_port_problems(spec, client_ports, host_candidates())
+    keys_now, keys_afterwards = keys
+    yield from emptying_warnings(target.name, None, keys_afterwards)
     was_written = RevisionWatermark.from_facts(observed_facts(target)).revision > 1
     if keys_now or (keys_now is None and was_written):
         yield rules.own_keys_warning(target.name, keys_now)

@@ -9,7 +9,6 @@ from django.views.decorators.http import require_http_methods
 
 from clusters.actions.migration import conflicts
 from clusters.core.errors import ConflictError
-from clusters.core.quantities import parse_integer
 from clusters.queries.migration.views import get_migration
 from clusters.web.responses import error_context, error_status, get_actor, requires
 
@@ -32,7 +31,10 @@ def resolve(request: HttpRequest, name: str) -> HttpResponse:
     except ConflictError as error:
         refusal = error
     row = get_migration(name)
+    names, fingerprint = conflicts.list_conflict(get_actor(request), name, key)
     context = {
+        "names": names,
+        "fingerprint": found.fingerprint if found else fingerprint,
         "name": name,
         "key": key,
         "source": row.source_name,
@@ -46,20 +48,15 @@ def resolve(request: HttpRequest, name: str) -> HttpResponse:
 
 def _decide(request: HttpRequest, name: str, key: str) -> str:
     subject = get_actor(request), name, key
-    revision, target_revision = (
-        parse_integer(request.POST.get(field, "")) or 0
-        for field in ("revision", "target_revision")
-    )
+    fingerprint = request.POST.get("fingerprint", "")
     if request.POST.get("decision") != "overwrite":
-        count = conflicts.keep_target(*subject, revision=revision)
+        count = conflicts.keep_target(*subject, fingerprint=fingerprint)
         return ngettext(
             "The target keeps its own version of %(count)d key.",
             "The target keeps its own version of %(count)d keys.",
             count,
         ) % {"count": count}
-    count = conflicts.overwrite_target(
-        *subject, revision=revision, target_revision=target_revision
-    )
+    count = conflicts.overwrite_target(*subject, fingerprint=fingerprint)
     return ngettext(
         "The target now has the source's version of %(count)d key.",
         "The target now has the source's version of %(count)d keys.",

@@ -91,7 +91,7 @@ def _go_back_context(row: ClusterMigration) -> Context:
     cut_over = find_last_cut_over(row.target)
     ports = cut_over.request.get("client_ports", ()) if cut_over else ()
     return {
-        "can_undo": last == cut_over and earlier and earlier.can_undo,
+        "can_undo": last == cut_over and earlier and not ports,
         "old_ports": ", ".join(map(str, ports)),
         "source_endpoints": ",".join(
             row.source.external.endpoints if row.source else ()

@@ -29,6 +29,7 @@ VIEWER_ACTIONS = {
     # The names of keys, without values
     *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
     *("request_analysis", "read_analysis", "read_migration", "preview_cut_over"),
+    "list_conflict",
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
@@ -79,7 +80,12 @@ MODULE_ACTIONS = {
         *("put_key", "delete_key", "delete_selected", "delete_prefix"),
         "set_key_writes_allowed",
     ),
-    "migration.conflicts": ("read_conflict", "keep_target", "overwrite_target"),
+    "migration.conflicts": (
+        "list_conflict",
+        "read_conflict",
+        "keep_target",
+        "overwrite_target",
+    ),
     "migration.late_writes": ("preview_late_copy", "copy_late_writes"),
     "migration.requests": (
         *("read_migration", "rehearse_migration", "migrate_cluster", "end_migration"),

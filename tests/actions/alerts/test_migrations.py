@@ -159,9 +159,9 @@ def test_a_skipped_write_keeps_the_alert_until_a_user_decides(alerts, row):
     assert alerts.after() == FIRING
     assert "resolve-late-write old KEY" in shown().next_step
     with pytest.raises(ConflictError, match="has changed since you compared"):
-        keep_target(PANEL, "new", WRITE.key, revision=10)
+        keep_target(PANEL, "new", WRITE.key, fingerprint="10-0-")
 
-    assert keep_target(PANEL, "new", WRITE.key, revision=11) == 1
+    assert keep_target(PANEL, "new", WRITE.key, fingerprint="11-0-") == 1
 
     assert (alerts.after(), views.uncopied_write_warnings("old")) == (RESOLVED, [])
     with pytest.raises(NotFoundError):

@@ -345,8 +345,7 @@ def skip_transaction(source, target):
 
 
 def overwrite(shown, key="both"):
-    revisions = {"revision": shown.revision, "target_revision": shown.target_revision}
-    return overwrite_target(ACTOR, "new", key, **revisions)
+    return overwrite_target(ACTOR, "new", key, fingerprint=shown.fingerprint)
 
 
 def test_a_skipped_transaction_is_shown_from_both_sides_and_overwritten_whole(pair):
@@ -399,6 +398,21 @@ def test_a_key_whose_lease_the_target_lacks_is_overwritten_without_it(pair):
     overwrite(read_conflict(ACTOR, "old", "removed"), "removed")
 
     assert target.values == source.values
+
+
+@pytest.mark.parametrize("side", [0, 1])
+def test_nothing_is_overwritten_if_a_lease_ended_after_it_was_shown(pair, side):
+    source, target = pair
+    source.write({"both": b"source"}, LEASE)
+    target.write({"both": b"target"})
+    assert copy() == {"both": "changed_on_target"}
+    shown = read_conflict(ACTOR, "old", "both")
+    pair[side].client.revoke_lease(LEASE)
+
+    with pytest.raises(ConflictError, match="has changed since you compared"):
+        overwrite(shown)
+
+    assert target.values["both"] == b"target"
 
 
 def test_a_copy_says_when_it_cannot_rule_out_a_deleted_key(pair):

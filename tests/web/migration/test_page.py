@@ -296,6 +296,8 @@ def test_the_cut_over_leads_with_fresh_counts_and_the_write_rate(visitor, row, t
         assert not page.root.all("input", value="target_has_keys")
         counts["shop"] = 2
         assert visitor.get(PAGE).root.one("input", value="target_has_keys")
+        counts |= {"old": 0, "shop": 0}
+        assert visitor.get(PAGE).root.one("input", value="empties_cluster")
     assert "old still gets 2 writes per second" in page.root.id("write-rate").text
     Observation.keep("healthy", {"trend": [*trend, [15, 1, 110]]}, cluster=row.source)
     assert "got no write" in visitor.get(PAGE, part="live").text
@@ -332,13 +334,26 @@ def test_a_skipped_write_is_compared_and_overwritten(visitor, row, monkeypatch):
 
     shown = {
         name: page.root.one("input", name=name)["value"]
-        for name in ("key", "revision", "target_revision")
+        for name in ("key", "fingerprint")
     }
-    stale = visitor.post(f"{PAGE}conflict/", shown | {"revision": "90"})
+    stale = visitor.post(f"{PAGE}conflict/", shown | {"fingerprint": "90-1-0"})
     done = visitor.post(f"{PAGE}conflict/", shown, decision="overwrite")
 
     assert (stale.status, done.redirect_url) == (409, PAGE)
     assert not visitor.get(PAGE).root.all(id="skipped-writes")
+
+
+def test_without_its_source_a_transaction_is_listed_whole_and_kept(visitor, row):
+    write = {"revision": 91, "is_delete": False}
+    change(**finished() | {"late_writes": {"alice": write, "bob": write}})
+    row.source.delete()
+    page = visitor.get(path := "/clusters/shop/migration/conflict/", key="alice")
+    assert "alice bob" in page.root.id("late-conflict").text
+    assert not page.root.all("button", value="overwrite")
+
+    shown = page.root.one("input", name="fingerprint")["value"]
+
+    assert visitor.post(path, key="alice", fingerprint=shown).status == 302
 
 
 def test_ending_it_twice_leads_to_the_cluster(visitor, source):

@@ -53,7 +53,7 @@ def _describe(row: ClusterMigration, writes: list[RecordedWrite]) -> tuple[Text,
     )
     if replaced := find_replaced(row):
         reason = with_details(
-            say("One of them has been reset or restored since."),
+            say("The source or its target has been reset or restored since."),
             history_replaced_error(replaced).text,
         )
         return join_sentences(cause, reason), join_sentences(move, COPY_YOURSELF)
