@@ -79,7 +79,8 @@ class ClockReading:
         if self.boot and self.boot == previous.boot:
             has_jumped = abs(elapsed - (self.uptime - previous.uptime)) > _MAX_DRIFT
         elif elapsed > _MAX_OUTAGE:
-            # Only a machine that is often off, such as each night, is spared the day.
+            # Only a machine that is often off, such as each night, skips the 24-hour
+            # suspension.
             last_run = previous.time - previous.resumed_at
             has_jumped = max(elapsed, abs(last_run)) > _MAX_USUAL_SECONDS
             reading = replace(reading, settling=_SETTLING_SECONDS, resumed_at=self.time)

@@ -62,7 +62,8 @@ def _load_start(cluster_uuid: str, key: str) -> RunningState:
 def _load_last_restore(stored: list[Manifest]) -> RunningState | None:
     """Return the state of a cluster that was deleted before its restore was backed up.
 
-    Its last snapshot has the replaced data. Only the operation tells that it was.
+    Its last snapshot has the replaced data. Only the operation shows that the restore
+    was committed.
     """
     last = max(stored, key=lambda one: one.order, default=None)
     if last is None or last.reason != SnapshotReason.BEFORE_RESTORE:

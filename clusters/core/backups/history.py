@@ -23,7 +23,7 @@ _ORDER_STEP = 0.001
 class RunningState:
     """What the panel's database says about a cluster that exists.
 
-    For one that was deleted before its last restore had a snapshot, `etcd_id` is empty.
+    `etcd_id` is empty if the cluster was deleted right after a restore.
 
     If it `is_restored`, its data began as a snapshot, which may have been deleted
     since. That is `restored` if it is the cluster's own, and otherwise `origin`, as

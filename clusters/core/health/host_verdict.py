@@ -12,7 +12,7 @@ from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.text import say
 
-# As many checks take 20 s or more, in which the host is checked several times.
+# Five checks take at least 20 s, in which the host is checked several times.
 MAX_HOST_FAILURES = 5
 KEEPS_FAILING = say("It passes its own check, but this cluster's checks keep failing.")
 

@@ -256,7 +256,7 @@ def _for_unreachable(
         yield replace(action, fallback=ActionKind.RECOVER)
     elif not cut_off and len(situation.serving) >= quorum(len(situation.voters)):
         yield replace(action, fallback=ActionKind.REPLACE)
-        # A replacement that only waits for a verdict on the host is milder.
+        # Offer no removal while the host may still be usable.
         if len(situation.down) > 1 and not voter.is_host_usable:
             yield replace(action, fallback=ActionKind.REMOVE)
     yield action

@@ -15,7 +15,7 @@ from clusters.core.keyspace.encoding import prefix_range
 from clusters.core.keyspace.results import PastDelete, PastDeletes
 from clusters.etcd.keyspace.session import KeySession
 
-# Less than a page waits for the answer.
+# Shorter than BRIEF_WAIT_SECONDS.
 _SEARCH_SECONDS = 2.0
 _MAX_MERGED_KEYS = 20_000
 

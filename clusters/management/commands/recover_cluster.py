@@ -12,9 +12,9 @@ from clusters import actions, queries
 from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
-from clusters.management.key_totals import RestoreCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
+from clusters.management.restore_command import RestoreCommand
 from clusters.management.tables import format_table
 from clusters.queries import OperationProgress, RecoveryView
 from clusters.queries.advisory import report_advisory

@@ -27,7 +27,6 @@ from clusters.core.errors import Problem
 from clusters.core.request import ClusterRequest
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
-from clusters.management.key_totals import RestoreCommand
 from clusters.management.moments import (
     add_moment_arguments,
     has_moment,
@@ -41,6 +40,7 @@ from clusters.management.restore_arguments import (
     add_settings_arguments,
     parse_restore_settings,
 )
+from clusters.management.restore_command import RestoreCommand
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models import Operation
 from clusters.queries import OperationProgress

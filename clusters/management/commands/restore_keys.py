@@ -24,7 +24,6 @@ from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
-from clusters.management.key_totals import RestoreCommand
 from clusters.management.moments import (
     add_moment_arguments,
     has_moment,
@@ -33,6 +32,7 @@ from clusters.management.moments import (
     print_notes,
 )
 from clusters.management.prompts import add_accept, with_accepted_warnings
+from clusters.management.restore_command import RestoreCommand
 from clusters.management.snapshot_keys import (
     add_subject_arguments,
     after_download,
