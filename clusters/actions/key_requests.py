@@ -62,9 +62,11 @@ def request_once(
     cluster: Cluster,
     kind: KeyRequest,
     result: type[ResultT],
+    seconds: float = _WAIT_SECONDS,
+    /,
     **arguments: object,
 ) -> ResultT:
-    with count_waiting_read(), KeyspaceClient(cluster) as client:
+    with count_waiting_read(), KeyspaceClient(cluster, seconds) as client:
         return client.request(kind, result, **arguments)
 
 
@@ -73,10 +75,6 @@ def request_briefly(
 ) -> ResultT | None:
     """Read what a preview can do without; return None on any failure or delay."""
     try:
-        with (
-            count_waiting_read(),
-            KeyspaceClient(cluster, BRIEF_WAIT_SECONDS) as client,
-        ):
-            return client.request(kind, result, **arguments)
+        return request_once(cluster, kind, result, BRIEF_WAIT_SECONDS, **arguments)
     except PanelError:
         return None

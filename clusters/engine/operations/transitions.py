@@ -14,6 +14,7 @@ from django.db.models import F, Q
 from django.db.models.functions import Now
 
 from clusters.core import epochs
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
@@ -276,7 +277,9 @@ def _build_end_entry(
         changes["advice"] = advise_after_end(
             row, code, Text.from_json(advice)
         ).as_json()
-    changes |= _add_client_advice(row, state, Text.from_json(changes.get("advice")))
+    if for_clients := advise_clients(row, state):
+        first = Text.from_json(changes.get("advice"))
+        changes["advice"] = join_sentences(first, for_clients).as_json()
 
     def close() -> None:
         if problem is not None and problem.code in {"poison", "internal_error"}:
@@ -299,15 +302,6 @@ def _build_end_entry(
     return JournalEntry(
         line=line, changes={"state": state, **ended, **changes}, body=close
     )
-
-
-def _add_client_advice(
-    row: Operation, state: OperationState, first: Text
-) -> dict[str, Any]:
-    if not (advice := advise_clients(row, state)):
-        return {}
-    both = say("{first} {then}", first=first, then=advice)
-    return {"advice": (both if first else advice).as_json()}
 
 
 def _discard_import_file(row: Operation) -> None:

@@ -54,10 +54,17 @@ def in_place_problems(
     cluster: Cluster, row: Snapshot, version: str = ""
 ) -> Iterator[Problem]:
     """Yield the problems with restoring this snapshot in place, or on that version."""
-    spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
-    spec = replace(spec, version=version or spec.version)
+    spec = replace(cluster.to_spec(), version=version or cluster.version)
     yield from unverified_problems(row)
-    yield from restore_problems(spec, manifest.etcd_version)
+    yield from restore_problems(spec, row.manifest["etcd_version"])
+    yield from in_place_warnings(cluster, spec, row)
+
+
+def in_place_warnings(
+    cluster: Cluster, spec: ClusterSpec, row: Snapshot
+) -> Iterator[Problem]:
+    """Yield the warnings about the quota and the users; this reads the file."""
+    manifest = Manifest.from_json(row.manifest)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
     if 0 < quota <= manifest.size:
         text = say(

@@ -24,10 +24,11 @@ from clusters.queries.backups.replacement import (
     replacement_warnings,
 )
 from clusters.queries.backups.restore_validation import (
-    in_place_problems,
+    in_place_warnings,
     may_have_authentication,
     restore_problems,
     unreachable_host_problems,
+    unverified_problems,
 )
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster
@@ -100,7 +101,7 @@ def pre_restore_view(name: str) -> PreRestoreView | None:
         kept_until=until,
         snapshot=snapshot,
         is_undone=find_last_restore(cluster).is_undone,
-        can_undo=not any(_undo_errors(cluster, previous)),
+        can_undo=all(one.can_accept for one in _basic_problems(cluster, previous)),
     )
 
 
@@ -154,12 +155,23 @@ def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
     return {"earlier": True} if previous and previous.snapshot is None else {}
 
 
-def _undo_errors(cluster: Cluster, previous: PreRestoreData) -> Iterator[Problem]:
-    """Yield what refuses an undo, without reading a file: the Overview polls this."""
-    yield from (one for one in _cut_over_problems(cluster) if not one.can_accept)
-    row = previous.snapshot
-    version = row.manifest["etcd_version"] if row else previous.spec.version
-    yield from restore_problems(cluster.to_spec(), version)
+def _basic_problems(
+    cluster: Cluster, previous: PreRestoreData | None
+) -> Iterator[Problem]:
+    """Yield all that refuses an undo. It reads no file: the Overview polls it."""
+    yield from _cut_over_problems(cluster) if cluster.earlier else ()
+    if not cluster.earlier:
+        text = say("{name} has no restore to undo.", name=cluster.name)
+        yield Problem(field="name", code="nothing_to_undo", text=text)
+    elif previous is None:
+        name = cluster.name
+        text = say("The pre-restore data of {name} has been removed.", name=name)
+        yield Problem(field="name", code="old_data_gone", text=text)
+    else:
+        row = previous.snapshot
+        yield from unverified_problems(row) if row else ()
+        version = row.manifest["etcd_version"] if row else previous.spec.version
+        yield from restore_problems(cluster.to_spec(), version)
     yield from unreachable_host_problems(cluster)
 
 
@@ -167,20 +179,11 @@ def undo_problems(name: str) -> Iterator[Problem]:
     """Yield the errors and warnings for an undo."""
     cluster = find_cluster(name)
     previous = find_pre_restore_data(cluster)
-    yield from _cut_over_problems(cluster) if cluster.earlier else ()
-    if not cluster.earlier:
-        text = say("{name} has no restore to undo.", name=name)
-        yield Problem(field="name", code="nothing_to_undo", text=text)
-    elif previous is None:
-        text = say("The pre-restore data of {name} has been removed.", name=name)
-        yield Problem(field="name", code="old_data_gone", text=text)
-    elif previous.snapshot is None:
-        yield from restore_problems(cluster.to_spec(), previous.spec.version)
-        if may_have_authentication(cluster):
-            yield unknown_users_warning()
-    else:
-        yield from in_place_problems(cluster, previous.snapshot)
-    yield from unreachable_host_problems(cluster)
+    yield from _basic_problems(cluster, previous)
+    if previous and previous.snapshot:
+        yield from in_place_warnings(cluster, cluster.to_spec(), previous.snapshot)
+    elif previous and may_have_authentication(cluster):
+        yield unknown_users_warning()
 
 
 def undo_preview(name: str, keys_now: int | None) -> UndoPreview:
