@@ -222,20 +222,31 @@ def _with_full_ttls(job: Job, snapshot: Path) -> Iterator[Path]:
         if job.stop():
             raise restore_stopped_error()
 
-    folder, count = job.backends.catalog.folder, 0
+    count = 0
     with suppress(BackendError):
         count = count_lease_remainders(snapshot)
     with ExitStack() as stack:
         restored = snapshot
-        # A process host restores onto the same disk.
-        if count and folder.free() >= 2 * snapshot.stat().st_size + DISK_NEEDED:
-            copy = stack.enter_context(folder.uploads.reserve_folder()) / snapshot.name
-            with suppress(OSError, DamagedDatabaseError):
-                copy_without_remainders(snapshot, copy, pace)
-                restored = copy
+        if count and (scratch := _reserve_room(job, snapshot, stack)):
+            try:
+                copy_without_remainders(snapshot, scratch / snapshot.name, pace)
+                restored = scratch / snapshot.name
+            except (OSError, DamagedDatabaseError):
+                stack.close()  # the restore needs the space of the partial copy
         if count and restored == snapshot:
             job.scratch[_HAS_REMAINDERS] = job.volume
         yield restored
+
+
+def _reserve_room(job: Job, snapshot: Path, stack: ExitStack) -> Path | None:
+    """Return a folder for a copy, or None if the disk is too full for it."""
+    folder = job.backends.catalog.folder
+    with suppress(BackendError, OSError):
+        # All members copy at once, and a process host restores onto the same disk.
+        needed = 2 * len(job.spec.voters) * snapshot.stat().st_size + DISK_NEEDED
+        if folder.free() >= needed:
+            return stack.enter_context(folder.uploads.reserve_folder())
+    return None
 
 
 def _build_restore_request(

@@ -5,6 +5,7 @@ import pytest
 from clusters import actions
 from clusters.backups.folder import SnapshotFolder
 from clusters.backups.lease_remainders import count_lease_remainders
+from clusters.core.quantities import DISK_NEEDED
 from clusters.drivers import memory
 from clusters.engine import wiring
 from clusters.models import Snapshot, StepRecord
@@ -12,9 +13,11 @@ from tests.engine.conftest import ACTOR
 from tests.written_snapshots import write_checkpointed
 
 
-@pytest.mark.parametrize(("free", "remainders"), [(1 << 40, 0), (0, 2)])
+@pytest.mark.parametrize(
+    ("copies", "has_folder", "remainders"), [(6, True, 0), (5, True, 2), (6, False, 2)]
+)
 def test_remainders_are_cleared_unless_the_disk_is_full(
-    form, finish, monkeypatch, tmp_path, free, remainders
+    form, finish, monkeypatch, tmp_path, copies, has_folder, remainders
 ):
     form("snapshot")
     taken, counts = Snapshot.objects.get(), []
@@ -30,7 +33,10 @@ def test_remainders_are_cleared_unless_the_disk_is_full(
         return list(request.flags), fake_content
 
     monkeypatch.setattr(memory, "_restore_arguments", count_and_restore)
+    free = copies * len(content) + DISK_NEEDED
     monkeypatch.setattr(SnapshotFolder, "free", lambda _: free)
+    if not has_folder:
+        folder.uploads.folder.touch()  # a file in its place
     done = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
 
     assert (done.state, counts) == ("succeeded", [remainders] * 3)
