@@ -270,13 +270,12 @@ def _stop(job: Job, member: MemberSpec) -> bool:
     if not _is_reachable(job, member):
         return False
     driver = job.backends.drivers[member.host]
+    is_needed = member.host in job.spec.hosts
+    # A host may pass its own check although it cannot serve this member.
     try:
         observed = driver.find_instance(job.spec.instance(member))
-        if member.host not in job.spec.hosts:
-            driver.find_volume(job.spec.volume(member))
     except BackendError:
-        # A host may pass its own check although it cannot serve this member.
-        if member.host in job.spec.hosts:
+        if is_needed:
             raise
         return False
     if (
@@ -285,6 +284,11 @@ def _stop(job: Job, member: MemberSpec) -> bool:
         and observed.state != RunState.EXITED
     ):
         driver.stop_instance(observed.id)
+    try:
+        if not is_needed:
+            driver.find_volume(job.spec.volume(member))
+    except BackendError:
+        return False
     return True
 
 

@@ -1,11 +1,13 @@
 """Restores and recoveries on full disks, failing hosts and incomplete knowledge."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from clusters import actions
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.observed import RunState
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
@@ -193,3 +195,13 @@ def test_healthy_majority_is_preferred_to_the_member_ahead(
         fail(MemoryDriver, "rescued", DISK_FULL)
     succeed(restore(taken))
     assert safety_snapshot().manifest["member"] == "etcd2"
+
+
+def test_an_old_member_is_stopped_although_its_volume_cannot_be_read():
+    driver = Mock(**{"find_volume.side_effect": NO_RESPONSE})
+    driver.find_instance.return_value = Mock(id="old", state=RunState.RUNNING)
+    job = Mock(spec=["backends", "spec", "owns"])
+    job.spec.hosts, job.backends.drivers = ("new",), {"left": driver}
+
+    assert not pre_restore_snapshots._stop(job, Mock(host="left"))
+    driver.stop_instance.assert_called_once_with("old")
