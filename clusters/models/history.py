@@ -4,8 +4,8 @@ import uuid
 from contextlib import suppress
 from dataclasses import replace
 
-from clusters.core.backups.history import History, RunningState
-from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.history import LAST_REASONS, History, RunningState
+from clusters.core.backups.manifest import Manifest
 from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.plan import StepKind
@@ -63,10 +63,10 @@ def _load_last_restore(stored: list[Manifest]) -> RunningState | None:
     """Return the state of a cluster that was deleted before its restore was backed up.
 
     Its last snapshot has the replaced data. Only the operation shows that the restore
-    was committed.
+    was committed. A recovery counts as a restore.
     """
     last = max(stored, key=lambda one: one.order, default=None)
-    if last is None or last.reason != SnapshotReason.BEFORE_RESTORE:
+    if last is None or last.reason not in LAST_REASONS:
         return None
     commits = StepRecord.objects.filter(
         kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED

@@ -122,14 +122,14 @@ def test_a_name_gives_no_older_data_than_the_last_restore_did(store):
     assert find_snapshot("a") == after.pk
 
 
-def delete_after_restore(store, restored, commit="succeeded"):
+def delete_after_restore(store, restored, commit="succeeded", reason="before_restore"):
     """Delete `a` before it has a snapshot of the data that a restore gave it."""
     restore = Operation.objects.create(cluster_name="a", kind="restore")
     result = {"snapshot": restored.key}
     restore.steps.create(seq=1, kind="keep_data", state=commit, result=result)
     own = str(Cluster.objects.get().pk)
     replaced = {"revision": 900, "operation": f"{restore.pk}/take_offline_snapshot"}
-    store(cluster_uuid=own, reason="before_restore", **replaced)
+    store(cluster_uuid=own, reason=reason, **replaced)
     Cluster.objects.all().delete()
 
 
@@ -143,6 +143,25 @@ def test_a_cluster_that_is_deleted_right_after_a_restore_has_that_data(store, co
     named, newest = (restored, 100) if commit == "succeeded" else (later, 900)
     assert find_snapshot("a") == named.pk
     assert choose(load_history(own)).revision == newest
+
+
+def test_so_has_a_cluster_that_is_deleted_right_after_a_recovery(store):
+    own = str(builders.cluster_row("a").pk)
+    used = store(cluster_uuid=own, revision=400)
+
+    delete_after_restore(store, used, reason="recovery")
+
+    assert find_snapshot("a") == used.pk
+    assert choose(load_history(own)).revision == used.revision
+
+
+@pytest.mark.parametrize(("survivor", "named"), [(100, 400), (500, 500)])
+def test_a_name_selects_a_survivor_only_if_it_is_ahead(store, survivor, named):
+    own = str(builders.cluster_row("a").pk)
+    store(cluster_uuid=own, revision=400)
+    store(cluster_uuid=own, revision=survivor, reason="recovery")
+
+    assert Snapshot.objects.get(pk=find_snapshot("a")).revision == named
 
 
 def test_so_has_a_target_that_is_deleted_right_after_its_cut_over(moved, store):

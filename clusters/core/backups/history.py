@@ -15,7 +15,7 @@ from clusters.core.backups.restore_window import RestoreWindow, Run
 from clusters.core.health.revision_times import RevisionTimes
 
 # These are taken while the cluster stops, possibly from a member that was behind.
-_LAST_REASONS = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
+LAST_REASONS = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
 _ORDER_STEP = 0.001
 
 
@@ -176,7 +176,7 @@ class History:
         """Return the lineage of the health checks around a snapshot; 0 if unknown."""
         if not (lineage := manifest.branch.lineage):
             at, revision = manifest.timestamp + 1, manifest.revision
-            if manifest.reason in _LAST_REASONS:
+            if manifest.reason in LAST_REASONS:
                 return self.times.find_lineage(manifest.cluster_id, at)
             return self.times.place_snapshot(manifest.cluster_id, at, revision)
         is_ahead_of_checks = manifest.branch.fell
@@ -286,9 +286,9 @@ class History:
         return (
             any(one.branch.parent for one in own[0].snapshots)
             or own[0].snapshots[0].reason == SnapshotReason.AFTER_RESTORE
-            or any(one.snapshots[-1].reason in _LAST_REASONS for one in earlier[-1:])
+            or any(one.snapshots[-1].reason in LAST_REASONS for one in earlier[-1:])
         )
 
 
 def _has_served(manifest: Manifest) -> bool:
-    return manifest.has_quorum and manifest.reason not in _LAST_REASONS
+    return manifest.has_quorum and manifest.reason not in LAST_REASONS

@@ -47,11 +47,21 @@ def _find_on(branch: Branch) -> Manifest | None:
         if one.revision == branch.fork and one.order <= branch.fork_order
     ]
     return (
-        _last(one for one in own if one.reason not in _AROUND_RESTORE)
+        _newest([one for one in own if one.reason not in _AROUND_RESTORE])
         or _last(one for one in restored if one.reason != SnapshotReason.BEFORE_RESTORE)
         or _last(one for one in own if one.reason == SnapshotReason.AFTER_RESTORE)
         or _last([*restored, *own])
     )
+
+
+def _newest(snapshots: list[Manifest]) -> Manifest | None:
+    """Return the last. A recovery's survivor may lag, so it needs a higher revision."""
+    newest = None
+    for one in sorted(snapshots, key=lambda one: one.order):
+        is_survivor = one.reason == SnapshotReason.RECOVERY
+        if not (newest and is_survivor) or one.revision > newest.revision:
+            newest = one
+    return newest
 
 
 def _backups(branch: Branch) -> list[Manifest]:

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from itertools import count
 
 from clusters.core.backups.change_log import GapReason, Segment, name_log
-from clusters.core.backups.history import History, RunningState
+from clusters.core.backups.history import LAST_REASONS, History, RunningState
 from clusters.core.backups.manifest import BranchPosition, SnapshotReason
 from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.backups.revisions import MARGIN
@@ -108,7 +108,7 @@ class Model:
 
     def take_snapshot(self, reason=SnapshotReason.SCHEDULED):
         self.wait()
-        seen, is_stopped = self.sightings[-1], reason == SnapshotReason.BEFORE_RESTORE
+        seen, is_stopped = self.sightings[-1], reason in LAST_REASONS
         hint = BranchPosition(lineage=seen.lineage, fell=self.revision < seen.revision)
         manifest = builders.manifest(
             cluster_id=self.etcd_id,
@@ -132,6 +132,16 @@ class Model:
 
     def analyze(self):
         return self.take_snapshot(SnapshotReason.ANALYSIS)
+
+    def fail_recovery(self, revision):
+        """Save a survivor that has only reached `revision`; the cluster returns."""
+        reached = self.revision, self.data
+        self.revision, self.data = revision, self.live[revision]
+        log, self.log = self.log, ""
+        self.take_snapshot(SnapshotReason.RECOVERY)
+        self.named = max(self.named, self.data, key=len)
+        (self.revision, self.data), self.log = reached, log
+        self._mark()
 
     def cut_over(self, *, takes_snapshot=True):
         """Replace the data with another cluster's, which may have the same ID."""

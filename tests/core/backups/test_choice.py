@@ -35,11 +35,19 @@ def refusal(model, **wanted):
 def play(seed, *, is_old_format):
     """Yield the model after each event, with the newest data that the panel stored."""
     chance, model = random.Random(seed), Model(is_old_format=is_old_format)
+
+    def fail_recovery():
+        model.take_snapshot()
+        model.write()
+        model.fail_recovery(
+            chance.choice([n for n in model.live if n >= model.compacted])
+        )
+
     events = [
         *[model.write] * 8,
         *[model.check, model.take_snapshot, model.toggle_recording] * 2,
         *[model.compact, model.change_version, model.undo, model.reset],
-        *[model.accept_reset, model.analyze, model.cut_over],
+        *[model.accept_reset, model.analyze, model.cut_over, fail_recovery],
         lambda: model.restore(
             chance.choice(model.snapshots), raises=chance.random() < 0.6
         ),
@@ -50,8 +58,10 @@ def play(seed, *, is_old_format):
     stored = ()
     for _ in range(40):
         taken = len(model.snapshots)
-        chance.choice(events)()
-        if model.log or len(model.snapshots) > taken:
+        (event := chance.choice(events))()
+        if event is fail_recovery and not model.log:
+            stored = model.named
+        elif model.log or len(model.snapshots) > taken:
             stored = model.data
         yield model, stored
 
