@@ -121,6 +121,10 @@ class History:
             self._find_last(manifest.cluster_id),
             self._find_lineage_of(manifest),
         )
+        if manifest.reason in LAST_REASONS and not manifest.branch.lineage:
+            # The cluster has just stopped, whatever the clock shows.
+            own = [s for s, one in self.times.lineages if one == manifest.cluster_id]
+            lineage = own[-1] if own else lineage
         known, given = {start for start, _ in self.times.lineages}, manifest.branch
         is_reset = given.fell or bool(
             last and self._is_reset(last, manifest, lineage, known)

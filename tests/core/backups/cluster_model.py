@@ -41,7 +41,7 @@ class Model:
         self.contents, self.writes = {}, {}
         self.live, self.log, self.last_log = {1: ()}, "", ""
         self.restored, self.replaced, self.before_resets = None, None, []
-        self.origin, self.exists = None, True
+        self.origin, self.exists, self.has_accepted_reset = None, True, False
         self.named = ()  # the data of the last backup, restore or cut-over
         self.check()
         self.take_snapshot()
@@ -195,6 +195,7 @@ class Model:
         self.check()
 
     def accept_reset(self):
+        self.has_accepted_reset |= bool(self.before_resets)
         self.before_resets = []
         self.take_snapshot()
 

@@ -86,7 +86,10 @@ def check_name(model):
     before = find_last_before_reset(history, named)
     assert model.contents[named.key][0] == model.named
     if before:
-        is_unknown = model.is_old_format and not model.exists
+        # The database shows only whether the last reset was accepted.
+        is_unknown = model.is_old_format and (
+            model.has_accepted_reset or not model.exists
+        )
         assert is_unknown or model.contents[before.key][0] == model.before_resets[0]
     elif model.before_resets:
         assert model.named == model.before_resets[0]
