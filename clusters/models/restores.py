@@ -1,6 +1,8 @@
 """The restores that have replaced a cluster's data."""
 
 import math
+import uuid
+from contextlib import suppress
 from typing import NamedTuple
 
 from django.db.models import QuerySet
@@ -57,6 +59,7 @@ def find_cut_over_of(
     )
     commits = steps.select_related("operation").order_by("-operation__created_at")
     for commit in commits:
+        key = _find_origin(key)
         operation, result = commit.operation, commit.result
         is_own = not key or key.startswith(f"{operation.cluster_id}/")
         is_raised = operation.request.get("raise_revision", True)
@@ -72,3 +75,14 @@ def find_cut_over_of(
             stored = Snapshot.objects.filter(key=key).values_list("revision", flat=True)
             revision = result.get("revision") or stored.first() or revision
     return None
+
+
+def _find_origin(key: str) -> str:
+    """Return the key, or that of another cluster's snapshot from which it was written."""
+    rows = Snapshot.objects.filter(key=key, is_point_in_time=True)
+    for row in rows if key else ():
+        with suppress(ValueError):  # another program may have written the manifest
+            writer = uuid.UUID(row.manifest["operation"].partition("/")[0])
+            rewinds = Operation.objects.filter(pk=writer, request__has_key="owner")
+            return next((one.request["snapshot"] for one in rewinds), key)
+    return key

@@ -10,10 +10,10 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.models import Operation, Snapshot
 from clusters.models.operation import OperationKind
 
-# The entry's own fields, plans, certificates, and the digest of credentials
+# The entry's own fields, plans, manifests, certificates, and the digest of credentials
 _OMITTED = frozenset(
     {"name", "member", "spec", "ca_certificate", "credentials", "preferred_ports"}
-)
+) | {"owner"}
 # A restore or recovery passes these to its own steps; no user is asked about them.
 _IMPLIED = frozenset({BREAKS_QUORUM, "clock_differs"})
 

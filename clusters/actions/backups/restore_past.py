@@ -103,7 +103,7 @@ def restore_past_as_new(
         row = require_stored(name, choice.revision, _find_source(choice))
         request = build_restore_request(row, new_name, hosts, accept, settings)
         point = _build_params(choice).get("point", {})
-        found = (*warnings, *successor_notes(row))
+        found = (*warnings, *successor_notes(row, name))
         require_accepted(actor, found, (*accept, *NOTE_CODES))
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)

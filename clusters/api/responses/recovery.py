@@ -37,7 +37,9 @@ class RecoveryAnswer(Answer):
     needed = IntegerField(help_text="Voters needed for a quorum.")
     unreachable_hosts = ListField(child=CharField(), source="away")
     snapshot = SnapshotAnswer(
-        allow_null=True, help_text="The source, if no member has data."
+        allow_null=True,
+        help_text="The source, if no member has data. A cut-over's snapshot appears as "
+        "this cluster's, without `path`, `places` and `manifest`.",
     )
     recorded_revision = IntegerField(
         allow_null=True, help_text="The change log takes `snapshot` to this revision."

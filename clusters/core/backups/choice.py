@@ -283,6 +283,10 @@ class _Chooser:
         return replace(found, source=source) if is_base else found
 
     def _find_inherited(self, branch: Branch, revision: int) -> Choice | None:
+        state = self._history.state
+        is_origin = state and state.origin and state.origin.revision == revision
+        if is_origin and (origin := self._from_fork(branch)):
+            return origin
         owners = (b for b, last in _iter_ancestors(branch) if revision <= last)
         return next(filter(None, (self._find_on(b, revision) for b in owners)), None)
 

@@ -1,12 +1,12 @@
 """The steps that write a point-in-time snapshot."""
 
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import IO
+from typing import IO, Any
 
 from django.utils import timezone
 
@@ -28,6 +28,7 @@ from clusters.core.backups.manifest import (
     SnapshotReason,
     describe_snapshot,
 )
+from clusters.core.backups.origin import with_owner
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.backups.rewind import (
     UnknownLeases,
@@ -111,10 +112,12 @@ class RewindState:
 
     `segments` lead from the source to the revision; None if the log lacks some. `kind`
     is the operation's. The `survivor` of a recovery lacks writes, unless the segments
-    to compare it with are still `awaited`.
+    to compare it with are still `awaited`. `owner` is set if the source is another
+    cluster's, as after a cut-over.
     """
 
     kind: str
+    owner: Mapping[str, Any]
     survivor: Manifest | None
     awaited: Sequence[Segment]
     written: Manifest | None
@@ -145,11 +148,14 @@ class RewindSnapshot(StepHandler):
         key = point["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
         source = catalog.folder.manifest(key)
         names = ("cluster_id", "revision", "data_time", "uncertain_seconds")
+        owner = point.get("owner", {})
+        folder = owner.get("cluster_uuid", key.partition("/")[0])
         return RewindState(
             kind=kind,
+            owner=owner,
             survivor=survivor,
             awaited=awaited,
-            written=catalog.find_by_writer(_writer(job), key.partition("/")[0]),
+            written=catalog.find_by_writer(_writer(job), folder),
             source_key=key,
             source=source,
             segments=find_segments(source, point["revision"]) if source else None,
@@ -347,7 +353,7 @@ def _build_manifest(
     is_kept = observed.kind in {OperationKind.REWIND, OperationKind.RECOVER}
     expiry = {"expires_at": int(timezone.now().timestamp()) + SAFETY_SECONDS}
     return replace(
-        source,
+        with_owner(source, observed.owner) if observed.owner else source,
         branch=BranchPosition(order=source.order),
         taken_at=taken_at if source.change_log else min(taken_at, source.taken_at),
         revision=observed.revision,

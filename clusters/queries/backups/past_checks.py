@@ -35,7 +35,7 @@ def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) 
     """Raise SpecError if a new cluster with the previewed data would be refused."""
     source = get_snapshot(past.source) if past.source else None
     row = require_stored(name, past.revision, source)
-    preview_restore(row.pk, new_name, is_base=True, **options)
+    preview_restore(row.pk, new_name, data_of=name, **options)
 
 
 def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:

@@ -42,7 +42,7 @@ from clusters.queries.backups.replacement import RestoredData, replacement_warni
 from clusters.queries.backups.restore_validation import may_have_authentication
 from clusters.queries.backups.restored_users import restored_user_warnings
 from clusters.queries.backups.rewind import find_subject
-from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
+from clusters.queries.backups.snapshots import SnapshotRow, source_row
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.hosts.cluster_hosts import ClusterHosts
@@ -222,7 +222,7 @@ def preview_recovery(
             point,
             is_source=bool(snapshot),
         ),
-        snapshot=snapshot_row(snapshot.pk) if snapshot else None,
+        snapshot=source_row(cluster, snapshot) if snapshot else None,
         lone_host=_single_host(spec, target),
         risk=_describe_risk(members, is_paused=cluster.hands_off),
         places=relocation.usable if relocation.moving_members else (),

@@ -49,9 +49,13 @@ class RestorePreview:
     tls_note: str
 
 
-def successor_notes(row: Snapshot) -> Iterator[Problem]:
-    """Yield what the old cluster's clients must know."""
-    yield from left_behind_warnings(row)
+def successor_notes(row: Snapshot, data_of: str = "") -> Iterator[Problem]:
+    """Yield what the old cluster's clients must know.
+
+    `data_of` is the cluster that was asked for. After a cut-over, the row is another's.
+    """
+    if data_of in {"", row.cluster_name}:
+        yield from left_behind_warnings(row)
     if row.manifest["authentication"] and takes_over_clients(row):
         yield restart_clients_warning()
 
@@ -80,11 +84,11 @@ def preview_restore(
     hosts: Sequence[str],
     accept: Sequence[str],
     settings: RestoreSettings,
-    is_base: bool = False,
+    data_of: str = "",
 ) -> RestorePreview:
     """Describe the new cluster; raise SpecError if the restore would be refused.
 
-    If the snapshot `is_base` of a chosen revision, newer data is no surprise.
+    `data_of` names the cluster whose revision was chosen; newer data is then expected.
     """
     row, candidates = get_snapshot(snapshot_id), host_candidates()
     request = build_restore_request(row, name, hosts, accept, settings)
@@ -92,8 +96,9 @@ def preview_restore(
     spec = build_spec(with_hosts, candidates, discovery_resources())
     if problems := name_problems(spec.name):
         raise SpecError(problems)
-    newer = () if is_base else newer_data_warnings(row)
-    report_advisory((*request_warnings(request), *newer, *successor_notes(row)))
+    newer = () if data_of else newer_data_warnings(row)
+    notes = successor_notes(row, data_of)
+    report_advisory((*request_warnings(request), *newer, *notes))
     tls = tls_of_request(row, request)
     return RestorePreview(
         keys_afterwards=row.manifest["keys"],

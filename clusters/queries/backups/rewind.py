@@ -16,6 +16,7 @@ from clusters.core.backups.choice import (
 )
 from clusters.core.backups.choice_messages import TIME_BEFORE_WINDOW
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
+from clusters.core.backups.origin import describe_deleted_owner, describe_owner
 from clusters.core.backups.rewind import describe_leases, describe_recorded_source
 from clusters.core.clock import format_time
 from clusters.core.errors import NotFoundError, SpecError, field_error
@@ -107,6 +108,8 @@ def find_subject(name: str, snapshot: str) -> RewindTarget:
     """Without such a cluster, use the history of the last one with this name."""
     cluster = Cluster.objects.filter(name=name).first()
     base = get_snapshot(snapshot) if snapshot else None
+    if base and base.cluster_name != name and _is_origin(base, name):
+        base, snapshot = None, ""  # a preview names it, but it selects no history
     if base and base.cluster_name != name:
         text = say("That snapshot is not one of {name}.", name=name)
         raise NotFoundError(text, code="no_such_snapshot")
@@ -119,6 +122,15 @@ def find_subject(name: str, snapshot: str) -> RewindTarget:
     return RewindTarget(
         cluster=cluster if is_own else None, base=base, is_base_chosen=bool(snapshot)
     )
+
+
+def _is_origin(row: Snapshot, name: str) -> bool:
+    """Return whether the cluster's data began as this snapshot of another cluster."""
+    try:
+        state = load_history(find_subject(name, "").cluster_uuid).state
+    except NotFoundError:
+        return False
+    return bool(state and state.origin and state.origin.key == row.key)
 
 
 def find_point(target: RewindTarget) -> Choice:
@@ -219,7 +231,15 @@ def serialize_point(point: Choice, target: RewindTarget) -> dict[str, Any]:
     """Return the parameters of the operation."""
     base = Snapshot.id_of(point.source.key) if point.source else ""
     at = target.at.isoformat() if target.at else ""
-    return point.as_request() | {"requested_at": at, "base": str(base)}
+    params = point.as_request() | {"requested_at": at, "base": str(base)}
+    if not point.source or point.source.cluster_uuid == target.cluster_uuid:
+        return params
+    if cluster := target.cluster:
+        owner = describe_owner(cluster.to_spec(), str(cluster.pk), cluster.etcd_id)
+    else:
+        last = cast("Snapshot", target.base).manifest
+        owner = describe_deleted_owner(Manifest.from_json(last))
+    return params | {"owner": owner}
 
 
 def find_rewound_snapshot(operation_id: uuid.UUID | str) -> SnapshotRow | None:

@@ -2,7 +2,7 @@
 
 import uuid
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -24,6 +24,7 @@ from clusters.core.backups.manifest import (
     reason_label,
     snapshot_file_path,
 )
+from clusters.core.backups.origin import describe_owner, with_owner
 from clusters.core.backups.verification import describe_verification
 from clusters.core.errors import NotFoundError
 from clusters.core.text import Text, say
@@ -210,6 +211,29 @@ def _failed_verifications() -> QuerySet[Operation]:
 
 def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:
     return _rows([get_snapshot(snapshot_id)])[0]
+
+
+def source_row(cluster: Cluster, row: Snapshot) -> SnapshotRow:
+    """Describe a cluster's data. If it is another's snapshot, hide whose it is."""
+    found, own = snapshot_row(row.pk), str(cluster.pk)
+    if row.cluster_uuid == own:
+        return found
+    owner = describe_owner(cluster.to_spec(), own, cluster.etcd_id)
+    manifest = with_owner(Manifest.from_json(row.manifest), owner)
+    return replace(
+        found,
+        cluster=cluster.name,
+        cluster_uuid=own,
+        member=manifest.member,
+        agreement=translate(describe_agreement(manifest)),
+        proof=translate(describe_verification(manifest)),
+        path="",
+        manifest={},
+        is_there=True,
+        uploaded=False,
+        is_external=False,
+        places=(),
+    )
 
 
 def snapshot_rows(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:

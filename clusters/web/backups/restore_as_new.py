@@ -103,12 +103,13 @@ def form_context(
         "size": default.size,
         **{PREFIX + name: text for name, text in option_texts(options).items()},
     }
+    notes = successor_notes(row, snapshot.cluster)
     context: dict[str, Any] = {
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(request, default),
         "tls": _tls_choices(request, snapshot),
-        "notes": [(p.code, translate(p.text)) for p in successor_notes(row)],
+        "notes": [(p.code, translate(p.text)) for p in notes],
     }
     warnings = {problem.code: False for problem in known}
     if not _was_sent(request):

@@ -35,7 +35,7 @@ from clusters.queries.backups.dry_runs import discarded_writes_warning
 from clusters.queries.backups.past_checks import Moment, past_key_problems
 from clusters.queries.backups.recorded_changes import count_later_deletes
 from clusters.queries.backups.rewind import RewindPreview, find_subject, list_histories
-from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.snapshots import get_snapshot, source_row
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
 from clusters.web.backups.restore import (
@@ -134,7 +134,9 @@ def _preview_context(
             get_actor(request), name, zone=zone, snapshot=history, **wanted
         )
     row = get_snapshot(past.source) if past.source else None
-    snapshot = queries.snapshot_row(row.pk) if row else None
+    snapshot = None
+    if row:
+        snapshot = source_row(cluster, row) if cluster else queries.snapshot_row(row.pk)
     context: dict[str, Any] = {
         "past": past,
         "snapshot": snapshot,
