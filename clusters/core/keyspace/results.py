@@ -187,17 +187,23 @@ class PrefixCount:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PastDelete:
-    """The last revision `before` a delete, and by how many `keys` the count fell."""
+    """The revisions just `before` a delete and at its end, and the count's fall."""
 
     before: int
+    last: int
     keys: int
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PastDeletes:
-    """The deletes under a prefix that etcd's history has, newest first."""
+    """The deletes under a prefix that etcd's history has, newest first.
+
+    The ends of leases are apart. Unless `is_complete`, the search ran out of time.
+    """
 
     deletes: tuple[PastDelete, ...]
+    lease_ends: tuple[PastDelete, ...] = ()
+    is_complete: bool = True
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

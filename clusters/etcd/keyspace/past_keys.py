@@ -1,23 +1,35 @@
 """Count a prefix's keys at earlier revisions, and find its deletes by those counts.
 
-A watch of the history would be exact, but would delay other clients.
+A watch of the history would be exact. But for every 1,000 revisions that it delivers,
+etcd reads all later ones again, which delays other clients. And with a filter, it does
+not tell when it has caught up.
 """
 
+import math
 import time
 from bisect import bisect_left
-from collections.abc import Iterator
-from functools import cache
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 
 from clusters.core.errors import BackendError
 from clusters.core.keyspace import errors
-from clusters.core.keyspace.encoding import prefix_range
+from clusters.core.keyspace.delete_loops import MAX_GAP, is_loop
+from clusters.core.keyspace.encoding import key_from_text, prefix_range
 from clusters.core.keyspace.results import PastDelete, PastDeletes
 from clusters.etcd.keyspace.session import KeySession
+from clusters.etcd.keyspace.watch import watch_keys
 
 # Shorter than BRIEF_WAIT_SECONDS.
 _SEARCH_SECONDS = 2.0
 _MAX_MERGED_KEYS = 20_000
+# The distance from the start grows by this factor with each step, if time allows.
+_FINE_GROWTH = 1.1
+# A drop's keys come from two lists or, if it is recent, from a watch.
+_MAX_LISTED_KEYS, _MAX_WATCHED_REVISIONS = 5_000, 10_000
+_LEASE_SAMPLES = 8
+# An earlier part of a loop has at least this share of its rate of deletes.
+_MIN_RATE = 0.75
 
 
 def count_past_keys(
@@ -39,13 +51,33 @@ def count_past_keys(
     return len({kv.key for page in pages for kv in page.kvs})
 
 
-def find_deletes(session: KeySession, prefix: bytes, limit: int) -> PastDeletes:
-    """Return the last deletes, newest first.
+def find_deletes(
+    session: KeySession,
+    prefix: bytes,
+    limit: int,
+    *,
+    after: int = 0,
+    until: int = 0,
+    known: Sequence[int] = (),
+) -> PastDeletes:
+    """Return the last deletes in the revisions from `after` to `until`, newest first.
 
     The steps back grow, so they can miss keys that existed for less than a tenth of the
-    revisions since, and deletes that as many new keys followed within that span.
+    revisions since, and deletes that as many new keys followed within that span. They
+    pass none of the `known` revisions of deletes.
     """
-    return PastDeletes(deletes=tuple(islice(_Search(session, prefix), limit)))
+    search, deletes, is_complete = _Search(session, prefix), [], False
+    with suppress(_OutOfTimeError):
+        for delete in islice(
+            search.walk(after, until or session.revision, known), limit
+        ):
+            deletes.append(delete)  # noqa: PERF402 (kept if the time runs out)
+        is_complete = len(deletes) == limit or not search.has_hurried
+    return PastDeletes(
+        deletes=tuple(deletes),
+        lease_ends=tuple(search.lease_ends),
+        is_complete=is_complete and not search.is_partial,
+    )
 
 
 def _count(session: KeySession, prefix: bytes, revision: int) -> int | None:
@@ -59,30 +91,84 @@ def _count(session: KeySession, prefix: bytes, revision: int) -> int | None:
     return int(found.count)
 
 
+class _OutOfTimeError(Exception):
+    """The search has taken _SEARCH_SECONDS."""
+
+
 class _Search:
-    """A walk back through the revisions, to where the count was higher."""
+    """A walk back through the revisions, to where the count was higher.
+
+    If it `has_hurried`, its steps were coarse. If it `is_partial`, the oldest delete
+    that it found may have begun earlier.
+    """
 
     def __init__(self, session: KeySession, prefix: bytes) -> None:
+        self._session, self._prefix = session, prefix
         self._deadline = time.monotonic() + _SEARCH_SECONDS
-        self._read = cache(lambda revision: _count(session, prefix, revision))
-        self._newest = session.revision
-        self._oldest = bisect_left(
-            range(self._newest), 1, lo=1, key=lambda one: self._read(one) is not None
-        )
+        self._counts: dict[int, int] = {}
+        self._oldest, self._counting_seconds = 1, 0.0
+        self.lease_ends: list[PastDelete] = []
+        self.has_hurried = self.is_partial = False
 
-    def __iter__(self) -> Iterator[PastDelete]:
-        start = newer = self._newest
-        while newer > self._oldest and time.monotonic() < self._deadline:
-            older = max(newer - max((start - newer) // 10, 1), self._oldest)
+    def walk(
+        self, after: int, until: int, known: Sequence[int]
+    ) -> Iterator[PastDelete]:
+        newest = self._session.revision
+        self._oldest = bisect_left(range(newest), 1, lo=1, key=self._is_kept)
+        stops = {one - step for one in known for step in (0, 1)}
+        start = newer = min(until, newest)
+        while newer > (end := max(after, self._oldest)):
+            step = self._choose_step(start - newer, start - end)
+            older = max(newer - step, end, *(one for one in stops if one < newer))
             if self._deleted(older, newer) > 0:
-                last = self._find_drop(older, newer)
-                start = older = self._find_start(last)
-                yield PastDelete(before=start, keys=self._deleted(start, last))
+                older = (last := self._find_drop(older, newer)) - 1
+                if self._is_lease_end(last):
+                    self.lease_ends.append(self._describe(older, last))
+                else:
+                    start = older = self._find_start(last)
+                    yield self._describe(older, last)
             newer = older
 
+    def _describe(self, before: int, last: int) -> PastDelete:
+        return PastDelete(before=before, last=last, keys=self._deleted(before, last))
+
+    def _require_time(self) -> None:
+        if time.monotonic() > self._deadline:
+            raise _OutOfTimeError
+
+    def _is_kept(self, revision: int) -> bool:
+        """Read one key, since a count takes time for each."""
+        self._require_time()
+        try:
+            key = prefix_range(self._prefix)[0]
+            self._session.range(key, revision=revision, count_only=True)
+        except BackendError as error:
+            if error.code != errors.REVISION_COMPACTED:
+                raise
+            return False
+        return True
+
+    def _read(self, revision: int) -> int:
+        """Return the count; 0 if a compaction has passed the revision meanwhile."""
+        if revision not in self._counts:
+            self._require_time()
+            began = time.monotonic()
+            self._counts[revision] = _count(self._session, self._prefix, revision) or 0
+            self._counting_seconds += time.monotonic() - began
+        return self._counts[revision]
+
     def _deleted(self, older: int, newer: int) -> int:
-        """Return by how much the count fell. A compaction may pass `older` any time."""
-        return (self._read(older) or 0) - (self._read(newer) or 0)
+        return self._read(older) - self._read(newer)
+
+    def _choose_step(self, distance: int, span: int) -> int:
+        """Reach the end in half of the remaining time, but at most double the distance."""
+        each = self._counting_seconds / max(len(self._counts), 1)
+        steps = (self._deadline - time.monotonic()) / 2 / max(each, 1e-6)
+        growth = min((span / max(distance, 1)) ** (1 / max(steps, 1)), 2)
+        fine = max(int(distance * (_FINE_GROWTH - 1)), 1)
+        step = math.ceil(distance * (growth - 1)) if growth > _FINE_GROWTH else fine
+        self.has_hurried |= step > fine
+        return max(step, fine)
 
     def _find_drop(self, older: int, newer: int) -> int:
         while newer - older > 1:
@@ -91,13 +177,69 @@ class _Search:
             older, newer = (middle, newer) if is_later else (older, middle)
         return newer
 
+    def _is_lease_end(self, revision: int) -> bool:
+        """Return whether a sample of the deleted keys had one lease, which has ended."""
+        keys, leases = self._list_deleted(revision), set()
+        for key in keys[:: len(keys) // _LEASE_SAMPLES + 1]:
+            self._require_time()
+            found = self._session.range(key, revision=revision - 1)
+            leases |= {kv.lease for kv in found.kvs} or {0}
+            if 0 in leases:
+                return False
+        return len(leases) == 1 and self._session.lease(*leases).grantedTTL <= 0
+
+    def _list_deleted(self, revision: int) -> list[bytes]:
+        """Return some of the keys, or none if that would cost etcd too much."""
+        session, prefix = self._session, self._prefix
+        self._require_time()
+        if self._read(revision - 1) <= _MAX_LISTED_KEYS:
+            then, left = (
+                session.range(*prefix_range(prefix), revision=one, keys_only=True).kvs
+                for one in (revision - 1, revision)
+            )
+            return sorted({kv.key for kv in then} - {kv.key for kv in left})
+        is_near = session.revision - revision <= _MAX_WATCHED_REVISIONS
+        if not is_near or self._deleted(revision - 1, revision) > _MAX_LISTED_KEYS:
+            return []
+        events = watch_keys(session, prefix, revision - 1, with_values=False).events
+        own = (one for one in events if one.revision == revision)
+        return [key_from_text(one.key) for one in own if one.type == "delete"]
+
     def _find_start(self, last: int) -> int:
         """Return the revision before it, or before a loop that deleted key by key."""
-        start, step = last - 1, int(self._deleted(last - 1, last) == 1)
-        while step:
-            older = start - step
-            if older >= self._oldest and self._deleted(older, start) == step:
-                start, step = older, step * 2
-            else:
-                step //= 2
-        return start
+        start = consecutive = last - 1
+        step = int(self._deleted(start, last) == 1)
+        try:
+            while step:
+                if older := self._extend(start, last, step):
+                    start, step = older, step * 2
+                    if self._deleted(start, last) == last - start:
+                        consecutive = start
+                else:
+                    step //= 2
+        except _OutOfTimeError:
+            self.is_partial = True
+        is_one = is_loop(self._deleted(start, last), last - start)
+        return start if is_one else consecutive
+
+    def _extend(self, start: int, last: int, step: int) -> int:
+        """Return the revision before a single delete, `step` or a gap more before `start`.
+
+        Return 0 if the loop does not reach back so far.
+        """
+        first, rate = start - step, self._deleted(start, last) / (last - start)
+        if first < self._oldest:
+            return 0
+        if (
+            step > 1
+            and not _MIN_RATE * rate * step <= self._deleted(first, start) <= step
+        ):
+            return 0
+        end = max(first - MAX_GAP, self._oldest)
+        if self._deleted(first, first + 1) == self._deleted(end, first + 1) == 0:
+            # With many keys, counting at each revision of the gap would take long.
+            end = first if self._read(first) > _MAX_LISTED_KEYS else end
+        for older in range(first, end - 1, -1):
+            if deleted := self._deleted(older, older + 1):
+                return older if deleted == 1 else 0
+        return 0

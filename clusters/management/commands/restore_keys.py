@@ -169,13 +169,20 @@ class Command(RestoreCommand):
         """Say so if the newest stored data lacks writes from before the delete."""
         if args.prefix is None or args.json:
             return
-        last = find_last_delete(self.actor, name, args.prefix)
-        if last and last.before > revision:
+        found = find_last_delete(self.actor, name, args.prefix)
+        if (last := found.last) and last.before > revision:
             template = _(
                 "This data is older than the last delete under the prefix. For the "
                 "values just before it, use: --at-revision %s"
             )
             self.print_error(template % last.before)
+        if not found.is_complete:
+            self.print_error(
+                _(
+                    "The search for the last delete did not finish, so this data may be "
+                    "older than that delete. To choose the moment, use --at."
+                )
+            )
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(progress.explanation)

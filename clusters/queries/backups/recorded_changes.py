@@ -54,7 +54,10 @@ class Change:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ChangeFilter:
-    """With `since`, the oldest changes come first. Times are Unix timestamps."""
+    """With `since`, the oldest changes come first. Times are Unix timestamps.
+
+    `seconds` shortens the search for one page.
+    """
 
     prefix: bytes = b""
     is_exact: bool = False
@@ -63,11 +66,15 @@ class ChangeFilter:
     until: float = float("inf")
     cursor: str = ""
     limit: int = PAGE_SIZE
+    seconds: float = 0
 
 
 def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change], str]:
     """Return one page, and the cursor of the next."""
-    deadline, order = time.monotonic() + _SEARCH_SECONDS, 1 if wanted.since else -1
+    deadline, order = (
+        time.monotonic() + (wanted.seconds or _SEARCH_SECONDS),
+        1 if wanted.since else -1,
+    )
     found: list[Change] = []
     limit = wanted.limit
     segments = [

@@ -116,7 +116,9 @@ def changes(request: HttpRequest, name: str) -> HttpResponse:
         context["changes"], context["next"] = list_changes(str(cluster.pk), wanted)
         if not context["window"].ranges:
             actor, prefix = get_actor(request), data.get("prefix", "")
-            context["past_deletes"] = list_past_deletes(actor, name, prefix, _DELETES)
+            context["past"] = list_past_deletes(
+                actor, name, prefix, _DELETES, (wanted.since, wanted.until)
+            )
     except (SpecError, ConflictError) as error:
         context |= form_error_context(error, "since", "until")
         status = error_status(error)

@@ -72,8 +72,8 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
         failure = error
     try:
         if chooser["what"] == "keys" and chooser["when"] in {"delete", "newest"}:
-            last = find_last_delete(get_actor(request), name, chooser["prefix"])
-            chooser["last_delete"] = last
+            found = find_last_delete(get_actor(request), name, chooser["prefix"])
+            chooser |= {"last_delete": found.last, "is_searched": found.is_complete}
         context |= _preview_context(request, name, chooser, target.cluster, failure)
     except (SpecError, ConflictError) as error:
         failure = error

@@ -166,10 +166,29 @@ def test_the_last_delete_comes_from_the_change_log_after_a_compaction(log, keys)
         revision = put(keys, a="1", b="2")
         keys.delete_all()
         log.reach(logs.compact(keys))
-    found = find_last_delete(ACTOR, "prod", keys.prefix)
+    found = find_last_delete(ACTOR, "prod", keys.prefix).last
     assert (found.before, found.keys) == (revision, 2)
     past = preview_past_snapshot(ACTOR, "prod", revision=revision)
     assert past.keys_afterwards == log.write(revision=revision).manifest["keys"]
+
+
+def test_a_recorded_loop_is_one_delete_and_the_end_of_a_lease_is_none(log, keys):
+    with log.recording():
+        log.take_base()
+        revision = put(keys, **{f"app/{number}": "" for number in range(12)})
+        for number in range(12):
+            keys.client.delete(f"{keys.prefix}app/{number}")
+            put(keys, other=str(number))
+        lease = keys.client.lease(60)
+        keys.client.put(f"{keys.prefix}app/leased", "", lease)
+        lease.revoke()
+        log.reach(put(keys, other=""))
+    found = find_last_delete(ACTOR, "prod", f"{keys.prefix}app/")
+    assert (found.last.before, found.last.keys, found.is_complete) == (
+        revision,
+        12,
+        True,
+    )
 
 
 def test_a_time_of_a_predecessor_names_it_and_waits_for_its_log(

@@ -6,12 +6,19 @@ from django.utils import timezone
 
 from clusters import actions
 from clusters.actions import key_counts
-from clusters.actions.backups import restore_dry_run, rewind
+from clusters.actions.backups import deleted_keys, restore_dry_run, rewind
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.backups.revisions import MARGIN
+from clusters.core.health.revision_times import RevisionTimes, Sighting
 from clusters.core.keyspace.results import PrefixCount
 from clusters.engine.operations.client_advice import advise_clients
-from clusters.models import Cluster, ClusterMigration, Observation, Operation
+from clusters.models import (
+    Cluster,
+    ClusterMigration,
+    Observation,
+    Operation,
+    RevisionTime,
+)
 from clusters.queries.backups.dry_runs import in_place_preview
 from tests import builders
 from tests.api.conftest import ApiClient
@@ -242,3 +249,38 @@ def test_the_result_names_password_clients_once_the_data_is_used(history, is_on,
     assert bool(advise_clients(operation, state)) == is_on
     operation.steps.all().delete()
     assert not advise_clients(operation, state)
+
+
+def test_a_search_without_an_answer_does_not_deny_a_delete(
+    history, visitor, monkeypatch
+):
+    monkeypatch.setattr(deleted_keys, "request_briefly", lambda *_, **__: None)
+    for path in ("restore/?what=keys&prefix=/a/", "changes/?prefix=/a/"):
+        page = visitor.get(f"/clusters/a/{path}")
+        assert "did not finish" in page.root.id("search-incomplete").text
+        assert "No delete" not in page.text
+
+
+def test_the_deletes_in_etcd_are_those_of_the_chosen_period(
+    history, visitor, monkeypatch
+):
+    asked, start = {}, 1_700_000_000  # 2023-11-14 22:13:20
+    seen = (
+        Sighting(
+            lineage=start,
+            etcd_id=history.cluster.etcd_id,
+            revision=n,
+            since=start + n,
+            until=start + n,
+        )
+        for n in range(10, 60, 10)
+    )
+    times = RevisionTimes(list(seen))
+    monkeypatch.setattr(RevisionTime, "read", lambda _: times)
+    monkeypatch.setattr(
+        deleted_keys, "request_briefly", lambda *_, **wanted: asked.update(wanted)
+    )
+    visitor.get(
+        "/clusters/a/changes/?since=2023-11-14T22:13:45Z&until=2023-11-14T22:13:55Z"
+    )
+    assert (asked["after"], asked["until"]) == (20, 40)

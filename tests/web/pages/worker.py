@@ -113,7 +113,7 @@ _ANSWERS = {
     KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
     KeyRequest.PAST_COUNT: 1505,
     KeyRequest.DELETES: results.PastDeletes(
-        deletes=(results.PastDelete(before=34, keys=301),)
+        deletes=(results.PastDelete(before=34, last=35, keys=301),)
     ),
     KeyRequest.SEARCH: results.SearchPage(
         revision=REVISION,
