@@ -110,9 +110,6 @@ def parse_page(page: str) -> Reading | None:
     # A size of 0 is not known yet, and a negative quota is none.
     gauges = {s: _single(lines[name]) or None for name, s in _GAUGES.items()}
     gauges |= {s: _single(lines[name]) for name, s in _NUMBERS.items()}
-    # `--bump-revision` writes an entry without a key, which etcd counts from then on.
-    if (keys := gauges[Series.KEYS]) and (counters[Series.WRITES] or 0) > MARGIN:
-        gauges[Series.KEYS] = keys - 1
     durations = (_summed_histogram(lines[name]) for name in _DURATIONS)
     active = _by_peer(lines[_ACTIVE_PEERS])
     return Reading(
@@ -129,6 +126,17 @@ def parse_page(page: str) -> Reading | None:
         inactive_peers=frozenset(p for p, own in active.items() if _single(own) == 0),
         request_durations=next(filter(None, durations), None),
     )
+
+
+def without_bump_entry(restored: Reading) -> Reading:
+    """Correct the keys of a cluster that was restored, if its revision was raised.
+
+    `--bump-revision` writes an entry without a key, which etcd counts from then on.
+    """
+    keys = restored.gauges.get(Series.KEYS)
+    if not keys or restored.counters.get(Series.WRITES, 0) <= MARGIN:
+        return restored
+    return restored._replace(gauges={**restored.gauges, Series.KEYS: keys - 1})
 
 
 def _find_all(page: str) -> dict[str, _Lines]:

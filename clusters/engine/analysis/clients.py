@@ -99,14 +99,16 @@ def _scrape(due: DueScrape) -> _Counts:
         if reading is None or len(values) < len(_GAUGES):
             return None
         by_id[reading.member_id] = [max(int(float(values[g])), 0) for g in _GAUGES]
-        if (keys := reading.gauges.get(Series.KEYS)) is not None:
-            by_id[reading.member_id].append(int(keys))
         return reading
+
+    def list_counts(reading: Reading) -> list[int]:
+        keys = reading.gauges.get(Series.KEYS)
+        return by_id[reading.member_id] + ([] if keys is None else [int(keys)])
 
     states = {target.name: MemberState() for target in due.targets}
     attempts = request_all(due, states, Schedule(), time.monotonic, parse)
     return {
-        name: by_id[outcome.member_id] if isinstance(outcome, Reading) else outcome
+        name: list_counts(outcome) if isinstance(outcome, Reading) else outcome
         for name, (_, outcome, *_) in attempts.items()
     }
 

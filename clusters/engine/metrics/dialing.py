@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from clusters.core.errors import BackendError
-from clusters.core.metrics.parsing import Reading, parse_page
+from clusters.core.metrics.parsing import Reading, parse_page, without_bump_entry
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.tracking import Attempt, MemberState
@@ -63,7 +63,8 @@ def _request_at(
             problem = outcome
         elif found := [t for t in missing if t.member_id in {0, outcome.member_id}]:
             missing.remove(found[0])
-            yield found[0].name, Attempt(now(), outcome, found[0].sizes)
+            reading = without_bump_entry(outcome) if found[0].is_restored else outcome
+            yield found[0].name, Attempt(now(), reading, found[0].sizes)
         if now() > deadline or not any(target.is_answering for target in missing):
             break
     for target in missing:

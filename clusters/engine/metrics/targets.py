@@ -40,6 +40,7 @@ class Target(NamedTuple):
     is_answering: bool
     sizes: Mapping[Series, float]
     obstacle: ScrapeProblem | None = None
+    is_restored: bool = False
 
 
 class DueScrape(NamedTuple):
@@ -101,9 +102,10 @@ def _load_managed(
     rows = Member.objects.filter(cluster__in=cluster_ids).values_list(
         *("cluster", "cluster__generation", "cluster__observation__facts"),
         *("name", "role", "observation__status", "observation__facts"),
+        "cluster__snapshot",
     )
     targets, generations = defaultdict(list), {}
-    for pk, generation, checked, name, role, status, observed in rows:
+    for pk, generation, checked, name, role, status, observed, snapshot in rows:
         check: ClusterHealthFacts = checked or ClusterHealthFacts()
         facts: MemberHealthFacts = observed or MemberHealthFacts()
         generations[pk] = generation
@@ -115,6 +117,7 @@ def _load_managed(
             is_answering=status == MemberStatus.STARTED,
             sizes=_sizes(now - check.get("probed_at", 0), facts, quota),
             obstacle=ScrapeProblem.MEMBER_DOWN if status in _NOT_RUNNING else None,
+            is_restored=bool(snapshot),
         )
         if role != Role.PROXY:
             targets[pk].append(target)

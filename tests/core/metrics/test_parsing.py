@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.metrics.histograms import Histogram, quantile, subtract
-from clusters.core.metrics.parsing import parse_page
+from clusters.core.metrics.parsing import parse_page, without_bump_entry
 from clusters.core.metrics.series import Series
 from tests.metric_pages import FSYNC, duration_lines, load_lines, metrics_page
 
@@ -126,4 +126,6 @@ def test_the_entry_of_a_raised_revision_is_no_key(revision, keys):
         f"etcd_debugging_mvcc_current_revision {revision}\n"
         "etcd_debugging_mvcc_keys_total 413\n"
     )
-    assert parse_page(PAGE + lines).gauges[Series.KEYS] == keys
+    reading = parse_page(PAGE + lines)
+    assert reading.gauges[Series.KEYS] == 413  # a cluster that was never restored
+    assert without_bump_entry(reading).gauges[Series.KEYS] == keys

@@ -9,10 +9,16 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.actions.backups.restore_past import restore_past_as_new
 from clusters.core.clock import SUSPENSION_SECONDS
+from clusters.core.metrics.parsing import Reading
+from clusters.core.metrics.schedule import Schedule
+from clusters.core.metrics.series import Series
+from clusters.core.metrics.tracking import MemberState
 from clusters.core.rollouts.differences import find_differences
 from clusters.engine import wiring
 from clusters.engine.health import automation, full_check
-from clusters.models import Cluster, Installation, Operation
+from clusters.engine.metrics import dialing
+from clusters.engine.metrics.targets import TargetLoader
+from clusters.models import Cluster, Installation, MetricScrape, Operation
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.past_checks import Moment
@@ -123,3 +129,25 @@ def test_the_hour_after_a_usual_outage_deletes_nothing_but_shows_no_warning(form
         assert not may_delete_by_age()
         warnings = Installation.objects.get().snapshot_warnings
         assert ("clock_jumped" in warnings) == is_warned
+
+
+def test_only_a_restored_cluster_has_an_entry_that_is_no_key(
+    taken, finish, monkeypatch
+):
+    counts = {"gauges": {Series.KEYS: 6}, "counters": {Series.WRITES: 2 * 10**9}}
+
+    def scrape_keys():
+        full_check.observe_cluster(cluster := Cluster.objects.get())
+        (due,) = TargetLoader().load([MetricScrape(cluster=cluster)], 0)
+        one = due.targets[0]
+        reading = Reading(one.member_id, 0, *counts.values(), {}, {}, frozenset(), None)
+        monkeypatch.setattr(dialing, "_request", lambda *_: reading)
+        states = {one.name: MemberState()}
+        found = dialing.request_all(
+            due._replace(targets=[one]), states, Schedule(), float
+        )
+        return found[one.name][1].gauges[Series.KEYS]
+
+    assert scrape_keys() == 6
+    finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+    assert scrape_keys() == 5

@@ -7,7 +7,7 @@ import requests
 
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.etcd.credentials import EtcdLogin
-from clusters.core.metrics.parsing import parse_page
+from clusters.core.metrics.parsing import parse_page, without_bump_entry
 from clusters.core.metrics.series import Series
 from clusters.etcd import auth
 from clusters.etcd.compat import etcdrpc, grpc, open_client
@@ -182,7 +182,7 @@ def test_a_password_client_hangs_until_it_is_restarted_as_advised(
     assert submit_and_wait(driven, "POST", path, body)["advice"] == ADVICE
     metrics = requests.get(f"http://{endpoint}/metrics", timeout=30).text
     assert "etcd_debugging_mvcc_keys_total 21\n" in metrics
-    assert parse_page(metrics).gauges[Series.KEYS] == 20
+    assert without_bump_entry(parse_page(metrics)).gauges[Series.KEYS] == 20
     assert client.put(b"hangs") in {"DEADLINE_EXCEEDED", "UNAVAILABLE"}
     assert PasswordClient(endpoint).put(b"key-0") == "OK"
 
