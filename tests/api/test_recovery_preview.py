@@ -2,9 +2,11 @@
 
 import pytest
 
+from clusters.actions.backups import restore
 from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.models import Observation, Operation
 from tests import builders
+from tests.stored_snapshots import store_snapshot
 
 RECOVER = "/clusters/a/recover/"
 
@@ -94,3 +96,21 @@ def test_a_replacement_takes_a_host(api, cluster):
     accepted = api.post(path, {"host": "m4", "accept": ["member_not_lost"]})
     assert accepted.status_code == 202
     assert Operation.objects.get().request["places"]["etcd2"]["host"] == "m4"
+
+
+@pytest.mark.parametrize(("stored", "afterwards"), [(9, 413), (10, None)])
+def test_a_survivor_gives_the_number_of_keys_unless_stored_data_is_ahead(
+    api, cluster, lost, monkeypatch, settings, tmp_path, stored, afterwards
+):
+    facts = {"serves": False, "id": "1", "revision": 9}
+    Observation.keep("started", facts, member=cluster.members.first())
+    settings.PANEL_HOME, own = tmp_path, {"cluster_id": cluster.etcd_id}
+    store_snapshot(tmp_path, cluster_uuid=str(cluster.pk), revision=stored, **own)
+    monkeypatch.setattr(
+        restore, "request_briefly", lambda *_, member: {"etcd1": 413}[member]
+    )
+
+    plan = api.post(f"{RECOVER}?dry_run=true").json()
+
+    assert (plan["survivor_keys"], plan["keys_afterwards"]) == (413, afterwards)
+    assert "413" in str(restore.preview_listed_recovery("a").key_counts)

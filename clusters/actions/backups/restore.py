@@ -20,6 +20,7 @@ from clusters.actions.backups.upload_verification import (
     verify_uploaded_snapshot,
 )
 from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.key_requests import request_briefly
 from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
@@ -29,6 +30,7 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA
@@ -224,7 +226,11 @@ def preview_listed_recovery(
     if (found := preview_recovery(name, hosts, snapshot)).has_quorum:
         return found
     warnings = await_listings()
-    found = preview_recovery(name, hosts, snapshot, reads_log=True)
+    keys = None
+    if survivor := found.most_advanced:
+        cluster, kind = find_cluster(name), KeyRequest.MEMBER_COUNT
+        keys = request_briefly(cluster, kind, int, member=survivor.name)
+    found = preview_recovery(name, hosts, snapshot, reads_log=True, survivor_keys=keys)
     return replace(found, problems=(*found.problems, *warnings))
 
 

@@ -30,7 +30,12 @@ class RecoveryAnswer(Answer):
         allow_null=True, help_text="Null: it cannot be read without a quorum."
     )
     keys_afterwards = IntegerField(
-        allow_null=True, help_text="Null if unknown, as with a survivor's data."
+        allow_null=True,
+        help_text="Null if unknown, as when other data may be ahead of a survivor's.",
+    )
+    survivor_keys = IntegerField(
+        allow_null=True,
+        help_text="The keys of the most advanced survivor that responds, if any.",
     )
     cluster = CharField()
     members = SurvivorAnswer(many=True)

@@ -23,6 +23,15 @@ def describe_key_counts(now: int | None, afterwards: int | None) -> Text:
     )
 
 
+def describe_survivor_keys(keys: int) -> Text:
+    """The number is no lower bound, since later writes may be deletes."""
+    return say(
+        "A survivor has {keys}. The number afterwards may differ, since stored data or "
+        "another member may have later writes.",
+        keys=say_count(keys, "{number} key", "{number} keys", number=f"{keys:,}"),
+    )
+
+
 def describe_selected_keys(
     prefix: str | None, now: int | None, afterwards: int | None
 ) -> Text:

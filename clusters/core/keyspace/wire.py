@@ -27,6 +27,7 @@ class KeyRequest(StrEnum):
     LEASES = "keys.leases"
     SPACE = "keys.space"
     COUNT = "keys.count"
+    MEMBER_COUNT = "keys.member_count"
     PAST_COUNT = "keys.past_count"
     DELETES = "keys.deletes"
     SEARCH = "keys.search"

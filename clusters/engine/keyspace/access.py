@@ -22,12 +22,15 @@ if TYPE_CHECKING:
 GetAccess = Callable[[], MemberAccess]
 
 
-def prepare_session(cluster: Cluster) -> Callable[[bytes | None], "KeySession"]:
+def prepare_session(
+    cluster: Cluster, member: str = ""
+) -> Callable[[bytes | None], "KeySession"]:
     """Read the database now, and return a function that connects without it.
 
     The function takes a key or prefix that the session will use; see `open_session`.
+    `member` restricts it to one member of a managed cluster.
     """
-    members = _managed(cluster) if cluster.is_managed else _external(cluster)
+    members = _managed(cluster, member) if cluster.is_managed else _external(cluster)
     cluster_id = int(cluster.etcd_id or "0", 16)
     join_network = _prepare_join(cluster)
 
@@ -58,7 +61,7 @@ def _prepare_join(cluster: Cluster) -> Callable[[], bool]:
     return lambda: any(map(network.join, drivers))
 
 
-def _managed(cluster: Cluster) -> list[GetAccess]:
+def _managed(cluster: Cluster, only: str) -> list[GetAccess]:
     """Return the voters, those first that served at the last health check."""
     if wiring.is_simulated(cluster.host_kind):
         text = say("The simulated cluster {name} has no keys.", name=cluster.name)
@@ -80,7 +83,9 @@ def _managed(cluster: Cluster) -> list[GetAccess]:
     )
     voters = [member for member in members if member.role == Role.VOTER]
     voters.sort(key=_was_serving, reverse=True)
-    return [partial(connection.access, member.name) for member in voters]
+    return [
+        partial(connection.access, one.name) for one in voters if only in {"", one.name}
+    ]
 
 
 def _was_serving(member: Member) -> bool:

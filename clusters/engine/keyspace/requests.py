@@ -22,24 +22,31 @@ _BYTES_PARAMETERS = ("key", "prefix", "end", "separator", "value")
 def prepare_key_request(
     kind: KeyRequest, params: Mapping[str, Any]
 ) -> Callable[[], Any]:
-    """Return the call; `params` are `cluster` and the arguments of its function."""
+    """Return the call; `params` are `cluster` and the arguments of its function.
+
+    With a `member`, only that one is asked, and it needs no quorum.
+    """
     cluster = Cluster.objects.filter(pk=params["cluster"]).first()
     if cluster is None:
         raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
     if kind.is_write:
         require_keys_writable(cluster)
     with refusals_as_conflicts():
-        connect = prepare_session(cluster)
+        connect = prepare_session(cluster, params.get("member", ""))
     arguments = {
         name: from_wire(bytes, value) if name in _BYTES_PARAMETERS else value
         for name, value in params.items()
-        if name != "cluster"
+        if name not in {"cluster", "member"}
     }
 
     def call() -> Any:
         selected = key_from_text(next(iter(arguments.get("keys", ())), ""))
         key = arguments.get("key", arguments.get("prefix", selected))
-        with refusals_as_conflicts(), _lease_denials(kind), connect(key) as session:
+        with (
+            refusals_as_conflicts(),
+            _lease_denials(kind),
+            connect(None if "member" in params else key) as session,
+        ):
             return to_wire(_run(kind, session, arguments))
 
     return call
@@ -89,6 +96,7 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.LEASES: leases.list_leases,
         KeyRequest.SPACE: space.measure_space,
         KeyRequest.COUNT: writes.count_prefix,
+        KeyRequest.MEMBER_COUNT: type(session).count_member_keys,
         KeyRequest.PAST_COUNT: past_keys.count_past_keys,
         KeyRequest.DELETES: past_keys.find_deletes,
         KeyRequest.SEARCH: search.search_keys,

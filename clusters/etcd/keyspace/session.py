@@ -70,6 +70,12 @@ class KeySession(Closing):
         request = etcdrpc.RangeRequest(key=key, range_end=range_end, **options)
         return self._call(self._client.kvstub.Range, request)
 
+    def count_member_keys(self) -> int:
+        """Count the keys that this member has applied, which needs no quorum."""
+        wanted = {"key": NUL, "range_end": NUL, "count_only": True}
+        request = etcdrpc.RangeRequest(**wanted, serializable=True)
+        return int(self._call(self._client.kvstub.Range, request, metadata=()).count)
+
     def txn(self, request: Any) -> Any:
         """Send a TxnRequest once; `write_unconfirmed` if its outcome is unknown."""
         try:
@@ -144,11 +150,15 @@ class KeySession(Closing):
     def close(self) -> None:
         self._client.close()
 
-    def _call(self, method: Any, request: Any, seconds: float = 0) -> Any:
+    def _call(
+        self,
+        method: Any,
+        request: Any,
+        seconds: float = 0,
+        metadata: tuple[tuple[str, str], ...] = _REQUIRE_LEADER,
+    ) -> Any:
         try:
-            return method(
-                request, timeout=seconds or CALL_SECONDS, metadata=_REQUIRE_LEADER
-            )
+            return method(request, timeout=seconds or CALL_SECONDS, metadata=metadata)
         except grpc.RpcError as error:
             message = str(error.details() or "")
             raise self.translate(message, error.code().name) from error

@@ -69,7 +69,9 @@ class Command(RestoreCommand):
         snapshot = find_optional_snapshot(args.snapshot, self.actor.scope)
         found = preview_listed_recovery(args.name, hosts, snapshot)
         if all(problem.can_accept for problem in found.problems):
-            self.lead_with_keys(args, found.keys_now, found.keys_afterwards)
+            self.lead_with_keys(
+                args, found.keys_now, found.keys_afterwards, found.key_counts
+            )
         if args.dry_run:
             return self._print_dry_run(args, found)
         if not args.json:

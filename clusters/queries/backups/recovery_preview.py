@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from clusters.core.backups.choice import Choice, Wanted, list_newest
 from clusters.core.backups.history import History
+from clusters.core.backups.key_counts import describe_key_counts, describe_survivor_keys
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.recovery_messages import (
     describe_stale_survivor,
@@ -27,7 +28,7 @@ from clusters.core.members.relocation import Relocation, relocate_members
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.plan.recover import get_changed_locations
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import Host, Member, Snapshot
 from clusters.models.history import load_history
 from clusters.queries.backups.lease_preview import preview_contents
@@ -90,8 +91,10 @@ class RecoveryView:
 
     # No member can count the current keys without a quorum.
     keys_now: int | None = None
-    # Known only if stored data is the source.
+    # Known if stored data is the source, or a survivor that nothing else is ahead of.
     keys_afterwards: int | None = None
+    # Those of the most advanced survivor that answers.
+    survivor_keys: int | None = None
     cluster: str
     members: tuple[SurvivorView, ...]
     needed: int
@@ -124,6 +127,18 @@ class RecoveryView:
         return shown == self.fingerprint
 
     @property
+    def key_counts(self) -> Text:
+        if self.keys_afterwards is None and self.survivor_keys is not None:
+            return describe_survivor_keys(self.survivor_keys)
+        return describe_key_counts(self.keys_now, self.keys_afterwards)
+
+    @property
+    def most_advanced(self) -> SurvivorView | None:
+        """Return the survivor with the highest revision, among those that answer."""
+        answering = (member for member in self.members if member.answers)
+        return max(answering, key=lambda member: member.revision, default=None)
+
+    @property
     def has_quorum(self) -> bool:
         return sum(member.serves for member in self.members) >= self.needed
 
@@ -145,11 +160,13 @@ def preview_recovery(
     snapshot_id: str = "",
     *,
     reads_log: bool = False,
+    survivor_keys: int | None = None,
 ) -> RecoveryView:
     """Preview from the last health check; `hosts` replace unreachable ones.
 
     If no member has data, a snapshot's ID selects its history. Only if it `reads_log`,
-    which can take seconds, are the keys in a change log counted.
+    which can take seconds, are the keys in a change log counted. `survivor_keys` is a
+    fresh count from the `most_advanced` survivor.
     """
     cluster = find_cluster(name)
     spec = cluster.to_spec()
@@ -205,11 +222,14 @@ def preview_recovery(
         base = Snapshot.objects.get(key=stored.key)
         problems += tuple(restored_user_warnings(cluster, base, is_enabled=is_enabled))
     data = _describe_data(snapshot, point, reads_log=reads_log)
+    if not snapshot and _is_survivor_used(members, newest):
+        data = replace(data, keys=survivor_keys)
     if all(problem.can_accept for problem in problems):
         problems += tuple(replacement_warnings(cluster, data, None))
     located = tuple(_with_location(member, spec, target) for member in members)
     return RecoveryView(
         keys_afterwards=data.keys,
+        survivor_keys=None if snapshot else survivor_keys,
         cluster=name,
         members=located,
         needed=needed,
@@ -229,6 +249,15 @@ def preview_recovery(
         request=request,
         recorded_revision=request.get("point", {}).get("revision"),
     )
+
+
+def _is_survivor_used(
+    members: Collection[SurvivorView], newest: Sequence[Choice]
+) -> bool:
+    """Return whether no silent member and no stored data can be ahead of it."""
+    revision = max((member.revision for member in members if member.answers), default=0)
+    is_known = all(member.answers for member in members if member.is_left)
+    return is_known and all(stored.revision <= revision for stored in newest)
 
 
 def _describe_data(

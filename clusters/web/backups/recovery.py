@@ -14,7 +14,6 @@ from clusters.queries.backups.rewind import list_histories
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import (
     choices_context,
-    counts_context,
     form_error_context,
     raises_revision,
     render_confirmation,
@@ -80,11 +79,7 @@ def _render_form(
     context = extra | {
         "name": found.cluster,
         "recovery": found,
-        **(
-            {}
-            if errors and not hosts
-            else counts_context(found.keys_now, found.keys_afterwards)
-        ),
+        **({} if errors and not hosts else {"key_counts": translate(found.key_counts)}),
         "histories": list_histories(queries.cluster_uuid(found.cluster))
         if errors
         else (),

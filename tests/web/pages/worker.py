@@ -111,6 +111,7 @@ _ANSWERS = {
         other_size=99_983,
     ),
     KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
+    KeyRequest.MEMBER_COUNT: 1204,
     KeyRequest.PAST_COUNT: 1505,
     KeyRequest.DELETES: results.PastDeletes(
         deletes=(results.PastDelete(before=34, last=35, keys=301),)
