@@ -78,7 +78,7 @@ def find_cut_over_of(
 
 
 def _find_origin(key: str) -> str:
-    """Return the key, or that of another cluster's snapshot from which it was written."""
+    """Return the key, or that of its source if that is another cluster's."""
     rows = Snapshot.objects.filter(key=key, is_point_in_time=True)
     for row in rows if key else ():
         with suppress(ValueError):  # another program may have written the manifest

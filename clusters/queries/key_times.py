@@ -32,7 +32,7 @@ class DeleteView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FoundDeletes:
-    """The deletes, newest first. Unless `is_complete`, the search may have missed some."""
+    """The deletes, newest first. Unless `is_complete`, some may be missing."""
 
     deletes: Sequence[DeleteView] = ()
     is_complete: bool = False

@@ -98,9 +98,10 @@ def test_a_replacement_takes_a_host(api, cluster):
     assert Operation.objects.get().request["places"]["etcd2"]["host"] == "m4"
 
 
-@pytest.mark.parametrize(("stored", "afterwards"), [(9, 413), (10, None)])
+@pytest.mark.usefixtures("lost")
+@pytest.mark.parametrize("stored", [9, 10])
 def test_a_survivor_gives_the_number_of_keys_unless_stored_data_is_ahead(
-    api, cluster, lost, monkeypatch, settings, tmp_path, stored, afterwards
+    api, cluster, monkeypatch, settings, tmp_path, stored
 ):
     facts = {"serves": False, "id": "1", "revision": 9}
     Observation.keep("started", facts, member=cluster.members.first())
@@ -112,5 +113,6 @@ def test_a_survivor_gives_the_number_of_keys_unless_stored_data_is_ahead(
 
     plan = api.post(f"{RECOVER}?dry_run=true").json()
 
+    afterwards = 413 if stored == 9 else None
     assert (plan["survivor_keys"], plan["keys_afterwards"]) == (413, afterwards)
     assert "413" in str(restore.preview_listed_recovery("a").key_counts)

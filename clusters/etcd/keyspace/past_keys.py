@@ -161,9 +161,11 @@ class _Search:
         return self._read(older) - self._read(newer)
 
     def _choose_step(self, distance: int, span: int) -> int:
-        """Reach the end in half of the remaining time, but at most double the distance."""
+        """Leave half of the time to examine a drop, but at most double the distance."""
         each = self._counting_seconds / max(len(self._counts), 1)
-        steps = (self._deadline - time.monotonic()) / 2 / max(each, 1e-6)
+        steps = (self._deadline - _SEARCH_SECONDS / 2 - time.monotonic()) / max(
+            each, 1e-6
+        )
         growth = min((span / max(distance, 1)) ** (1 / max(steps, 1)), 2)
         fine = max(int(distance * (_FINE_GROWTH - 1)), 1)
         step = math.ceil(distance * (growth - 1)) if growth > _FINE_GROWTH else fine
@@ -178,7 +180,7 @@ class _Search:
         return newer
 
     def _is_lease_end(self, revision: int) -> bool:
-        """Return whether a sample of the deleted keys had one lease, which has ended."""
+        """Return whether a sample of the deleted keys shared a lease that ended."""
         keys, leases = self._list_deleted(revision), set()
         for key in keys[:: len(keys) // _LEASE_SAMPLES + 1]:
             self._require_time()
@@ -223,7 +225,7 @@ class _Search:
         return start if is_one else consecutive
 
     def _extend(self, start: int, last: int, step: int) -> int:
-        """Return the revision before a single delete, `step` or a gap more before `start`.
+        """Return the revision before a single delete, about `step` before `start`.
 
         Return 0 if the loop does not reach back so far.
         """

@@ -179,8 +179,8 @@ class Command(RestoreCommand):
         if not found.is_complete:
             self.print_error(
                 _(
-                    "The search for the last delete did not finish, so this data may be "
-                    "older than that delete. To choose the moment, use --at."
+                    "The search for the last delete did not finish, so this data may "
+                    "be older than that delete. To choose the moment, use --at."
                 )
             )
 

@@ -13,12 +13,11 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.rewind import UnknownLeases
 from clusters.engine import wiring
 from clusters.engine.steps import rewind
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.models import Cluster, ExternalCluster, Operation, Snapshot
 from clusters.models.restores import find_cut_over_of
 from tests.api.conftest import ApiClient
 from tests.engine.backups import test_restore as restores
 from tests.engine.conftest import ACTOR
-from tests.engine.external.rows import store_external
 from tests.management import conftest as commands
 
 snapshot_dir, taken, manage = restores.snapshot_dir, restores.taken, commands.manage
@@ -26,8 +25,10 @@ snapshot_dir, taken, manage = restores.snapshot_dir, restores.taken, commands.ma
 
 @pytest.fixture
 def copied(taken, finish):
-    """Return a snapshot of the external cluster zebra, which the target a began with."""
-    source, catalog = store_external("zebra"), wiring.get_snapshot_catalog()
+    """Return the snapshot of the external `zebra` that `a` was cut over to."""
+    source = Cluster.objects.create(name="zebra", size=0, host_kind="external")
+    ExternalCluster.objects.create(cluster=source)
+    catalog = wiring.get_snapshot_catalog()
     manifest = replace(
         Manifest.from_json(taken.manifest),
         cluster="zebra",

@@ -13,11 +13,9 @@ from tests.engine.conftest import ACTOR
 from tests.written_snapshots import write_checkpointed
 
 
-@pytest.mark.parametrize(
-    ("copies", "has_folder", "remainders"), [(6, True, 0), (5, True, 2), (6, False, 2)]
-)
+@pytest.mark.parametrize(("copies", "has_folder"), [(6, True), (5, True), (6, False)])
 def test_remainders_are_cleared_unless_the_disk_is_full(
-    form, finish, monkeypatch, tmp_path, copies, has_folder, remainders
+    form, finish, monkeypatch, tmp_path, copies, has_folder
 ):
     form("snapshot")
     taken, counts = Snapshot.objects.get(), []
@@ -39,6 +37,7 @@ def test_remainders_are_cleared_unless_the_disk_is_full(
         folder.uploads.folder.touch()  # a file in its place
     done = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
 
+    remainders = 0 if (copies, has_folder) == (6, True) else 2
     assert (done.state, counts) == ("succeeded", [remainders] * 3)
     messages = str([*StepRecord.objects.values_list("message", flat=True)])
     assert ("may expire early" in messages) == bool(remainders)
