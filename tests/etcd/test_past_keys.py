@@ -109,9 +109,12 @@ def test_slow_counts_take_longer_steps_and_keep_the_deadline(etcd, monkeypatch):
 
     monkeypatch.setattr(past_keys, "time", SimpleNamespace(monotonic=lambda: clock.now))
     monkeypatch.setattr(past_keys, "_count", count_slowly)
+    # The keys are created just before, so no long step sees the count fall.
     before = put(etcd, {b"/slow/%d" % n: b"" for n in range(50)})
     with connect(etcd) as session:
-        write(session, request_delete_range={"key": b"/slow/", "range_end": b"/slow0"})
+        write(
+            session, request_delete_range={"key": b"/slow/1", "range_end": b"/slow/2"}
+        )
         for _ in range(300):
             write(session, request_put={"key": b"/other"})
 

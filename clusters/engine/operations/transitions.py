@@ -277,9 +277,9 @@ def _build_end_entry(
         changes["advice"] = advise_after_end(
             row, code, Text.from_json(advice)
         ).as_json()
-    if for_clients := advise_clients(row, state):
-        first = Text.from_json(changes.get("advice"))
-        changes["advice"] = join_sentences(first, for_clients).as_json()
+    for_clients = advise_clients(row, state)
+    both = join_sentences(Text.from_json(changes.get("advice")), for_clients)
+    changes |= {"advice": both.as_json()} if for_clients else {}
 
     def close() -> None:
         if problem is not None and problem.code in {"poison", "internal_error"}:

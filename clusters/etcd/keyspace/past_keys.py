@@ -120,8 +120,9 @@ class _Search:
         while newer > (end := max(after, self._oldest)):
             step = self._choose_step(start - newer, start - end)
             older = max(newer - step, end, *(one for one in stops if one < newer))
-            if self._deleted(older, newer) > 0:
-                older = (last := self._find_drop(older, newer)) - 1
+            is_quiet = self._deleted(newer, start) == 0
+            if last := self._find_drop(older, newer, is_quiet=is_quiet):
+                older = last - 1
                 if self._is_lease_end(last):
                     self.lease_ends.append(self._describe(older, last))
                 else:
@@ -172,12 +173,20 @@ class _Search:
         self.has_hurried |= step > fine
         return max(step, fine)
 
-    def _find_drop(self, older: int, newer: int) -> int:
+    def _find_drop(self, older: int, newer: int, *, is_quiet: bool) -> int:
+        """Return a revision at which the count fell, or 0.
+
+        New keys can outnumber a delete that follows them. So if the prefix `is_quiet`
+        after `newer`, its last change is examined even though the count rose.
+        """
+        has_fallen = self._deleted(older, newer) > 0
+        if not (has_fallen or (is_quiet and self._deleted(older, newer))):
+            return 0
         while newer - older > 1:
-            middle = (older + newer) // 2
-            is_later = self._deleted(middle, newer) > 0
+            deleted = self._deleted(middle := (older + newer) // 2, newer)
+            is_later = deleted > 0 if has_fallen else deleted != 0
             older, newer = (middle, newer) if is_later else (older, middle)
-        return newer
+        return newer if self._deleted(older, newer) > 0 else 0
 
     def _is_lease_end(self, revision: int) -> bool:
         """Return whether a sample of the deleted keys shared a lease that ended."""

@@ -105,6 +105,7 @@ def test_a_point_in_time_snapshot_belongs_to_the_target(
 ):
     def copy(data, target, *_, **__):
         target.write(data.read()[:-32])
+        target.flush()
         known = {n: copied.manifest[n] for n in ("compact_revision", "hash_kv", "keys")}
         return Rewound(**known, unknown=UnknownLeases(0, 0))
 
