@@ -116,11 +116,11 @@ class _Search:
         newest = self._session.revision
         self._oldest = bisect_left(range(newest), 1, lo=1, key=self._is_kept)
         stops = {one - step for one in known for step in (0, 1)}
-        start = newer = min(until, newest)
+        start = settled = newer = min(until, newest)
         while newer > (end := max(after, self._oldest)):
             step = self._choose_step(start - newer, start - end)
             older = max(newer - step, end, *(one for one in stops if one < newer))
-            is_quiet = self._deleted(newer, start) == 0
+            is_quiet = self._deleted(newer, settled) == 0
             if last := self._find_drop(older, newer, is_quiet=is_quiet):
                 older = last - 1
                 if self._is_lease_end(last):
@@ -128,6 +128,7 @@ class _Search:
                 else:
                     start = older = self._find_start(last)
                     yield self._describe(older, last)
+                settled = older
             newer = older
 
     def _describe(self, before: int, last: int) -> PastDelete:

@@ -11,7 +11,7 @@ from clusters.actions.backups.rewind import retry_rewind, take_past_snapshot
 from clusters.backups.rewind import Rewound
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.rewind import UnknownLeases
-from clusters.engine import wiring
+from clusters.engine import sweep, wiring
 from clusters.engine.steps import rewind
 from clusters.models import Cluster, ExternalCluster, Operation, Snapshot
 from clusters.models.restores import find_cut_over_of
@@ -71,7 +71,11 @@ def assert_hidden(copied, api, *shown):
 
 
 def test_a_recovery_shows_it_as_the_targets(copied, limited, world, finish, manage):
-    restores.lose_members(world, *restores.MEMBERS)
+    spec = Cluster.objects.get(name="a").to_spec()
+    for member in spec.voters:
+        world.remove(spec.instance(member))
+        world.remove(spec.volume(member))
+    sweep.check_clusters()
 
     plan = limited.post("/clusters/a/recover/?dry_run=true").json()
     printed = manage("recover_cluster", "a", "--dry-run", "--json")
