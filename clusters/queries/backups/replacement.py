@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.key_counts import emptying_warnings
 from clusters.core.errors import Problem, advisory_problem
-from clusters.core.text import Text, quote, say, with_details
+from clusters.core.text import Text, Value, quote, say, with_details
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.restores import find_cut_over_of
 from clusters.queries.backups.restore_validation import may_have_authentication
@@ -66,7 +66,7 @@ def _cut_over_warnings(cluster: Cluster, key: str, revision: int) -> Iterator[Pr
 
 
 def _earlier_data_warning(cluster: Cluster, cut_over: Operation) -> Problem:
-    names = {"name": cluster.name, "source": name_source(cut_over)}
+    names: dict[str, Value] = {"name": cluster.name, "source": name_source(cut_over)}
     if cut_over.request.get("client_ports"):
         text = say(
             "This data is from before the cut-over from {source}. {name} has taken the "

@@ -11,7 +11,7 @@ from clusters.core.auth.restore import unknown_users_warning
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, Value, say
 from clusters.models import Cluster, ClusterMigration, Operation, Snapshot
 from clusters.models.restores import find_last_restore
 from clusters.queries.backups.replacement import (
@@ -109,7 +109,7 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
     last, is_undone = find_last_restore(cluster)
     if last is None or not last.is_cut_over:
         return
-    names = {"name": cluster.name, "source": name_source(last)}
+    names: dict[str, Value] = {"name": cluster.name, "source": name_source(last)}
     if is_undone:
         text = say(
             "This redoes the cut-over from {source}. {name} returns to its data before "
@@ -130,7 +130,7 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _explain_ports(cluster: Cluster, cut_over: Operation) -> Text:
-    names = {"name": cluster.name, "source": name_source(cut_over)}
+    names: dict[str, Value] = {"name": cluster.name, "source": name_source(cut_over)}
     if not ClusterMigration.objects.filter(target=cluster).exists():
         return say(
             "{name} has taken the ports of {source}, whose clients would then use the "
