@@ -100,8 +100,15 @@ def read_key(
     key = key_from_text(write.key)
     wanted = source.read(key)
     if wanted and wanted.mod_revision < write.revision:
-        raise history_replaced_error(source.name)
+        raise history_replaced_error(source.name, is_source=True)
     return LateKey(write, wanted, target.read(key, target_revision))
+
+
+def find_equal(source: Side, target: Side, writes: Sequence[RecordedWrite]) -> set[int]:
+    """Return the transactions of which the target has every key as the source does."""
+    keys = (read_key(source, target, write) for write in writes)
+    differing = {k.write.group for k in keys if _content(k.wanted) != _content(k.found)}
+    return {write.group for write in writes} - differing
 
 
 def swap_keys(target: RevisionKeys, keys: Sequence[LateKey]) -> PutResult:
@@ -126,7 +133,7 @@ class LateCopier:
         self, source: Side, target: Side, revision: int, options: Mapping[str, Any]
     ) -> None:
         if target.session.revision < target.revision:
-            raise history_replaced_error(target.name)
+            raise history_replaced_error(target.name, is_source=False)
         self._source, self._target, self._revision = source, target, revision
         self._options = options
         self._keys = RevisionKeys(target.session, NUL, 0)

@@ -23,6 +23,8 @@ def plan_lines(
         yield f"{number:>4}. {format_step(step.kind, step.target)}"
     for problem in report_advisory(problems):
         yield f"{problem.code}: {translate(problem.text)}"
+        if problem.can_accept:
+            yield "  " + _("To accept this, add: --accept %s") % problem.code
     yield _("This was a dry run. Nothing was changed.")
 
 

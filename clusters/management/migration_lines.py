@@ -14,6 +14,7 @@ from clusters.queries.migration.summary import summarize_migration
 from clusters.queries.migration.views import (
     MigrationView,
     describe_copy_refusal,
+    describe_unlisted_advice,
     describe_unreadable_source,
 )
 from clusters.queries.texts import translate
@@ -85,11 +86,12 @@ def late_write_lines(command: PanelCommand, view: MigrationView) -> Iterator[str
         yield from format_table([(_("REVISION"), _("CHANGE"), _("KEY")), *rows])
     if view.has_unlisted_writes:
         yield describe_unlisted_writes()
+        yield translate(describe_unlisted_advice(view))
     if view.is_source_unreadable:
         yield translate(describe_unreadable_source(view))
-    if view.replaced_cluster and (view.late_writes or view.has_unlisted_writes):
+    if view.replaced_cluster == view.target and view.late_writes:
         yield translate(describe_copy_refusal(view))
-    elif view.late_writes and view.is_source_connected:
+    elif view.late_writes and view.is_source_connected and not view.replaced_cluster:
         line = command.command_line("copy_late_writes", view.source, "--dry-run")
         yield _("To preview copying them: %s") % line
 

@@ -1,6 +1,6 @@
 """Store a migration's late writes. Workers and requests may do so at the same time."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import asdict, replace
 from datetime import datetime
 from typing import Any
@@ -100,6 +100,7 @@ def _reopen(write: RecordedWrite, revision: int) -> RecordedWrite:
         copied_revision=max(kept, default=0),
         earlier_copies=tuple(kept[:-1]),
         existed=any(kept) or None,
+        is_reopened=True,
     )
 
 
@@ -167,12 +168,32 @@ def settle_writes(read: ClusterMigration, handled: Iterable[HandledWrite]) -> No
         copies = {old.copied_revision, done.copied_revision, *old.earlier_copies}
         writes[done.key] = replace(
             old,
+            is_reopened=False,
             is_settled=old.is_settled or old.revision == done.revision,
             outcome=(outcome or old.outcome) if old.is_open else old.outcome,
             existed=latest.existed,
             copied_revision=latest.copied_revision,
             earlier_copies=tuple(sorted(copies - {0, latest.copied_revision})),
         )
+    rows.update(late_writes=_dump(writes.values()))
+
+
+@transaction.atomic
+def settle_reopened(
+    read: ClusterMigration, compared: Iterable[RecordedWrite], equal: Collection[int]
+) -> None:
+    """Store which reopened transactions the target has after all."""
+    rows = _same_cut_over(read)
+    if (row := rows.select_for_update().first()) is None:
+        return
+    writes, compared = load_writes(row), list(compared)
+    changed = {write.group for write in compared if writes.get(write.key) != write}
+    for write in (one for one in compared if one.group not in changed):
+        writes[write.key] = replace(write, is_reopened=False)
+        if write.group in equal:
+            writes[write.key] = replace(
+                writes[write.key], is_settled=True, outcome=CopyOutcome.EQUAL.value
+            )
     rows.update(late_writes=_dump(writes.values()))
 
 

@@ -29,11 +29,15 @@ _SETTINGS: dict[Any, tuple[Text, tuple[str, ...]]] = {
 
 
 class DifferentSetting(NamedTuple):
-    """A setting with the source's `values`. It `is_carried` unless it is set."""
+    """A setting with the source's `values` and the target's `own`.
+
+    It `is_carried` unless a user has set it on the target.
+    """
 
     model: Any
     label: Text
     values: dict[str, Any]
+    own: dict[str, Any]
     is_carried: bool
 
 
@@ -41,15 +45,14 @@ def compare_settings(source: Cluster, target: Cluster) -> Iterator[DifferentSett
     for model, (label, fields) in _SETTINGS.items():
         wanted = model.objects.filter(cluster=source).values(*fields).first()
         own = model.objects.filter(cluster=target)
-        if wanted == own.values(*fields).first():
+        if wanted == (found := own.values(*fields).first()):
             continue
         # A new cluster has a schedule, which no user has saved.
         is_schedule = model is SnapshotSchedule
         is_unset = own.filter(version=0).exists() if is_schedule else not own.exists()
         if wanted or not is_unset:
-            yield DifferentSetting(
-                model, label, wanted or {}, bool(wanted and is_unset)
-            )
+            is_carried = bool(wanted and is_unset)
+            yield DifferentSetting(model, label, wanted or {}, found or {}, is_carried)
 
 
 def carry_settings(source: Cluster, target: Cluster) -> None:

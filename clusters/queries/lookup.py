@@ -131,6 +131,12 @@ def _find_by_name(
             name=name,
             id=str(last.pk)[:8],
         )
+        if history.state and history.state.origin:  # its own are of the replaced data
+            text = say(
+                "{name} has no snapshot of its new data yet. The panel takes one "
+                "shortly; until then, use `--at latest` where that option exists.",
+                name=name,
+            )
         raise field_error("snapshot", "no_such_snapshot", text)
     pk = Snapshot.id_of(found.key)
     if (before := find_last_before_reset(history, found)) is None:

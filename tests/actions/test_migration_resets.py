@@ -21,9 +21,11 @@ from clusters.engine.migration.late_writes import record_late_writes
 from clusters.engine.operations.migration_records import store_migration_result
 from clusters.engine.steps.migration_source import _require_no_reset
 from clusters.models import (
+    AutoDefragmentation,
     ChangeRecorder,
     Cluster,
     ClusterMigration,
+    MaintenanceWindow,
     Operation,
     RevisionTime,
     SnapshotSchedule,
@@ -35,6 +37,7 @@ from clusters.models.late_writes import (
     store_check,
 )
 from clusters.models.migrated_settings import carry_settings
+from clusters.queries.migration.differences import compare_clusters
 from clusters.queries.migration.validation import migration_problems
 from clusters.queries.migration.views import migration_view, uncopied_write_warnings
 from tests.alert_evaluation import ago, check, checked_cluster
@@ -248,6 +251,34 @@ def test_a_migration_is_switched_while_the_target_has_its_data(
 
     assert view().stage == ("switched" if is_descendant else "rehearsed")
     assert len(view().late_writes) == (len(COPIES) if is_descendant else 0)
+
+
+def test_a_schedule_that_the_target_keeps_is_listed_with_its_values(source, target):
+    rows = SnapshotSchedule.objects
+    rows.update_or_create(cluster=source, defaults={"hours": 12, "continuous": True})
+    rows.update_or_create(cluster=target, defaults={"version": 1})
+
+    found = {d.code: str(d.text) for d in compare_clusters(source, target).differences}
+
+    assert "hours=1. The source has hours=12." in found["setting_kept"]
+    assert "continuous_backup_ends" in found
+
+
+@pytest.mark.parametrize("is_set", [False, True])
+def test_maintenance_settings_are_carried_unless_the_target_has_its_own(
+    source, target, is_set
+):
+    window = {"days": ["mon"], "start": "01:00", "end": "02:00", "time_zone": "UTC"}
+    MaintenanceWindow.objects.create(cluster=source, **window)
+    AutoDefragmentation.objects.create(cluster=source, percent=33)
+    if is_set:
+        AutoDefragmentation.objects.create(cluster=target, percent=44)
+
+    carry_settings(source, target)
+
+    assert MaintenanceWindow.objects.get(cluster=target).days == ["mon"]
+    percent = AutoDefragmentation.objects.get(cluster=target).percent
+    assert percent == (44 if is_set else 33)
 
 
 def written(revision, *keys):

@@ -44,13 +44,13 @@ def check_source(name: str) -> ClusterMigration:
         raise ConflictError(text, code="source_disconnected")
     store_resets(row)
     if row.is_source_reset:
-        raise history_replaced_error(row.source_name)
+        raise history_replaced_error(row.source_name, is_source=True)
     after, known = get_checked_revision(row), tuple(row.late_writes)
     check = request_once(
         row.source, KeyRequest.CHANGES, SourceCheck, revision=after, known=known
     )
     if check.revision < after:
         store_source_reset(row)
-        raise history_replaced_error(row.source_name)
+        raise history_replaced_error(row.source_name, is_source=True)
     store_check(row, check)
     return get_migration(name)

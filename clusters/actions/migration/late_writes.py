@@ -79,7 +79,7 @@ def _prepare_copy(name: str) -> ClusterMigration:
     row = get_migration(name)
     store_resets(row)
     if replaced := find_replaced(row):
-        raise history_replaced_error(replaced)
+        raise history_replaced_error(replaced, is_source=replaced == row.source_name)
     return check_source(name)
 
 

@@ -11,9 +11,10 @@ from clusters.core.text import say
 
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
-COPY_YOURSELF = say(
-    "Compare the clusters, copy keys with `etcdpanel copy-keys`, then end the "
-    "migration."
+COPY_UNLISTED = say(
+    "To find the others, run `etcdpanel copy-keys SOURCE --cluster TARGET --prefix "
+    "PREFIX --dry-run`. Copy with --keep-existing, or you overwrite the target's newer "
+    "values. Then end the migration."
 )
 
 
@@ -27,7 +28,8 @@ class RecordedWrite:
 
     Open writes with the same `transaction` are copied together or not at all. It is the
     first of their revisions, or 0 in the rows of earlier releases. `earlier_groups` are
-    the key's settled transactions, which a recovery of the target may open again.
+    the key's settled transactions, which a recovery of the target may open again. A
+    write that `is_reopened` has not been compared with the target since.
     """
 
     key: str
@@ -40,6 +42,7 @@ class RecordedWrite:
     transaction: int = 0
     earlier_copies: tuple[int, ...] = ()
     earlier_groups: tuple[int, ...] = ()
+    is_reopened: bool = False
 
     @property
     def is_open(self) -> bool:
@@ -112,11 +115,20 @@ def join_transactions(writes: Iterable[RecordedWrite]) -> dict[str, int]:
     return {key: find_first(group) for key, group in by_key.items()}
 
 
-def history_replaced_error(name: str) -> ConflictError:
+def history_replaced_error(name: str, *, is_source: bool) -> ConflictError:
+    advice = say(
+        "Compare each late write on the migration's page, or with `etcdpanel "
+        "resolve-late-write`, and keep or overwrite what the target has."
+    )
+    if is_source:
+        advice = say(
+            "Only the source's backups can still have its late writes. Restore those "
+            "that you need with `etcdpanel restore-keys`, then end the migration."
+        )
     return ConflictError(
         say("{name} has been reset or restored since the cut-over.", name=name),
         code="history_replaced",
-        advice=COPY_YOURSELF,
+        advice=advice,
     )
 
 

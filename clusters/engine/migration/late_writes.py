@@ -3,6 +3,7 @@
 import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from itertools import count
 from typing import Any
 
@@ -17,11 +18,13 @@ from clusters.engine import shutdown
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
-from clusters.models import ClusterMigration
+from clusters.models import Cluster, ClusterMigration
 from clusters.models.compiled import compiled_once
 from clusters.models.key_rules import require_keys_writable
 from clusters.models.late_writes import (
     get_checked_revision,
+    load_writes,
+    settle_reopened,
     store_check,
     store_resets,
     store_source_reset,
@@ -52,13 +55,17 @@ def _switched() -> QuerySet[ClusterMigration, Any]:
     rows = ClusterMigration.objects.filter(switched_at__isnull=False)
     return rows.values_list(
         *("pk", "checked_revision", "is_source_reset", "is_target_reset"),
-        *("source__observation__facts", "target__observation__facts"),
+        *("source__observation__facts", "target__observation__facts", "late_writes"),
     )
 
 
 def _is_due(row: Sequence[Any]) -> bool:
-    _, checked, is_source_reset, is_target_reset, source, target = row
+    _, checked, is_source_reset, is_target_reset, source, target, writes = row
     is_written = ((source or {}).get("revision") or 0) > checked
+    is_comparable = (source or {}).get("revision") and (target or {}).get("serving")
+    is_written |= bool(is_comparable) and any(
+        one.get("is_reopened") for one in writes.values()
+    )
     return (not is_source_reset and (is_written or _went_back(source))) or (
         not is_target_reset and _went_back(target)
     )
@@ -85,6 +92,28 @@ def _check(row: ClusterMigration) -> None:
         store_source_reset(row)
     else:
         store_check(row, check)
+        row.refresh_from_db()
+        with suppress(PanelError):  # the next run repeats it
+            _compare_reopened(row)
+
+
+def _compare_reopened(row: ClusterMigration) -> None:
+    """After a restore, only a comparison tells which copies the target still has."""
+    from clusters.etcd.late_writes import Side, find_equal
+
+    writes = [write for write in load_writes(row).values() if write.is_open]
+    groups = {write.group for write in writes if write.is_reopened}
+    if not (groups and row.source and row.switched_at):
+        return
+    writes = [write for write in writes if write.group in groups]
+    require_keys_writable(row.target)  # not while its data is being replaced
+    to_source, to_target = prepare_session(row.source), prepare_session(row.target)
+    with to_source(b"") as old, to_target(b"") as new:
+        source = Side(row.source_name, old, row.source_revision)
+        target = Side(row.target.name, new, row.target_revision)
+        equal = find_equal(source, target, writes)
+    if Cluster.objects.filter(pk=row.target_id, etcd_id=row.target.etcd_id).exists():
+        settle_reopened(row, writes, equal)
 
 
 def prepare_late_writes(

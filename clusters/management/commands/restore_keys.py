@@ -1,6 +1,7 @@
 """Restore single keys from a snapshot from the command line."""
 
 from argparse import Namespace
+from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
 
@@ -20,7 +21,7 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.key_counts import describe_selected_keys
 from clusters.core.backups.key_restore import KeySelection
-from clusters.core.errors import field_error
+from clusters.core.errors import NotFoundError, SpecError, field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
@@ -107,12 +108,18 @@ class Command(RestoreCommand):
         )
         if has_moment(args):
             return self._restore_moment(args, selection)
-        name, snapshot_id = find_subjects(self, args, is_restore=True)
-        subjects = (self.actor, name, snapshot_id, selection)
-        compare = partial(preview_key_restore, *subjects, args.revision)
-        with self.warnings_held_back():
-            preview = after_download(self, partial(compare, accept=args.accept))
-            self._lead(args, preview)
+        try:
+            name, snapshot_id = find_subjects(self, args, is_restore=True)
+            subjects = (self.actor, name, snapshot_id, selection)
+            compare = partial(preview_key_restore, *subjects, args.revision)
+            with self.warnings_held_back():
+                preview = after_download(self, partial(compare, accept=args.accept))
+                self._lead(args, preview)
+        except SpecError as error:
+            if error.code in {"no_such_key", "no_such_snapshot"}:
+                with suppress(NotFoundError):  # the argument names no cluster
+                    self._point_to_delete(args, args.snapshot, 0)
+            raise
         if args.snapshot == name:
             self._point_to_delete(args, name, get_snapshot(snapshot_id).revision)
         if args.dry_run:
@@ -166,13 +173,19 @@ class Command(RestoreCommand):
         self.lead_with_keys(args, *counts, describe_selected_keys(args.prefix, *counts))
 
     def _point_to_delete(self, args: Namespace, name: str, revision: int) -> None:
-        """Say so if the newest stored data lacks writes from before the delete."""
+        """Say so if the data lacks the values that the last delete removed."""
         if args.prefix is None or args.json:
             return
         found = find_last_delete(self.actor, name, args.prefix)
         if (last := found.last) and last.before > revision:
             template = _(
                 "This data is older than the last delete under the prefix. For the "
+                "values just before it, use: --at-revision %s"
+            )
+            self.print_error(template % last.before)
+        elif last and last.last <= revision:
+            template = _(
+                "This data is from after the last delete under the prefix. For the "
                 "values just before it, use: --at-revision %s"
             )
             self.print_error(template % last.before)

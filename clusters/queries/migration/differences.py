@@ -1,6 +1,6 @@
 """What a cut-over gives the target, and how the target then differs from the source."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem, advisory_problem
@@ -15,8 +15,8 @@ from clusters.core.migration.options import (
     read_options,
 )
 from clusters.core.reconfiguration.options import QUOTA, Options
-from clusters.core.text import say
-from clusters.models import CheckupEvidence, Cluster, ClusterMigration, SnapshotSchedule
+from clusters.core.text import Text, say
+from clusters.models import CheckupEvidence, Cluster, ClusterMigration
 from clusters.models.migrated_settings import DifferentSetting, compare_settings
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
@@ -39,8 +39,11 @@ class Comparison:
 
     @property
     def carried(self) -> list[str]:
-        labels = (translate(one.label) for one in self.settings if one.is_carried)
-        return [*format_options(self.options), *labels]
+        carried = [one for one in self.settings if one.is_carried]
+        labels = [one.label for one in carried]
+        if any(one.values.get("continuous") for one in carried):
+            labels.append(say("continuous backup"))
+        return [*format_options(self.options), *map(translate, labels)]
 
     @property
     def warnings(self) -> list[Problem]:
@@ -94,28 +97,38 @@ def compare_clusters(
         settings=settings,
         differences=(
             *list_differences(known, spec.name, spec.version, options),
-            *_kept_settings(target, settings),
+            *_kept_settings(target.name, settings),
         ),
     )
 
 
 def _kept_settings(
-    target: Cluster, settings: tuple[DifferentSetting, ...]
+    name: str, settings: tuple[DifferentSetting, ...]
 ) -> Iterator[Difference]:
-    records = SnapshotSchedule.objects.filter(cluster=target, continuous=True)
     for one in (each for each in settings if not each.is_carried):
-        if one.values.get("continuous") and not records.exists():
+        fields = {
+            f for f in {*one.values, *one.own} if one.values.get(f) != one.own.get(f)
+        }
+        if "continuous" in fields and one.values.get("continuous"):
+            fields.remove("continuous")
             text = say(
                 "The source has continuous backup, and {name} does not. To keep it, "
                 "run `etcdpanel schedule-snapshots {name} --continuous`.",
-                name=target.name,
+                name=name,
             )
             yield Difference(DifferenceCode.CONTINUOUS_BACKUP_ENDS, text)
-        else:
+        if fields:
             text = say(
-                "{name} keeps its own setting, which differs from the source's: "
-                "{setting}.",
-                name=target.name,
+                "{name} keeps its own setting for {setting}: {target}. The source has "
+                "{source}.",
+                name=name,
                 setting=one.label,
+                target=_describe_values(one.own, fields),
+                source=_describe_values(one.values, fields),
             )
             yield Difference(DifferenceCode.SETTING_KEPT, text)
+
+
+def _describe_values(values: Mapping[str, object], fields: set[str]) -> Text | str:
+    shown = {name: value for name, value in values.items() if name in fields}
+    return ", ".join(format_options(shown)) or say("none")

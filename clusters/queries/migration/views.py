@@ -12,7 +12,7 @@ from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.health.trend import read_trend, write_rate
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.migration.late_writes import history_replaced_error
+from clusters.core.migration.late_writes import COPY_UNLISTED, history_replaced_error
 from clusters.core.migration.results import (
     CONFLICTS,
     CopiedKey,
@@ -164,8 +164,15 @@ def describe_copy_refusal(view: MigrationView) -> Text:
     """Say why late writes cannot be copied anymore; empty if they can."""
     if not view.replaced_cluster:
         return NOTHING
-    error = history_replaced_error(view.replaced_cluster)
+    is_source = view.replaced_cluster == view.source
+    error = history_replaced_error(view.replaced_cluster, is_source=is_source)
     return join_sentences(error.text, error.advice)
+
+
+def describe_unlisted_advice(view: MigrationView) -> Text:
+    """A reset source has nothing to copy."""
+    is_reset = view.replaced_cluster == view.source
+    return describe_copy_refusal(view) if is_reset else COPY_UNLISTED
 
 
 def describe_unreadable_source(view: MigrationView) -> Text:

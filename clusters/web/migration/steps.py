@@ -24,6 +24,7 @@ from clusters.queries.migration.summary import summarize_pair
 from clusters.queries.migration.validation import has_authentication, source_problems
 from clusters.queries.migration.views import (
     describe_copy_refusal,
+    describe_unlisted_advice,
     describe_unreadable_source,
     find_migration,
     uncopied_write_warnings,
@@ -119,6 +120,7 @@ def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> C
         "operation": last and queries.operation_progress(last.pk),
         "unreadable": translate(describe_unreadable_source(view)),
         "copy_refusal": translate(describe_copy_refusal(view)),
+        "unlisted_advice": translate(describe_unlisted_advice(view)),
         "end_warnings": [
             (p.code, translate(p.text)) for p in uncopied_write_warnings(name)
         ],

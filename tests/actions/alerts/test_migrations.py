@@ -147,9 +147,8 @@ def test_the_alert_advises_no_copy_after_a_restore_of_the_target(alerts, row):
     assert "new" not in shown().cause + shown().next_step
     with showing_details():
         assert "new has been reset or restored" in shown().cause
-        assert shown().next_step == (
-            "Point the remaining clients at new. Compare the clusters, copy keys with "
-            "`etcdpanel copy-keys`, then end the migration."
+        assert shown().next_step.startswith(
+            "Point the remaining clients at new. Compare each late write"
         )
 
 

@@ -22,6 +22,7 @@ from clusters.models import (
     ExternalCluster,
     Observation,
 )
+from clusters.models.late_writes import reopen_copies
 from clusters.queries.migration.views import migration_view
 from tests import dependencies
 from tests.engine.conftest import ACTOR
@@ -413,6 +414,21 @@ def test_nothing_is_overwritten_if_a_lease_ended_after_it_was_shown(pair, side):
         overwrite(shown)
 
     assert target.values["both"] == b"target"
+
+
+def test_reopened_copies_that_the_target_still_has_clear_themselves(pair):
+    source, target = pair
+    source.write({"kept": b"1", "removed": None})
+    source.commit("half", "lost")
+    copy()
+    target.write({"lost": None})
+    reopen_copies(ClusterMigration.objects.get(), 0, is_reset=False)
+    source.observe()
+    Observation.keep("healthy", {"serving": 1}, cluster=target.cluster)
+
+    record_late_writes()
+
+    assert open_keys() == ["half", "lost"]
 
 
 def test_a_copy_says_when_it_cannot_rule_out_a_deleted_key(pair):

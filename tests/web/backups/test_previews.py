@@ -9,9 +9,12 @@ from clusters.actions import key_counts
 from clusters.actions.backups import deleted_keys, restore_dry_run, rewind
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.backups.revisions import MARGIN
+from clusters.core.errors import field_error
 from clusters.core.health.revision_times import RevisionTimes, Sighting
 from clusters.core.keyspace.results import PrefixCount
+from clusters.core.text import NOTHING
 from clusters.engine.operations.client_advice import advise_clients
+from clusters.management.commands import restore_keys
 from clusters.models import (
     Cluster,
     ClusterMigration,
@@ -20,6 +23,7 @@ from clusters.models import (
     RevisionTime,
 )
 from clusters.queries.backups.dry_runs import in_place_preview
+from clusters.queries.key_times import DeleteView, FoundDeletes
 from tests import builders
 from tests.api.conftest import ApiClient
 from tests.management import conftest as commands
@@ -284,3 +288,19 @@ def test_the_deletes_in_etcd_are_those_of_the_chosen_period(
         "/clusters/a/changes/?since=2023-11-14T22:13:45Z&until=2023-11-14T22:13:55Z"
     )
     assert (asked["after"], asked["until"]) == (20, 40)
+
+
+def test_keys_that_no_snapshot_has_lead_to_the_moment_before_their_delete(
+    history, manage, monkeypatch
+):
+    deleted = DeleteView(before=41, last=42, keys=3, at=None)
+    found = FoundDeletes(deletes=[deleted], is_complete=True)
+
+    def refuse(*_, **__):
+        raise field_error("prefix", "no_such_key", NOTHING)
+
+    monkeypatch.setattr(restore_keys, "find_last_delete", lambda *_: found)
+    monkeypatch.setattr(restore_keys, "preview_key_restore", refuse)
+    done = manage("restore_keys", "a", "--prefix", "/app/")
+
+    assert (done.code, "--at-revision 41" in done.err) == (2, True)

@@ -246,7 +246,9 @@ def test_no_copy_is_offered_after_a_restore_of_the_target(visitor, row, target):
     restore.steps.create(seq=1, kind="keep_data", target="shop", state="succeeded")
     page = visitor.get(PAGE)
     assert "Preview the copy" not in page.text
-    assert "shop has been reset or restored since the cut-over. Compare" in page.text
+    assert (
+        "shop has been reset or restored since the cut-over. Compare each" in page.text
+    )
     assert "/app/1.json" in page.root.id("late-writes").text
 
 

@@ -7,7 +7,7 @@ from django.db.models import QuerySet
 from clusters.core.alerts.conditions import join_sentences, list_names
 from clusters.core.alerts.rules import RuleName
 from clusters.core.migration.late_writes import (
-    COPY_YOURSELF,
+    COPY_UNLISTED,
     RecordedWrite,
     history_replaced_error,
 )
@@ -52,11 +52,12 @@ def _describe(row: ClusterMigration, writes: list[RecordedWrite]) -> tuple[Text,
         say("Point the remaining clients at {target}.", target=row.target.name),
     )
     if replaced := find_replaced(row):
-        reason = with_details(
-            say("The source or its target has been reset or restored since."),
-            history_replaced_error(replaced).text,
+        refusal = history_replaced_error(
+            replaced, is_source=replaced == row.source_name
         )
-        return join_sentences(cause, reason), join_sentences(move, COPY_YOURSELF)
+        reason = say("The source or its target has been reset or restored since.")
+        cause = join_sentences(cause, with_details(reason, refusal.text))
+        return cause, join_sentences(move, refusal.advice)
     advice = say(
         "Then copy their writes on the migration's page, or with {command}.",
         command=f"etcdpanel copy-late-writes {row.source_name} --dry-run",
@@ -69,5 +70,5 @@ def _describe(row: ClusterMigration, writes: list[RecordedWrite]) -> tuple[Text,
         )
     if row.has_unlisted_writes:
         more = say("Some changes are not listed: they were too many, or compacted.")
-        return join_sentences(cause, more), join_sentences(move, advice, COPY_YOURSELF)
+        return join_sentences(cause, more), join_sentences(move, advice, COPY_UNLISTED)
     return cause, join_sentences(move, advice)
