@@ -279,9 +279,19 @@ class History:
 
     def _is_in_doubt(self, branch: Branch) -> bool:
         if self.state and branch is self.current:
-            return self.state.has_unaccepted_reset
+            return self.state.has_unaccepted_reset or self._awaits_check(branch)
         recorded = branch.snapshots[-1].branch
         return recorded.in_doubt or recorded.reset is None
+
+    def _awaits_check(self, branch: Branch) -> bool:
+        """Return whether a snapshot has shown a reset since the last health check."""
+        return any(
+            first.branch.fell
+            and first.branch.lineage == last.lineage
+            and last.until < first.timestamp + 1
+            for first in branch.snapshots[:1]
+            for last in self.times.sightings[-1:]
+        )
 
     def _is_restored(self, branch: Branch) -> bool:
         """Return whether a restore or recovery is known to have begun this ID."""

@@ -231,6 +231,23 @@ def test_an_unaccepted_reset_needs_a_choice_for_the_newest_data_and_a_revision()
         assert model.read(ask(model)) == model.data
 
 
+@pytest.mark.parametrize("has_caught_up", [False, True])
+def test_a_reset_that_a_snapshot_shows_first_is_in_doubt_until_the_next_check(
+    has_caught_up,
+):
+    model = Model()
+    model.write()
+    model.check()
+    good = model.take_snapshot()
+    model.revision, model.data = 1, ()
+    empty = model.take_snapshot()
+    if has_caught_up:  # no check reports it, so no user could accept it
+        model.write()
+        model.check()
+    before = find_last_before_reset(model.history(), empty)
+    assert before == (None if has_caught_up else good)
+
+
 def test_a_database_from_before_a_restore_does_not_bring_back_the_discarded_data():
     model = recorded()
     model.restore(model.snapshots[0])
