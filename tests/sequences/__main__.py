@@ -20,6 +20,7 @@ from tests.sequences.table import parse
 STEPS = 300
 # With 500 MB, each copy of the data overlaps with the panel's background jobs.
 LARGE = "snapshot upgrade restore:1 restore:2 undo recover:running delete"
+LARGE_MIGRATION = "connect-source:plain cut-over write-source copy-late-writes"
 
 
 def main() -> int:
@@ -58,7 +59,9 @@ def _runs() -> list[Run]:
     add("--tls", choices=("yes", "no"), help="begin with TLS and authentication on")
     add("--checkout", type=Path, default=ROOT, help="run the panel from there")
     options = parser.parse_args()
-    large = LARGE.replace("upgrade", "snapshot") if options.on == "packaged" else LARGE
+    large = f"{LARGE} {LARGE_MIGRATION}"
+    if options.on == "packaged":
+        large = LARGE.replace("upgrade", "snapshot")
     sequence, mb = (
         (large, 500) if options.sequence == "large" else (options.sequence, 0)
     )

@@ -1,5 +1,7 @@
 """Invariants that are checked after every step."""
 
+from typing import Any
+
 from tests.sequences.etcd import WRITES, Connection, call, is_refused
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
 from tests.sequences.world import World
@@ -13,6 +15,7 @@ def check(world: World, *, promises_writes: bool = False) -> None:
         check_keys(world)
         _check_watch(world)
     _check_members(world)
+    _check_late_writes(world)
     world.snapshots.check()
 
 
@@ -30,7 +33,9 @@ def check_keys(world: World) -> None:
     for member, endpoint in world.serving().items():
         found = call(endpoint, Connection.read)
         world.known_keys.check(member, found.keys, found.revision)
-        world.cluster_id = found.cluster_id
+        if found.cluster_id != world.branch.cluster_id:
+            raise SequenceError(f"{member} has another cluster ID, without a restore")
+        world.branch.written |= found.keys
         if found.has_authentication != world.has_authentication:
             state = "on" if found.has_authentication else "off"
             raise SequenceError(f"authentication is unexpectedly {state} on {member}")
@@ -61,6 +66,38 @@ def _check_watch(world: World) -> None:
         return str(GuaranteeError(2, f"{what}: {summarize_keys(differing())}"))
 
     until(lambda: not differing(), explain=describe)
+
+
+def _check_late_writes(world: World) -> None:
+    """Require that the panel lists every late write which the cluster lacks."""
+    if (migration := world.migration) is None:
+        return
+    path = world.path("migration/")
+    view = world.rest.get(path)
+    if bool(view["switched_at"]) != migration.is_switched:
+        raise SequenceError(f"the migration has the wrong stage: {view}")
+    if not migration.is_switched:
+        return
+    lacking = migration.find_lacking(world.read_values())
+
+    def find_hidden(view: Any) -> set[str]:
+        listed = (*view["late_writes"], *view["skipped_writes"])
+        return lacking - {write["key"] for write in listed}
+
+    def has_seen_all(view: Any) -> bool:
+        is_reset = migration.is_source_reset
+        return view["has_unlisted_writes"] if is_reset else not find_hidden(view)
+
+    if hidden := find_hidden(view) & migration.listed:
+        what = f"late writes count as copied, but the cluster lacks {sorted(hidden)}"
+        raise SequenceError(f"{what}: {view}")
+    if migration.source.is_connected:
+        view = until(
+            lambda: world.rest.get(path),
+            explain=lambda: f"of {lacking}, the panel lists {world.rest.get(path)}",
+            holds=has_seen_all,
+        )
+        migration.listed |= lacking - find_hidden(view)
 
 
 def _check_members(world: World) -> None:

@@ -1,5 +1,6 @@
 """A gRPC client of etcd that shares no logic with the panel."""
 
+from base64 import b64encode
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
@@ -10,10 +11,15 @@ from tests.tls_clients import ClientFiles
 from tests.up.panels import until
 
 Result = TypeVar("Result")
+# None stands for a delete.
+Values = dict[str, bytes | None]
 
 USER, PASSWORD = "root", "sequence-test"
-# The writer's keys and the bulk data are both in the range that is compared.
-ALL, WRITES, BULK = "k/", "k/w/", "k/bulk/"
+# PASSWORD at bcrypt's lowest cost. At etcd's default, logins that time out on a loaded
+# machine are repeated faster than the members can check them.
+_HASH = b64encode(b"$2a$04$sequencetestsequencetecP/B8.kbrHEApFMKQRX20loM/ayUxFy")
+# The keys of the writer, the bulk data and a migration's source are all compared.
+ALL, WRITES, BULK, SOURCE = "k/", "k/w/", "k/bulk/", "k/source/"
 _OPTIONS = (
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.enable_http_proxy", 0),
@@ -89,6 +95,38 @@ class Connection:
             answer.header.cluster_id,
             "metadata" in self.options,
         )
+
+    def read_values(self, prefix: str) -> Values:
+        request = etcdrpc.RangeRequest(**prefix_range(prefix))
+        pairs = self.kv.Range(request, **self.options).kvs
+        return {pair.key.decode(): pair.value for pair in pairs}
+
+    def add_root(self) -> None:
+        user, role = {"name": USER}, "root"
+        calls = (
+            (self.auth.UserAdd, etcdrpc.AuthUserAddRequest(**user, password=PASSWORD)),
+            (
+                self.auth.UserChangePassword,
+                etcdrpc.AuthUserChangePasswordRequest(**user, hashedPassword=_HASH),
+            ),
+            (self.auth.RoleAdd, etcdrpc.AuthRoleAddRequest(name=role)),
+            (
+                self.auth.UserGrantRole,
+                etcdrpc.AuthUserGrantRoleRequest(user=USER, role=role),
+            ),
+        )
+        for method, request in calls:
+            try:
+                method(request, **self.options)
+            except grpc.RpcError as error:
+                if "already exists" not in error.details():
+                    raise
+
+    def enable_authentication(self) -> None:
+        self.auth.AuthEnable(etcdrpc.AuthEnableRequest(), **self.options)
+
+    def disable_authentication(self) -> None:
+        self.auth.AuthDisable(etcdrpc.AuthDisableRequest(), **self.options)
 
     def status(self) -> Any:
         return self.maintenance.Status(etcdrpc.StatusRequest(), **self.options)

@@ -9,6 +9,7 @@ from clusters.core.alerts.rules import RuleName
 from tests.faults.panel.rows import Rows
 from tests.scenarios.alerts.on_call import change_rule, timestamp
 from tests.sequences.failures import SequenceError
+from tests.sequences.steps.migration import has_unaccepted_reset
 from tests.sequences.table import StepDefinition
 from tests.sequences.world import World
 from tests.up.panels import until
@@ -102,6 +103,8 @@ def _alerts(world: World, state: str) -> list[Any]:
 def _check_alerts_resolve(world: World) -> None:
     def firing() -> list[Any]:
         rows = _alerts(world, "firing")
+        if has_unaccepted_reset(world):  # its alert rightly lasts
+            rows = [row for row in rows if world.source.name not in row["clusters"]]
         return [row for row in rows if row["rule"] in _SELF_RESOLVING_RULES]
 
     def have_resolved() -> bool:

@@ -8,6 +8,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,8 @@ from tests.sequences.failures import SequenceError
 from tests.up.panels import until
 
 OnProgress = Callable[[Any], None] | None
+# Sends a request, and returns the status and the answer.
+Send = Callable[[], tuple[int, Any]]
 
 OPERATION_SECONDS = 900.0
 # Errors that change nothing and clear by themselves: a background job is running, or
@@ -38,10 +41,24 @@ class Outcome:
     text: str = ""
     can_skip_snapshot: bool = False
     warnings: tuple[str, ...] = ()  # the codes that a refused request must accept
+    answer: Any = None  # to the request
 
     @property
     def succeeded(self) -> bool:
         return self.state == "succeeded"
+
+    @property
+    def advisory(self) -> list[str]:
+        return [warning["code"] for warning in self.answer.get("warnings", ())]
+
+    def has_code(self, *codes: str) -> bool:
+        """Return whether it did not succeed, for one of these reasons."""
+        problems = _list_problems(self.answer) if self.state == "refused" else []
+        return not {self.code, *(p["code"] for p in problems)}.isdisjoint(codes)
+
+    def require_code(self, *codes: str) -> None:
+        if self.succeeded or not self.has_code(*codes):
+            raise SequenceError(f"expected {' or '.join(codes)}, got {self}")
 
     def require_success(self) -> None:
         if not self.succeeded:
@@ -67,10 +84,35 @@ class Rest(PanelClient):
         body: Any = None,
         on_progress: OnProgress = None,
     ) -> Outcome:
+        send = partial(self.ask, method, path, body)
+        return self._run(f"{method} {path}", send, on_progress)
+
+    def run_command(self, *arguments: str, on_progress: OnProgress = None) -> Outcome:
+        """Like `run`, for what only a command can do, such as selecting by name."""
+        command = [*self.panel.prefix, sys.executable, "-m", "etcdpanel", *arguments]
+
+        def send() -> tuple[int, Any]:
+            done = subprocess.run(
+                [*command, "--json"],
+                env=self.panel.environment,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+            if not done.stdout:
+                return 500, done.stderr
+            answer = json.loads(done.stdout)
+            started = 202 if "operation" in answer else 200
+            return 400 if done.returncode else started, answer
+
+        return self._run(" ".join(arguments), send, on_progress)
+
+    def _run(self, request: str, send: Send, on_progress: OnProgress) -> Outcome:
         tries = []
 
         def is_final() -> bool:
-            tries.append(last := self._once(method, path, body, on_progress))
+            tries.append(last := self._once(request, send, on_progress))
             return not (
                 last.state in ("refused", "rejected") and last.code in TEMPORARY
             )
@@ -78,24 +120,24 @@ class Rest(PanelClient):
         until(
             is_final,
             180,
-            lambda: f"{method} {path} stays {tries[-1]}",
+            lambda: f"{request} stays {tries[-1]}",
             max_interval=1.0,
         )
         return tries[-1]
 
-    def _once(
-        self, method: str, path: str, body: Any, on_progress: OnProgress
-    ) -> Outcome:
-        status, answer = self.ask(method, path, body)
+    def _once(self, request: str, send: Send, on_progress: OnProgress) -> Outcome:
+        status, answer = send()
         if status >= 500:
-            raise SequenceError(f"{method} {path} answered {status}: {answer}")
+            raise SequenceError(f"{request} answered {status}: {answer}")
         if status >= 400:
             text = f"{answer['detail']} {answer['errors'] or ''}"
-            problems = [p for row in (answer["errors"] or {}).values() for p in row]
+            problems = _list_problems(answer)
             warnings = tuple(p["code"] for p in problems if p["can_accept"])
-            return Outcome("refused", answer["code"], text, warnings=warnings)
+            return Outcome(
+                "refused", answer["code"], text, warnings=warnings, answer=answer
+            )
         if status != 202:
-            return Outcome("succeeded")
+            return Outcome("succeeded", answer=answer)
         # A drain starts one operation per cluster, and a sequence has one cluster.
         operation = answer.get("operation") or answer["operations"][0]["id"]
         seen: dict[str, Any] = {}
@@ -111,9 +153,9 @@ class Rest(PanelClient):
         until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", max_interval=0.5)
         can_skip = seen.get("can_skip_snapshot", False)
         text = f"{seen['explanation']} {seen['advice']}"
-        outcome = Outcome(seen["state"], seen["code"], text, can_skip)
+        outcome = Outcome(seen["state"], seen["code"], text, can_skip, answer=answer)
         if outcome.state == "errored":
-            raise SequenceError(f"{method} {path} {outcome}")
+            raise SequenceError(f"{request} {outcome}")
         return outcome
 
     def snapshots(self) -> dict[str, Any]:
@@ -145,3 +187,7 @@ class Rest(PanelClient):
         except urllib.error.HTTPError as error:
             with error:
                 raise SequenceError(f"{path}: {error.read().decode()}") from None
+
+
+def _list_problems(refusal: Any) -> list[Any]:
+    return [one for field in (refusal["errors"] or {}).values() for one in field]

@@ -2,6 +2,7 @@
 
 import random
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from tests import dependencies
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, unique
 from tests.sequences.checks import check, check_at_end
+from tests.sequences.choices import check_choices
 from tests.sequences.failures import SequenceError
 from tests.sequences.hosts import Docker, Packaged, Processes
 from tests.sequences.machine_hosts import Engines, Machines
@@ -48,6 +50,7 @@ class Run:
     megabytes: int = 0
     checkout: Path = ROOT
     tls: bool = False  # begin with TLS and authentication on
+    checks_choices: bool = True  # of `latest` and by name, which take a second each
 
     def replay(self, steps: Iterable[Step]) -> str:
         words = " ".join(map(str, steps))
@@ -65,7 +68,7 @@ def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
             for step in _steps(run, world):
                 done.append(step)
                 began = time.time()
-                say(_run_step(world, step))
+                say(_run_step(run, world, step))
                 timeline.record(world, TABLE[step.name], began)
             ended = time.time()
             check_at_end(world)
@@ -75,6 +78,8 @@ def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
             where = f"step {world.number} ({world.step})"
             text = f"{where}: {error}\nReplay: {run.replay(done)}"
             raise SequenceError(text) from error
+        counts = Counter(step.name for step in done).most_common()
+        say(", ".join(f"{count} {name}" for name, count in counts))
         return world.known_keys.total
 
 
@@ -86,7 +91,7 @@ def _steps(run: Run, world: World) -> Iterator[Step]:
     yield Step("follow-advice")
 
 
-def _run_step(world: World, step: Step) -> str:
+def _run_step(run: Run, world: World, step: Step) -> str:
     """Run and check one step, and return its log line."""
     row, started = TABLE[step.name], time.monotonic()
     world.number, world.step = world.number + 1, step
@@ -95,6 +100,8 @@ def _run_step(world: World, step: Step) -> str:
         raise SequenceError(f"not possible here; possible arguments: {choices}")
     row.run(world, step.argument)
     check(world, promises_writes=row.promises_writes)
+    if run.checks_choices:
+        check_choices(world)
     return (
         f"{world.number:4} {step!s:32}{time.monotonic() - started:6.1f} s  "
         f"{len(world.members)} x {world.version:7}"
@@ -120,6 +127,7 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
         stack.enter_context(host.running(prefix))
         stack.callback(panel.end)
         world = World(Rest(panel.start()), host, folder, prefix)
+        stack.callback(world.stop_source)
         host.register(world.rest)
         world.create(run.megabytes, tls=run.tls)
         if run.tls:

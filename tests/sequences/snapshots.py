@@ -59,6 +59,7 @@ class Snapshots:
             minor_version(version): path for version, path in releases.items()
         }
         self._seen: set[str] = set()
+        self._contents: dict[str, Contents] = {}  # by checksum
         self._newest: dict[str, Any] = {}  # by cluster
         self._before_drop: dict[str, timedelta] = {}  # the age of the drop, by ID
 
@@ -71,12 +72,20 @@ class Snapshots:
         }
 
     def new_rows(self) -> list[Any]:
-        """Return the snapshots that a step added since the last check, newest first."""
-        rows = self._rest.snapshots().values()
+        """Return the snapshots that a step added since the last check, newest first.
+
+        Those of a migration's source are left out.
+        """
+        rows = (r for r in self._rest.snapshots().values() if not r["is_external"])
         new = [row for row in rows if row["id"] not in self._seen]
         return [row for row in new if row.get("reason") not in BACKGROUND_REASONS]
 
     def read(self, row: Any) -> Contents:
+        if row["sha256"] not in self._contents:
+            self._contents[row["sha256"]] = self._restore(row)
+        return self._contents[row["sha256"]]
+
+    def _restore(self, row: Any) -> Contents:
         """Download a snapshot, then restore and read it with etcd's own tools."""
         tools = self._tools[minor_version(row["etcd_version"])]
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))

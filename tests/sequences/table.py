@@ -16,6 +16,7 @@ from tests.sequences.steps import (
     keys,
     machines,
     members,
+    migration,
     recoveries,
     restores,
     rollouts,
@@ -42,7 +43,7 @@ class StepDefinition:
     kinds: str = ""  # operation kinds that it covers
     needs: tuple[Condition, ...] = ()
     arguments: Arguments = lambda world: [""]
-    weight: int = 2
+    weight: int | Callable[[World], int] = 2
     interruptions: tuple[str, ...] = ()
     promises_writes: bool = False  # after success, even if it was full
     allows_outage: bool = False  # may run while a machine is off or cut off
@@ -55,6 +56,9 @@ class StepDefinition:
         if not all(condition(world) for condition in self.needs):
             return []
         return [str(argument) for argument in self.arguments(world)]
+
+    def weigh(self, world: World) -> int:
+        return self.weight(world) if callable(self.weight) else self.weight
 
 
 def all_up(world: World) -> bool:
@@ -81,6 +85,15 @@ def tls_is(*states: str) -> Condition:
     return lambda world: world.tls in states
 
 
+def unless(condition: Condition) -> Condition:
+    return lambda world: not condition(world)
+
+
+def favored(condition: Condition, weight: int) -> Callable[[World], int]:
+    """Weigh a step so that it often comes before another one removes its condition."""
+    return lambda world: weight if condition(world) else 2
+
+
 def positions(world: World) -> range:
     return range(1, len(world.members) + 1)
 
@@ -98,8 +111,15 @@ def changes_with_snapshot(world: World) -> list[str]:
     return [change for change in possible if possible[change]]
 
 
+def weigh_write_source(world: World) -> int:
+    if not migration.can_copy(world):
+        return 4
+    return 25 if world.migration.late else 250
+
+
 HEALTHY = (all_up, has_space)
-RECORDED = (*HEALTHY, change_log.is_recording)
+RECORDED = (*HEALTHY, World.is_recording)
+BEFORE_CUT_OVER = (*HEALTHY, migration.is_connected, unless(migration.is_switched))
 OWN = snapshots(lambda w, one: one.row["cluster"] == w.name)
 DELETABLE = snapshots(lambda w, one: not one.is_pinned and one is not w.undo)
 CLONEABLE = snapshots(lambda w, one: not one.was_full and not one.row["uploaded"])
@@ -174,11 +194,15 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(space.fill, "", HEALTHY, weight=3),
     StepDefinition(space.delete_keys, "", (has_space,)),
-    StepDefinition(space.analyze, "snapshot", weight=0),
+    StepDefinition(space.analyze, "snapshot", weight=5),
     StepDefinition(space.compact, "compact", (all_up,)),
     StepDefinition(space.defragment, "defragment", (all_up,)),
     StepDefinition(
-        space.free_space, "free_space", (all_up,), weight=4, promises_writes=True
+        space.free_space,
+        "free_space",
+        (all_up,),
+        weight=lambda w: 30 if w.is_full else 4,
+        promises_writes=True,
     ),
     StepDefinition(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),
     StepDefinition(
@@ -232,9 +256,24 @@ STEP_DEFINITIONS = (
         restores.undo,
         "restore",
         (lambda w: w.undo and w.undo.is_protected,),
-        weight=6,
+        weight=lambda w: 6 if w.is_cut_over_undone is None else 16,
         interruptions=RESTORING,
         promises_writes=True,
+    ),
+    StepDefinition(
+        restores.restore_latest,
+        "restore",
+        (recoveries.has_readable_snapshot, unless(World.is_recording)),
+        interruptions=WORKER,
+        promises_writes=True,
+    ),
+    StepDefinition(restores.restore_by_name, "restore", weight=3, promises_writes=True),
+    StepDefinition(
+        restores.delete_and_restore_by_name,
+        "delete create",
+        arguments=restores.list_deletes_by_name,
+        weight=3,
+        interruptions=WORKER,
     ),
     StepDefinition(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
     StepDefinition(
@@ -267,10 +306,25 @@ STEP_DEFINITIONS = (
     StepDefinition(
         recoveries.recover_from_snapshot,
         "recover",
-        (all_up, recoveries.newest_snapshot),
+        (all_up, recoveries.has_readable_snapshot),
         is_fault=True,
-        weight=1,
+        weight=favored(lambda w: migration.can_copy(w) and w.migration.late, 16),
         promises_writes=True,
+    ),
+    StepDefinition(
+        recoveries.recover_from_origin,
+        "recover",
+        (all_up, restores.is_just_restored),
+        is_fault=True,
+        weight=favored(migration.can_copy, 10),
+        promises_writes=True,
+    ),
+    StepDefinition(
+        recoveries.recover_outdated,
+        "recover",
+        (*HEALTHY, redundant),
+        lambda w: ["analysis", "snapshot"],
+        is_fault=True,
     ),
     *(
         StepDefinition(
@@ -328,7 +382,53 @@ STEP_DEFINITIONS = (
         weight=0,
     ),
     StepDefinition(
-        external.migrate, "rehearse restore", HEALTHY, weight=0, interruptions=WORKER
+        migration.connect_source,
+        "connect rehearse",
+        (*HEALTHY, unless(migration.is_connected), lambda w: w.host.can_raise_revision),
+        lambda w: ["again"] if migration.is_switched(w) else ["plain", "auth"],
+        lambda w: 4 if migration.is_switched(w) else 40,
+    ),
+    StepDefinition(migration.rehearse, "rehearse", BEFORE_CUT_OVER),
+    StepDefinition(
+        migration.cut_over,
+        "restore",
+        BEFORE_CUT_OVER,
+        lambda w: [*[""] * 7, "busy"],
+        lambda w: 4 if migration.has_unaccepted_reset(w) else 70,
+        RESTORING,
+    ),
+    StepDefinition(
+        migration.write_source,
+        "",
+        (*HEALTHY, migration.is_connected),
+        lambda w: ["", "", *(["conflict"] if migration.can_copy(w) else [])],
+        weigh_write_source,
+    ),
+    StepDefinition(
+        migration.copy_late_writes,
+        "",
+        (*HEALTHY, migration.is_switched),
+        weight=lambda w: 200 if migration.has_writes_to_copy(w) else 4,
+    ),
+    StepDefinition(
+        migration.reset_source,
+        "",
+        (*HEALTHY, migration.is_connected, unless(migration.has_unaccepted_reset)),
+        weight=6,
+        is_fault=True,
+    ),
+    StepDefinition(
+        migration.accept_reset, "", (migration.has_unaccepted_reset,), weight=40
+    ),
+    StepDefinition(
+        migration.disconnect_source, "disconnect", (migration.is_connected,), weight=3
+    ),
+    StepDefinition(
+        migration.end_migration,
+        needs=(lambda w: w.migration,),
+        weight=favored(
+            lambda w: migration.is_switched(w) and not migration.can_copy(w), 30
+        ),
     ),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )
@@ -339,7 +439,7 @@ def choose(world: World, rng: random.Random) -> Step:
     """Return a random step among those that are possible now."""
     choices = {name: row.choices(world) for name, row in TABLE.items()}
     names = [name for name in choices if choices[name]]
-    (name,) = rng.choices(names, [TABLE[name].weight for name in names])
+    (name,) = rng.choices(names, [TABLE[name].weigh(world) for name in names])
     argument, interruptions = rng.choice(choices[name]), TABLE[name].interruptions
     if interruptions and all_up(world) and rng.random() < INTERRUPT_RATE:
         return Step(name, argument, rng.choice(interruptions), rng.randrange(90))

@@ -7,9 +7,11 @@ import pytest
 from clusters.models.operation import OperationKind
 from etcdpanel.home import ROOT
 from tests.sequences.failures import GuaranteeError
+from tests.sequences.history_model import Branch
 from tests.sequences.key_model import KeyModel, Write
 from tests.sequences.runner import Run
 from tests.sequences.snapshots import Snapshot, retention_problem
+from tests.sequences.source import Migration
 from tests.sequences.table import TABLE, parse
 
 OLD, NEW = 1, 2
@@ -68,6 +70,50 @@ def test_the_revision_goes_down_only_on_request(known_keys):
 def test_snapshot_expiring_too_early_is_reported(is_manual, row, is_kept):
     snapshot = Snapshot(ROW, None, is_manual, was_full=False)
     assert (retention_problem(snapshot, row) == "") == is_kept
+
+
+def stored(reason, revision, cluster_id=NEW):
+    row = {"id": f"{reason}-{revision}", "reason": reason, "revision": revision}
+    known = {"manifest": {"cluster_id": f"{cluster_id:x}"}, "keys": {"a": revision}}
+    return row | known | {"uploaded": False, "is_external": False}
+
+
+RESTORED, ABANDONED = stored("manual", 5, OLD), stored("scheduled", 9, OLD)
+AFTER, BACKUP = stored("after_restore", 100), stored("scheduled", 200)
+ANALYSIS = stored("analysis", 300)
+
+
+@pytest.mark.parametrize(
+    ("rows", "allowed"),
+    [
+        ([ABANDONED], None),
+        ([ABANDONED, AFTER], AFTER),
+        ([RESTORED, ABANDONED, AFTER, ANALYSIS], RESTORED),
+        ([RESTORED, ABANDONED, AFTER, stored("manual", 150), BACKUP, ANALYSIS], BACKUP),
+    ],
+)
+def test_any_other_choice_of_a_name_is_reported(rows, allowed):
+    branch = Branch(NEW, RESTORED["id"], RESTORED["keys"])
+    passed = [
+        row
+        for row in (None, *rows)
+        if not branch.name_problem(rows, row, lambda row: row["keys"])
+    ]
+    assert passed == [allowed]
+
+
+def test_the_newest_data_is_of_the_live_branch_or_its_origin():
+    branch = Branch(NEW, RESTORED["id"])
+    assert branch.find_newest([RESTORED, ABANDONED]) == RESTORED
+    assert branch.find_newest([RESTORED, ANALYSIS, BACKUP]) == ANALYSIS
+
+
+def test_a_late_write_is_lacking_until_the_target_has_its_value_or_delete():
+    migration = Migration(None, late={"new": b"1", "edited": b"1", "deleted": None})
+    assert migration.find_lacking({"edited": b"0", "deleted": b"0"}) == {
+        *migration.late
+    }
+    assert migration.find_lacking({"new": b"1", "edited": b"1"}) == set()
 
 
 def test_the_replay_line_carries_the_sequence():

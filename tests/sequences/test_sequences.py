@@ -6,9 +6,11 @@ from tests.sequences.runner import Run, execute
 
 pytestmark = [pytest.mark.guarantee, pytest.mark.real]
 
+# The runs of CI leave the checks of `latest` and of the name to the others.
 RUNS = {
     "undo after resize and upgrade": Run(
         host="processes",
+        checks_choices=False,
         sequence="snapshot replace:2 restore:1 restore:1+reboot@70 resize:1 upgrade "
         "undo upload:7 restore:3 age:144 auth:on failing-snapshot:delete delete",
     ),
@@ -21,25 +23,61 @@ RUNS = {
     ),
     "recovery and a full quota": Run(
         host="processes",
+        checks_choices=False,
         sequence="recover-lagging fill analyze connect clear-alarms recover:killed "
         "quota:raise lose:3",
     ),
     "continuous backup": Run(
         host="processes",
         tls=True,
+        checks_choices=False,
         sequence="record step-clock:-300 restore-revision recover-stale+kill-worker@50",
     ),
     "docker": Run(
         host="docker",
-        sequence="snapshot lose:2 restore:1 undo recover:killed",
-        steps=4,
-        seed=3,
+        checks_choices=False,
+        sequence="snapshot lose:2 restore:1 undo recover:killed freeze:3 heal prove:1 "
+        "snapshot",
     ),
     "packaged etcd alone": Run(
         host="packaged",
         sequence="snapshot delete-keys snapshot restore:1 undo recover:running "
         "edit-key delete-prefix restore-keys+kill-worker@0 "
         "rename-keys+kill-worker@0 apply delete",
+    ),
+    "migration and recoveries": Run(
+        host="processes",
+        sequence="snapshot replace:2 restore:1 connect-source:auth cut-over:busy "
+        "cut-over+kill-worker@50 recover-from-origin write-source "
+        "write-source:conflict copy-late-writes recover-from-snapshot copy-late-writes "
+        "disconnect-source connect-source:again write-source copy-late-writes "
+        "reset-source accept-reset copy-late-writes end-migration reset-source "
+        "delete-and-restore-by-name",
+    ),
+    "migration and restores": Run(
+        host="processes",
+        sequence="connect-source:plain reset-source rehearse accept-reset cut-over "
+        "write-source copy-late-writes undo snapshot write-source undo restore:9 "
+        "copy-late-writes restore-by-name end-migration cut-over restore-by-name "
+        "delete-and-restore-by-name:unsaved cut-over "
+        "delete-and-restore-by-name:unsaved disconnect-source delete",
+    ),
+    "late writes in older snapshots": Run(
+        host="processes",
+        sequence="connect-source:plain cut-over snapshot write-source copy-late-writes "
+        "snapshot write-source copy-late-writes recover-from-snapshot copy-late-writes "
+        "end-migration cut-over snapshot write-source copy-late-writes undo restore:13",
+    ),
+    "migration with continuous backup": Run(
+        host="processes",
+        tls=True,
+        sequence="record connect-source:auth cut-over+reboot@70 write-source "
+        "copy-late-writes recover-from-snapshot write-source copy-late-writes",
+    ),
+    "analyses": Run(
+        host="processes",
+        sequence="recover-outdated:analysis analyze age:144 analyze restore-latest "
+        "analyze recover-from-snapshot restore-by-name roll-forward restore-latest",
     ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),
@@ -52,27 +90,29 @@ def test_a_sequence_keeps_the_guarantees(name, tmp_path):
     assert acknowledged > 0
 
 
-@pytest.mark.parametrize("tls", [False, True])
-def test_a_cluster_with_a_history_is_migrated(tls, tmp_path):
-    sequence = "snapshot replace:2 restore:1 migrate+kill-worker@50"
-    assert execute(Run(host="processes", tls=tls, sequence=sequence), tmp_path, print)
+ON_MACHINES = {
+    "machines": Run(
+        host="machines",
+        sequence="power-off:1 snapshot reconnect drain:1 partition:2 reconnect",
+    ),
+    "engines": Run(
+        host="engines",
+        tls=True,
+        sequence="reboot-machine:1 disconnect:2 reconnect move:3 freeze:1",
+    ),
+    "migration with TLS and authentication": Run(
+        host="machines",
+        tls=True,
+        sequence="snapshot connect-source:auth reset-source accept-reset cut-over "
+        "recover-from-origin write-source write-source:conflict copy-late-writes "
+        "recover-from-snapshot copy-late-writes recover-outdated:analysis "
+        "end-migration cut-over write-source undo undo restore-by-name reset-source "
+        "disconnect-source delete-and-restore-by-name",
+    ),
+}
 
 
-@pytest.mark.parametrize(
-    "run",
-    [
-        Run(
-            host="machines",
-            sequence="power-off:1 snapshot reconnect drain:1 partition:2 reconnect",
-        ),
-        Run(
-            host="engines",
-            tls=True,
-            sequence="reboot-machine:1 disconnect:2 reconnect move:3 freeze:1",
-        ),
-    ],
-    ids=lambda run: run.host,
-)
-def test_a_sequence_on_several_machines_keeps_the_guarantees(run, tmp_path):
-    acknowledged = execute(run, tmp_path, print)
+@pytest.mark.parametrize("name", ON_MACHINES)
+def test_a_sequence_on_several_machines_keeps_the_guarantees(name, tmp_path):
+    acknowledged = execute(ON_MACHINES[name], tmp_path, print)
     assert acknowledged > 0

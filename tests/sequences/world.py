@@ -7,14 +7,25 @@ from pathlib import Path
 from typing import Any
 
 from tests.sequences.clients import Watcher, Writer
-from tests.sequences.etcd import BULK, WRITES, Connection, Contents, Endpoint, call
+from tests.sequences.etcd import (
+    BULK,
+    SOURCE,
+    WRITES,
+    Connection,
+    Contents,
+    Endpoint,
+    Values,
+    call,
+)
 from tests.sequences.failures import GuaranteeError
+from tests.sequences.history_model import Branch
 from tests.sequences.hosts import Processes
 from tests.sequences.interruptions import Interrupter
 from tests.sequences.key_model import KeyModel, Keys
 from tests.sequences.notation import Step
 from tests.sequences.rest import OPERATION_SECONDS, Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots
+from tests.sequences.source import Migration, Source
 from tests.tls_clients import ClientFiles, issue
 from tests.up.panels import until
 
@@ -48,9 +59,13 @@ class World:
         self.files: ClientFiles | None = None  # the clients' certificate
         self.before_rotation: ClientFiles | None = None
         self.refused: ClientFiles | None = None  # revoked, or of a CA that was dropped
-        self.cluster_id = 0
-        self.source = ""  # the ID of the snapshot that was last restored
+        self.branch = Branch(0)
         self.undo: Snapshot | None = None
+        self.megabytes = 0  # of bulk data, which each source gets too
+        self.source: Source | None = None
+        self.migration: Migration | None = None
+        # None unless the last restore other than an undo is a cut-over
+        self.is_cut_over_undone: bool | None = None
         self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
         self.known_keys = KeyModel()
         self.writer = Writer(self.endpoints, self.known_keys)
@@ -58,6 +73,7 @@ class World:
         self.snapshots = Snapshots(rest, folder, host.releases)
 
     def create(self, megabytes: int, *, tls: bool = False) -> None:
+        self.megabytes = megabytes
         self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
         body = {
             **self.host.placement(),
@@ -74,16 +90,49 @@ class World:
         if tls:
             self.tls = ON
             self.issue_certificate()
+        self.begin_branch("", {})
         self.write(4 * megabytes, BULK, os.urandom(MB // 4))
 
     def adopt(self, name: str) -> None:
         """Continue with a new cluster, under the strictest retention rule."""
         self.name, self.down = name, {}
-        self.undo = None
+        self.undo = self.migration = self.is_cut_over_undone = None
         rule = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
         path = self.path("snapshots/schedule/")
         self.rest.run("PATCH", path, rule).require_success()
         self.refresh()
+
+    def begin_branch(self, origin: str, keys: Keys) -> None:
+        """Note that the cluster now serves these keys, of the snapshot `origin`."""
+        self.branch = Branch(self.read().cluster_id, origin, dict(keys))
+
+    def note_recovery(self) -> None:
+        """Note a recovery, before `begin_branch`. It keeps the data of a cut-over."""
+        self.undo = None
+        if self.migration and self.branch.cluster_id in self.migration.cluster_ids:
+            self.migration.cluster_ids.add(self.read().cluster_id)
+
+    def note_restore(self, parent: int, *, is_undo: bool = False) -> None:
+        """Note what a restore of the data with this cluster ID does to the migration.
+
+        Only an undo reverts a cut-over. Any restore of its data brings it back.
+        """
+        migration, was_undone = self.migration, self.is_cut_over_undone
+        is_of_cut_over = is_undo and was_undone is not None
+        self.is_cut_over_undone = not was_undone if is_of_cut_over else None
+        if migration is None:
+            return
+        migration.is_target_restored = True
+        if parent in migration.cluster_ids:
+            migration.is_switched = True
+            migration.cluster_ids.add(self.branch.cluster_id)
+        if is_of_cut_over and not was_undone:
+            migration.is_switched = False
+
+    def stop_source(self) -> None:
+        if self.source:
+            self.source.stop()
+        self.source = None
 
     def issue_certificate(self) -> None:
         """Issue the certificate that the clients use from their next connection on."""
@@ -103,6 +152,9 @@ class World:
             OPERATION_SECONDS,
             holds=lambda operation: not operation,
         )
+
+    def is_recording(self) -> bool:
+        return bool(self.rest.get(self.path("snapshots/schedule/"))["continuous"])
 
     def path(self, rest: str = "") -> str:
         return f"/clusters/{self.name}/{rest}"
@@ -130,6 +182,10 @@ class World:
 
     def read(self) -> Contents:
         return call(self.endpoints()[0], Connection.read)
+
+    def read_values(self) -> Values:
+        """Return the cluster's keys that are, or compete with, those of a source."""
+        return call(self.endpoints()[0], lambda etcd: etcd.read_values(SOURCE))
 
     def write(self, count: int, prefix: str = WRITES, value: bytes = b"1") -> None:
         for _ in range(count):

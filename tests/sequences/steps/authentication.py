@@ -1,16 +1,9 @@
 """Steps with etcd's authentication."""
 
-from base64 import b64encode
-
-from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.etcd import PASSWORD, USER, Connection, call
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.steps.members import adjacent_release, downtime_consent
 from tests.sequences.world import OFF, World
-
-# PASSWORD at bcrypt's lowest cost. At etcd's default, logins that time out on a loaded
-# machine are repeated faster than the members can check them.
-HASH = b64encode(b"$2a$04$sequencetestsequencetecP/B8.kbrHEApFMKQRX20loM/ayUxFy")
 
 
 def auth(world: World, state: str) -> None:
@@ -20,9 +13,13 @@ def auth(world: World, state: str) -> None:
     """
     world.has_authentication = is_on = state == "on"
     if is_on:
-        call(world.endpoints()[0], _add_root)
+        call(world.endpoints()[0], Connection.add_root)
     if world.tls == OFF:
-        call(world.endpoints()[0], _enable if is_on else _disable)
+        enable, disable = (
+            Connection.enable_authentication,
+            Connection.disable_authentication,
+        )
+        call(world.endpoints()[0], enable if is_on else disable)
     else:
         world.change_accepting("enable-auth/" if is_on else "disable-auth/", {})
     if is_on:
@@ -65,32 +62,3 @@ def failing_snapshot(world: World, change: str) -> None:
     world.refresh()
     if (world.version, world.members) != before:
         raise GuaranteeError(4, f"the failed {change} changed the cluster")
-
-
-def _add_root(etcd: Connection) -> None:
-    calls = (
-        (etcd.auth.UserAdd, etcdrpc.AuthUserAddRequest(name=USER, password=PASSWORD)),
-        (
-            etcd.auth.UserChangePassword,
-            etcdrpc.AuthUserChangePasswordRequest(name=USER, hashedPassword=HASH),
-        ),
-        (etcd.auth.RoleAdd, etcdrpc.AuthRoleAddRequest(name="root")),
-        (
-            etcd.auth.UserGrantRole,
-            etcdrpc.AuthUserGrantRoleRequest(user=USER, role="root"),
-        ),
-    )
-    for method, request in calls:
-        try:
-            method(request, **etcd.options)
-        except grpc.RpcError as error:
-            if "already exists" not in error.details():
-                raise
-
-
-def _enable(etcd: Connection) -> None:
-    etcd.auth.AuthEnable(etcdrpc.AuthEnableRequest(), **etcd.options)
-
-
-def _disable(etcd: Connection) -> None:
-    etcd.auth.AuthDisable(etcdrpc.AuthDisableRequest(), **etcd.options)

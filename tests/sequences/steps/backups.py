@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 from tests.sequences.backdating import SNAPSHOTS, backdate
+from tests.sequences.choices import list_own
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
 from tests.sequences.key_model import missing
 from tests.sequences.world import World
@@ -29,6 +30,7 @@ def pin(world: World, step: str) -> None:
 def delete_snapshot(world: World, step: str) -> None:
     chosen = world.snapshots.by_step.pop(int(step))
     world.expect(world.request("DELETE", chosen.path))
+    world.branch.stored_revision = 0  # it may have had the newest data
 
 
 def upload(world: World, step: str) -> None:
@@ -69,7 +71,7 @@ def age(world: World, hours: str) -> None:
     backdate(world.rest.panel, SNAPSHOTS, int(hours))
     world.snapshots.backdate(timedelta(hours=int(hours)))
     row, *_ = until(
-        lambda: [row for pk, row in world.rest.snapshots().items() if pk not in known],
+        lambda: [row for row in list_own(world, world.name) if row["id"] not in known],
         300,
         lambda: "no scheduled snapshot was taken",
         max_interval=1.0,

@@ -18,20 +18,16 @@ def _window(world: World) -> Any:
     return world.rest.get(world.path("restore-window/"))
 
 
-def is_recording(world: World) -> bool:
-    return bool(world.rest.get(world.path("snapshots/schedule/"))["continuous"])
-
-
 def record(world: World, _: str) -> None:
     """Turn on continuous backup for the rest of the sequence."""
     body = {"continuous": True, "hours": 1}
     status, answer = world.rest.ask("PATCH", world.path("snapshots/schedule/"), body)
     if status >= 400:
         raise SequenceError(f"continuous backup is refused: {answer}")
-    _await_recorded(world)
+    await_recorded(world)
 
 
-def _await_recorded(world: World) -> int:
+def await_recorded(world: World) -> int:
     """Return the current revision, once it can be restored from the log."""
     revision = world.read().revision
 
@@ -53,7 +49,7 @@ def step_clock(world: World, seconds: str) -> None:
         with (world.folder / CLOCK_FILE).open("r+b") as file:
             file.write(offset.to_bytes(8, sys.byteorder, signed=True))
         _await_gap(world, known, reasons)
-        _await_recorded(world)
+        await_recorded(world)
 
 
 def _await_gap(world: World, known: int, reasons: set[str]) -> None:
@@ -70,11 +66,12 @@ def restore_revision(world: World, _: str) -> None:
     with world.writer.paused:
         then = call(world.endpoints()[0], Connection.read)
         world.write(3)
-        _await_recorded(world)
+        await_recorded(world)
     before = world.acknowledged()
     body = {"revision": then.revision, "in_place": True}
     world.expect(confirm(world, world.path("restore/"), body))
-    switch_model(world, then, may_go_down="raise_revision" in body)
+    switch_model(world, then, "", may_go_down="raise_revision" in body)
+    world.note_restore(then.cluster_id)
     rows = world.snapshots.new_rows()
     (saved,) = (row for row in rows if row["reason"] == "before_restore")
     if not before.items() <= world.snapshots.read(saved).keys.items():
@@ -90,9 +87,10 @@ def recover_stale(world: World, _: str) -> None:
     with world.writer.paused:
         world.write(20)
         check_keys(world)
-        _await_recorded(world)
+        await_recorded(world)
         for member in lost:
             world.host.destroy(world.instance(member))
-    world.down = {}
+    world.down, keys = {}, world.acknowledged()
     world.expect(confirm(world, world.path("recover/"), {}))
-    world.undo = None
+    world.note_recovery()
+    world.begin_branch("", keys)

@@ -1,12 +1,11 @@
-"""Steps that use the cluster as an external one, under a second name."""
+"""A step that uses the cluster as an external one, under a second name."""
 
 from typing import Any
 
-from tests.sequences.etcd import PASSWORD, USER, Connection, Endpoint, call
+from tests.sequences.etcd import PASSWORD, USER
 from tests.sequences.failures import GuaranteeError, summarize_keys
 from tests.sequences.key_model import missing
 from tests.sequences.world import World
-from tests.tls_clients import issue
 from tests.up.panels import until
 
 
@@ -29,38 +28,6 @@ def connect(world: World, _: str) -> None:
     risk = {"accept": ["unsafe_defragmentation"]}  # of older releases
     rest.run("POST", f"{path}defragment/", risk).require_success()
     rest.run("DELETE", f"{path}?confirm={name}").require_success()
-
-
-def migrate(world: World, _: str) -> None:
-    """Move the cluster's data into a new cluster, compare that, and delete it."""
-    source, target, rest = next(world.names), next(world.names), world.rest
-    body = {"name": source, "accept": ["unencrypted_destination"], **_settings(world)}
-    rest.run("POST", "/external-clusters/", body).require_success()
-    body = {
-        **world.host.placement(),
-        "name": target,
-        "size": 3,
-        "accept": world.host.warnings,
-        "version": world.version,
-        "tls": bool(world.files),
-        "options": {"quota_backend_bytes": world.quota},
-    }
-    rest.run("POST", "/clusters/", body).require_success()
-    files = issue(rest, target) if world.files else None
-    path = f"/clusters/{source}/migration/"
-    rest.run("POST", f"{path}rehearsal/", {"to": target}).require_success()
-    cut_over = ("POST", f"{path}cut-over/", {"to": target, "confirm": target})
-    if (code := rest.run(*cut_over).code) != "source_changing":
-        raise GuaranteeError(5, f"a cut-over under a writer ended with {code!r}")
-    with world.writer.paused:
-        world.expect(world.request(*cut_over))
-        keys = world.read().keys
-    for member in rest.members(target):
-        if call(Endpoint(member["endpoint"], files), Connection.read).keys != keys:
-            raise GuaranteeError(5, "the target differs from its source")
-    rest.run("DELETE", path).require_success()
-    for name in (source, target):
-        rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
 
 
 def _settings(world: World) -> dict[str, Any]:

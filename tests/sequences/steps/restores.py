@@ -1,9 +1,17 @@
 """Steps that replace the cluster's data, or the cluster."""
 
+from collections.abc import Collection
 from typing import Any
 
+from tests.sequences.choices import (
+    check_latest_of_deleted,
+    find_named,
+    list_own,
+    read_newest,
+)
 from tests.sequences.etcd import Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.history_model import get_cluster_id
 from tests.sequences.key_model import Keys
 from tests.sequences.rest import Outcome
 from tests.sequences.snapshots import Snapshot, minor_version
@@ -22,8 +30,33 @@ def restore_keeping_revision(world: World, step: str) -> None:
     restore(world, step, raise_revision=False)
 
 
+def restore_latest(world: World, _: str) -> None:
+    """Restore the newest data that a snapshot or the change log has."""
+    world.await_idle()  # a snapshot in progress would become the newest
+    source, origin = read_newest(world)
+    body = {"at": "latest", "in_place": True}
+    if _restore(world, world.path("restore/"), body, source):
+        world.branch.origin = origin
+
+
+def restore_by_name(world: World, _: str) -> None:
+    world.await_idle()
+    command = ["restore-cluster", world.name, "--in-place", f"--confirm={world.name}"]
+    if (row := find_named(world)) is None:
+        world.rest.run_command(*command).require_code("no_such_snapshot")
+        return
+    source = _read(world, row)
+    accept = restore_warnings(world, row, source.contents)
+    command += [f"--accept={code}" for code in accept]
+    if keeps_revision := not world.host.can_raise_revision:
+        command.append("--keep-revision")
+    world.outcome = world.rest.run_command(*command)
+    follow_restore(world, world.outcome, source, accept, keeps_revision=keeps_revision)
+
+
 def undo(world: World, _: str) -> None:
-    _restore(world, world.path("undo-restore/"), {}, world.undo)
+    body = {"accept": ["redoes_cut_over"]} if world.is_cut_over_undone else {}
+    _restore(world, world.path("undo-restore/"), body, world.undo)
 
 
 def clone(world: World, step: str) -> None:
@@ -48,14 +81,55 @@ def delete(world: World, _: str) -> None:
     world.expect(world.request("DELETE", path))
     last = world.require_snapshot(before)
     with world.writer.paused:
-        world.adopt(_restore_as_new(world, last))
-        # With the same CAs, the clients' certificate must still work.
-        if _has_tls(world, world.name) and not world.has_key_copies:
-            world.tls = ON
-            world.issue_certificate()
-        switch_model(world, last.contents, may_go_down=True)
-    if world.has_authentication:
-        set_login(world)
+        _continue_on(world, _restore_as_new(world, last), last)
+
+
+def delete_and_restore_by_name(world: World, how: str) -> None:
+    """Delete without a final snapshot, and continue on what the name then restores.
+
+    If `unsaved`, the snapshot after the last restore or cut-over is missing too.
+    """
+    world.expect(world.request("DELETE", world.path(f"?confirm={world.name}")))
+    if how == "unsaved":
+        delete_live_snapshots(world)
+    check_latest_of_deleted(world)
+    row, name = find_named(world), next(world.names)
+    # After a cut-over, the name must select nothing. Then go back to the replaced data.
+    source = _read(world, row or world.undo.row)
+    reference = world.name if row else source.row["id"]
+    accept = (f"--accept={code}" for code in ("size_even", *world.host.warnings))
+    with world.writer.paused:
+        command = ("restore-cluster", reference, "--as", name, *accept)
+        world.rest.run_command(*command).require_success()
+        _continue_on(world, name, source)
+
+
+def list_deletes_by_name(world: World) -> list[str]:
+    """Return the ways to delete after which the name selects data within the quota."""
+    branch, undo = world.branch, world.undo
+    rows = [row for row in list_own(world, world.name) if row["reason"] != "analysis"]
+    ids = (branch.origin, undo and undo.row["id"])
+    sizes = (row["size"] for row in rows if branch.has(row) or row["id"] in ids)
+    if max(sizes, default=0) > world.first_quota * 3 // 4:
+        return []
+    possible = {
+        "": any(map(branch.has, rows)),
+        "unsaved": undo and undo.is_protected and is_just_restored(world),
+    }
+    return [how for how in possible if possible[how]]
+
+
+def is_just_restored(world: World) -> bool:
+    """Return whether only its origin and the snapshot after that have the live data."""
+    rows = world.rest.snapshots()
+    reasons = {row["reason"] for row in rows.values() if world.branch.has(row)}
+    is_stored = world.branch.origin in rows and reasons <= {"after_restore"}
+    return is_stored and not world.is_recording()
+
+
+def delete_live_snapshots(world: World) -> None:
+    for row in filter(world.branch.has, list_own(world, world.name)):
+        world.rest.run("DELETE", f"/snapshots/{row['id']}/").require_success()
 
 
 def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcome:
@@ -83,38 +157,47 @@ def restore_warnings(world: World, row: Any, contents: Contents) -> list[str]:
     return [code for code in applies if applies[code]]
 
 
-def switch_model(world: World, contents: Contents, *, may_go_down: bool) -> Keys:
-    """Replace the model's keys with `contents`; return the replaced keys."""
+def switch_model(
+    world: World, contents: Contents, origin: str, *, may_go_down: bool
+) -> Keys:
+    """Replace the model's keys with those of the snapshot `origin`; return the old."""
     world.has_authentication = contents.has_authentication
-    cluster_id = world.read().cluster_id
+    world.begin_branch(origin, contents.keys)
     if may_go_down:
         world.watcher.restart()
     with world.writer.paused:
         return world.known_keys.replace(
-            contents.keys, cluster_id, may_go_down=may_go_down
+            contents.keys, world.branch.cluster_id, may_go_down=may_go_down
         )
 
 
-def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) -> None:
-    if accept := restore_warnings(world, source.row, source.contents):
-        body["accept"] = accept
+def follow_restore(
+    world: World,
+    outcome: Outcome,
+    source: Snapshot,
+    accept: Collection[str] = (),
+    *,
+    keeps_revision: bool = False,
+) -> bool:
+    """Check a restore, undo or cut-over, and return whether it replaced the data."""
     may_fail = [*BLOCKED] if "exceeds_quota" in accept else []
     if minor_version(source.row["etcd_version"]) > minor_version(world.version):
         may_fail.append("snapshot_newer")
-    succeeded = world.expect(confirm(world, path, body), may_fail)
-    if world.read().cluster_id == world.cluster_id:
+    succeeded = world.expect(outcome, may_fail)
+    if world.read().cluster_id == world.branch.cluster_id:
         if succeeded:
             raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
-        return
+        return False
     # A cancel after the restored members began serving must report that it was too
     # late.
-    is_reported = "restored data is kept" in world.outcome.text
-    if not (succeeded or is_reported or world.outcome.code in BLOCKED):
-        raise SequenceError(f"the data was replaced, but it is {world.outcome}")
-    world.down, world.source = {}, source.row["id"]
-    had_authentication = world.has_authentication
-    keeps_revision = not body.get("raise_revision", True)
-    replaced = switch_model(world, source.contents, may_go_down=keeps_revision)
+    is_reported = "restored data is kept" in outcome.text
+    if not (succeeded or is_reported or outcome.code in BLOCKED):
+        raise SequenceError(f"the data was replaced, but it is {outcome}")
+    world.down, had_authentication = {}, world.has_authentication
+    replaced = switch_model(
+        world, source.contents, source.row["id"], may_go_down=keeps_revision
+    )
+    world.note_restore(get_cluster_id(source.row), is_undo=world.step.name == "undo")
     world.undo = world.record_snapshot()
     if world.undo is None:
         # Continue, so that the sequence also covers an undo without that snapshot.
@@ -124,6 +207,31 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
         world.undo = Snapshot(source.row, contents, is_manual=False, was_full=False)
     world.undo.require(replaced, 1)
     world.is_full = "exceeds_quota" in accept
+    return True
+
+
+def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) -> bool:
+    if accept := restore_warnings(world, source.row, source.contents):
+        body["accept"] = [*body.get("accept", ()), *accept]
+    outcome = confirm(world, path, body)
+    keeps_revision = not body.get("raise_revision", True)
+    return follow_restore(world, outcome, source, accept, keeps_revision=keeps_revision)
+
+
+def _read(world: World, row: Any) -> Snapshot:
+    return Snapshot(row, world.snapshots.read(row), is_manual=False, was_full=False)
+
+
+def _continue_on(world: World, name: str, source: Snapshot) -> None:
+    """Continue on the successor of a deleted cluster. The caller pauses the writer."""
+    world.adopt(name)
+    # With the same CAs, the clients' certificate must still work.
+    if _has_tls(world, name) and not world.has_key_copies:
+        world.tls = ON
+        world.issue_certificate()
+    switch_model(world, source.contents, source.row["id"], may_go_down=True)
+    if world.has_authentication:
+        set_login(world)
 
 
 def _has_tls(world: World, name: str) -> bool:

@@ -67,8 +67,16 @@ def analyze(world: World, _: str) -> None:
         raise SequenceError(f"the history has {total} of {file['size']} bytes: {rows}")
     if any(row["bytes"] < row["current_bytes"] + row["old_bytes"] for row in rows):
         raise SequenceError(f"a row has fewer bytes than its revisions: {rows}")
-    if world.is_full and max(rows, key=lambda r: r["old_bytes"])["prefix"] != "filler":
+    is_filled = world.is_full and call(world.endpoints()[0], _has_filler_history)
+    if is_filled and max(rows, key=lambda r: r["old_bytes"])["prefix"] != "filler":
         raise SequenceError(f"the history does not name the key that filled it: {rows}")
+
+
+def _has_filler_history(etcd: Connection) -> bool:
+    """Return False if it was compacted, which leaves the database full."""
+    last = etcd.kv.Range(etcdrpc.RangeRequest(key=b"filler"), **etcd.options).kvs[0]
+    request = etcdrpc.RangeRequest(key=last.key, revision=last.mod_revision - 1)
+    return not etcd.kv.Range.future(request, **etcd.options).exception()
 
 
 def compact(world: World, _: str) -> None:
