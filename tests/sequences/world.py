@@ -115,7 +115,7 @@ class World:
     def note_restore(self, parent: int, *, is_undo: bool = False) -> None:
         """Note what a restore of the data with this cluster ID does to the migration.
 
-        Only an undo reverts a cut-over. Any restore of its data brings it back.
+        It is switched while the cluster has the cut-over's data.
         """
         migration, was_undone = self.migration, self.is_cut_over_undone
         is_of_cut_over = is_undo and was_undone is not None
@@ -123,11 +123,9 @@ class World:
         if migration is None:
             return
         migration.is_target_restored = True
-        if parent in migration.cluster_ids:
-            migration.is_switched = True
+        migration.is_switched = parent in migration.cluster_ids
+        if migration.is_switched:
             migration.cluster_ids.add(self.branch.cluster_id)
-        if is_of_cut_over and not was_undone:
-            migration.is_switched = False
 
     def stop_source(self) -> None:
         if self.source:
