@@ -56,5 +56,9 @@ def last_of_chain(template):
 
 
 def test_rewording_keeps_the_placeholders():
+    # Earlier releases stored the source's keys where a limited token reads them.
+    hides_keys = "Clients still write to the source: {where}."
     for old, new in PAIRS:
-        assert placeholders(new) == placeholders(old), old
+        assert placeholders(new) == ([] if old == hides_keys else placeholders(old)), (
+            old
+        )

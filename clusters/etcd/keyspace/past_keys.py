@@ -223,12 +223,10 @@ class _Search:
         step = int(self._deleted(start, last) == 1)
         try:
             while step:
-                if older := self._extend(start, last, step):
-                    start, step = older, step * 2
-                    if self._deleted(start, last) == last - start:
-                        consecutive = start
-                else:
-                    step //= 2
+                older = self._extend(start, last, step)
+                start, step = (older, step * 2) if older else (start, step // 2)
+                if self._deleted(start, last) == last - start:
+                    consecutive = start
         except _OutOfTimeError:
             self.is_partial = True
         is_one = is_loop(self._deleted(start, last), last - start)

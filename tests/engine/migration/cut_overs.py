@@ -103,7 +103,7 @@ class Move:
         self._monkeypatch.setitem(failpoints.MODES, failpoint, lambda _: call())
         self._monkeypatch.setitem(failpoints._ARMED, failpoint, failpoint)
 
-    def kill_worker(self, operation, failpoint):
+    def kill_worker(self, operation, failpoint, checkout=None):
         """Run the operation in another process, which is killed at the failpoint."""
         given = {
             "database": connection.settings_dict["NAME"],
@@ -116,7 +116,9 @@ class Move:
         environment = os.environ | {
             "ETCDPANEL_FAILPOINTS": f"{failpoint}=kill",
         }
-        done = subprocess.run(command, env=environment, check=False, timeout=120)
+        done = subprocess.run(
+            command, env=environment, cwd=checkout, check=False, timeout=120
+        )
         assert done.returncode == -signal.SIGKILL, failpoint
 
 

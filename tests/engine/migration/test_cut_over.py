@@ -42,6 +42,7 @@ from tests.engine.external import backups
 from tests.engine.external.rows import store_external
 from tests.engine.migration import cut_overs
 from tests.ports import free_ports
+from tests.promises.old_release import check_out
 from tests.up.panels import until
 
 pytestmark = pytest.mark.real
@@ -485,6 +486,22 @@ def test_a_worker_can_be_killed_at_each_step(move):
         *("start_member.after_call", "prove_copy.after_intent"),
     ):
         move.kill_worker(operation, failpoint)
+    assert move.run(operation) == DONE
+    assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
+
+
+@pytest.mark.parametrize("step", ["copy_source", "remove_member", "keep_data"])
+def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
+    move.start_source()
+    move.connect()
+    operation = move.request(client_ports=free_ports(1))
+    del operation.request["options"]
+    operation.save(update_fields=["request"])
+
+    move.kill_worker(
+        operation, f"{step}.after_record", check_out("f4805ff6", tmp_path / "old")
+    )
+
     assert move.run(operation) == DONE
     assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
 
