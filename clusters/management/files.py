@@ -69,11 +69,10 @@ def find_sibling(path: str, name: str) -> str:
 
 def copy_file(source: Path, target: Path) -> None:
     """Copy a file of the panel to the user's machine, for its owner only."""
+    size, is_private = source.stat().st_size, current_terminal().writes_private_files
     with source.open("rb") as file:
         chunks = iter(partial(file.read, CHUNK_BYTES), b"")
-        write_chunks(
-            target, chunks, size=source.stat().st_size, field="file", is_private=True
-        )
+        write_chunks(target, chunks, size=size, field="file", is_private=is_private)
 
 
 def write_chunks(

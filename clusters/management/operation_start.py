@@ -116,7 +116,12 @@ class OperationStartCommand(PanelCommand):
             self.print_json(data | self.extra_json(progress))
         elif is_expected:
             self.print_success(progress)
-            if progress.advice and progress.kind in _KINDS_THAT_RESTORE:
+            has_succeeded = progress.state == OperationState.SUCCEEDED
+            if (
+                has_succeeded
+                and progress.advice
+                and progress.kind in _KINDS_THAT_RESTORE
+            ):
                 self.print_line(progress.advice)
         else:
             self._explain(progress, self.print_error)

@@ -40,7 +40,7 @@ def target_form_context(
     shown = (one for one in found if one.code != DifferenceCode.OPTIONS_UNREAD)
     return {
         SOURCE: source,
-        "differences": [{"message": translate(one.text)} for one in shown],
+        "source_differences": [{"message": translate(one.text)} for one in shown],
     }
 
 

@@ -260,7 +260,7 @@ def test_a_schedule_that_the_target_keeps_is_listed_with_its_values(source, targ
 
     found = {d.code: str(d.text) for d in compare_clusters(source, target).differences}
 
-    assert "hours=1. The source has hours=12." in found["setting_kept"]
+    assert "The source has hours=12; a has hours=1." in found["setting_kept"]
     assert "continuous_backup_ends" in found
 
 

@@ -176,6 +176,7 @@ READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/maintenance/",
     "/api/v1/clusters/{name}/member-certificates/",
     "/api/v1/clusters/{name}/migration/late-writes/",
+    "/api/v1/clusters/{name}/migration/late-writes/conflict/",
     "/api/v1/clusters/{name}/snapshots/{snapshot_id}/comparison/",
     "/api/v1/clusters/{name}/snapshots/{snapshot_id}/diff/",
     "/api/v1/snapshots/{snapshot_id}/restore-commands/",

@@ -86,7 +86,8 @@ def test_a_targets_name_never_selects_its_empty_snapshot(moved, store, manage):
     empty, _ = moved
     refused = manage("pin_snapshot", "a")
     assert refused.code == 2
-    assert f"Snapshot {str(empty.pk)[:8]} has the data from before" in refused.err
+    assert "no snapshot of its new data yet" in refused.err
+    assert str(empty.pk)[:8] not in refused.err
 
     own = store_after_cut_over(store, empty)
 

@@ -12,6 +12,8 @@ from tests.routes.rows import (  # isort: skip
 from tests.samples import sample
 
 _ACCEPT = {"accept": ["disables_authentication"]}
+_ON_PAGES = {"accept": [*_ACCEPT["accept"], "empties_cluster"]}
+_IN_PLACE = {"way": "in_place", "confirm": "a", **_ON_PAGES}
 _FILE = ContentFile(sample(), "b.db")
 
 row = section(CLUSTER_PAGE, external=External.WORKS)
@@ -23,14 +25,14 @@ row("snapshots/point-in-time/",
         prepare=given.with_timed_revision))
 row("changes/", get(VIEWER))
 row("restore/",
-    form(OPERATOR, "cluster.restore", {"way": "in_place", "confirm": "a", "shown": 1},
+    form(OPERATOR, "cluster.restore", {**_IN_PLACE, "shown": 1},
         prepare=given.with_timed_revision))
 row("restore-keys/",
     form(OPERATOR, "cluster.restore_keys", {"which": "missing", "revision": 1},
         query="?prefix=a&snapshot={snapshot_id}"))
 row("restore-keys/diff/", get(OPERATOR))
 row("undo-restore/",
-    form(OPERATOR, "cluster.undo_restore", _ACCEPT, prepare=given.restored),
+    form(OPERATOR, "cluster.undo_restore", _ON_PAGES, prepare=given.restored),
     external=External.NOT_MANAGED)
 row("recover/", form(OPERATOR, "cluster.recover", prepare=given.without_quorum),
     external=External.NOT_MANAGED)
@@ -64,7 +66,7 @@ row("<uuid:snapshot_id>/delete/", form(OPERATOR, "snapshot.delete"))
 row("<uuid:snapshot_id>/verify/", post(OPERATOR, "snapshot.verify"),
     was="<uuid:snapshot_id>/prove/")
 row("<uuid:snapshot_id>/restore/",
-    form(OPERATOR, "cluster.restore", {"way": "in_place", "confirm": "a"}))
+    form(OPERATOR, "cluster.restore", _IN_PLACE))
 row("<uuid:snapshot_id>/restore-commands/", get(VIEWER))
 row("<uuid:snapshot_id>/fetch/",
     post(OPERATOR, "snapshot.fetch", prepare=given.at_destination))

@@ -30,5 +30,6 @@ row("cut-over/",
 row("late-writes/", get(OPERATOR),
     post(OPERATOR, "migration.copy_writes", {"revision": 9}, prepare=_finished))
 row("late-writes/conflict/",
-    get(OPERATOR, "migration.read_conflict", query="key=/a", prepare=_finished),
-    post(OPERATOR, "migration.overwrite", _OVERWRITE, prepare=_finished))
+    get(OPERATOR, "migration.read_conflict", query="?key=/a", prepare=_finished),
+    post(OPERATOR, "migration.overwrite", _OVERWRITE, prepare=_finished),
+    external=External.KEYS)

@@ -32,4 +32,4 @@ row("end/",
 row("conflict/",
     get(OPERATOR, "migration.read_conflict"),
     post(OPERATOR, "migration.keep", {"key": "/app/0.json"}, fills_form=False),
-    query="key=/app/0.json", prepare=_finished, in_browser=False)
+    query="?key=/app/0.json", prepare=_finished, in_browser=False)

@@ -94,7 +94,10 @@ class Commands(_TokenView):
             throttle = CheckThrottle() if "--dry-run" in arguments else ChangeThrottle()
             if not throttle.allow_request(request, self):
                 raise exceptions.Throttled(wait=throttle.wait())
-        settings = TerminalSettings(**given.get("terminal", {}))
+        # Every release up to 0.5.0 has this version.
+        is_early = request.headers.get("User-Agent") == "etcdpanel/0.1.0.dev0"
+        terminal = given.get("terminal", {})
+        settings = TerminalSettings(**terminal, writes_private_files=not is_early)
         argv = [given["program"], name, *arguments]
         run_id = command_stream.RELAY.new_run_id()
         run = CommandRun(run_id, command, actor, argv, settings)

@@ -12,9 +12,9 @@ from clusters.core.text import say
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
 COPY_UNLISTED = say(
-    "To find the others, run `etcdpanel copy-keys SOURCE --cluster TARGET --prefix "
-    "PREFIX --dry-run`. Copy with --keep-existing, or you overwrite the target's newer "
-    "values. Then end the migration."
+    "To find the others, run `etcdpanel copy-keys` with --dry-run. Copy with "
+    "--keep-existing, or you overwrite the target's newer values. Then end the "
+    "migration."
 )
 
 

@@ -17,10 +17,7 @@ from clusters.core.tls_state import TlsMode
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
 UNCOPIED = "late_writes_uncopied"
-COPY_KEYS = say(
-    "To copy only some keys, use `etcdpanel copy-keys SOURCE --cluster TARGET --prefix "
-    "PREFIX`."
-)
+COPY_KEYS = say("To copy only some keys into a cluster, use `etcdpanel copy-keys`.")
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:

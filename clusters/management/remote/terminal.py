@@ -26,6 +26,7 @@ class TerminalSettings:
     stderr_tty: bool = False
     columns: int = 80
     locale: str = ""
+    writes_private_files: bool = True
     # Only the home's socket sets these.
     has_token: bool = True
     uid: int | None = None
@@ -65,6 +66,7 @@ class RemoteTerminal:
     ) -> None:
         self.has_token = settings.has_token
         self.uid = settings.uid
+        self.writes_private_files = settings.writes_private_files
         self._channel = channel
         self._settings = settings
         self._check_access = check_access

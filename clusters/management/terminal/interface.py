@@ -31,6 +31,8 @@ class Terminal(Protocol):
     """
 
     is_in_web_process: bool
+    # Early remote clients refuse a private file.
+    writes_private_files: bool
     # True for a remote client. A local command has none, even if the panel runs it.
     has_token: bool
     # The operating system user of a local command that the panel runs

@@ -26,6 +26,7 @@ class LocalTerminal:
     """Implements `Terminal` with this process's streams, files and environment."""
 
     is_in_web_process = False
+    writes_private_files = True
     has_token = False
     uid: int | None = None
 

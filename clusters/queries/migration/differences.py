@@ -1,8 +1,9 @@
 """What a cut-over gives the target, and how the target then differs from the source."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.migration.options import (
@@ -118,17 +119,24 @@ def _kept_settings(
             )
             yield Difference(DifferenceCode.CONTINUOUS_BACKUP_ENDS, text)
         if fields:
-            text = say(
-                "{name} keeps its own setting for {setting}: {target}. The source has "
-                "{source}.",
-                name=name,
-                setting=one.label,
-                target=_describe_values(one.own, fields),
-                source=_describe_values(one.values, fields),
-            )
-            yield Difference(DifferenceCode.SETTING_KEPT, text)
+            yield Difference(DifferenceCode.SETTING_KEPT, _describe(name, one, fields))
 
 
-def _describe_values(values: Mapping[str, object], fields: set[str]) -> Text | str:
-    shown = {name: value for name, value in values.items() if name in fields}
-    return ", ".join(format_options(shown)) or say("none")
+def _describe(name: str, setting: DifferentSetting, fields: set[str]) -> Text:
+    """Give the values where they are plain numbers."""
+    sides = [{f: side.get(f) for f in fields} for side in (setting.own, setting.values)]
+    text = say(
+        "{name} keeps its own setting, which differs from the source's: {setting}.",
+        name=name,
+        setting=setting.label,
+    )
+    if not all(isinstance(value, int) for side in sides for value in side.values()):
+        return text
+    own, source = (", ".join(format_options(side)) for side in sides)
+    values = say(
+        "The source has {setting}; {name} has {value}.",
+        setting=source,
+        name=name,
+        value=own,
+    )
+    return join_sentences(text, values)

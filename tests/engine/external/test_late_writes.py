@@ -215,13 +215,13 @@ def test_a_transaction_is_copied_whole_or_not_at_all(pair, monkeypatch):
 def test_a_write_between_the_read_and_the_copy_is_kept(pair, monkeypatch):
     source, target = pair
     source.write({"edited": b"1", "removed": None, "new": b"1"})
-    swap = late_writes.LateCopier._swap
+    swap = late_writes.swap_keys
 
-    def write_first(copier, keys):
+    def write_first(live, keys):
         target.write({keys[0].write.key: b"own"})
-        return swap(copier, keys)
+        return swap(live, keys)
 
-    monkeypatch.setattr(late_writes.LateCopier, "_swap", write_first)
+    monkeypatch.setattr(late_writes, "swap_keys", write_first)
     report = outcomes(copy_late_writes(ACTOR, "old", revision=source.revision))
     assert report == dict.fromkeys(("edited", "new", "removed"), "changed_on_target")
     assert {target.values[key] for key in report} == {b"own"}

@@ -37,6 +37,7 @@ from clusters.queries.backups.dry_runs import in_place_preview
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.migration.summary import summarize_migration
 from clusters.queries.operations.progress import operation_progress, operation_row
+from etcdpanel.home import ROOT
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.rows import store_external
@@ -495,12 +496,12 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
     move.start_source()
     move.connect()
     operation = move.request(client_ports=free_ports(1))
+    old = check_out("f4805ff6", tmp_path / "old")
+    (old / "tests").symlink_to(ROOT / "tests")  # for the settings
     del operation.request["options"]
     operation.save(update_fields=["request"])
 
-    move.kill_worker(
-        operation, f"{step}.after_record", check_out("f4805ff6", tmp_path / "old")
-    )
+    move.kill_worker(operation, f"{step}.after_record", old)
 
     assert move.run(operation) == DONE
     assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))

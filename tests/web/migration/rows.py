@@ -3,7 +3,14 @@
 from django.utils import timezone
 
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
+from clusters.core.migration.results import (
+    Conflict,
+    ConflictingKey,
+    CopiedKey,
+    CopyOutcome,
+    KeySide,
+    LateCopy,
+)
 from clusters.core.text import NOTHING
 from clusters.models import Cluster, ClusterMigration, ExternalCluster
 from tests import builders
@@ -16,6 +23,13 @@ PREVIEW = LateCopy(
     keys=tuple(
         CopiedKey(key=f"/app/{number}.json", outcome=outcome)
         for number, outcome in enumerate(CopyOutcome)
+    ),
+)
+_SIDE = KeySide(preview="1", is_truncated=True, size=9, mod_revision=9, has_lease=True)
+CONFLICT = Conflict(
+    fingerprint="92-1000-0",
+    keys=(
+        ConflictingKey(key="/app/2.json", source=_SIDE, target=None, loses_lease=True),
     ),
 )
 

@@ -13,13 +13,14 @@ from django.db import OperationalError
 from django.test import override_settings
 from django.utils import timezone
 
-from clusters.actions.migration import late_writes
+from clusters.actions.migration import conflicts, late_writes
 from clusters.actions.takeover import mark_restored
 from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.analysis.finding import find_cause
 from clusters.core.analysis.results import Gap
 from clusters.core.errors import LimitError
 from clusters.core.keyspace.wire import to_wire
+from clusters.core.migration.late_writes import outdated_conflict_error
 from clusters.core.oidc import OidcSettings
 from clusters.core.text import say
 from clusters.models import (
@@ -36,6 +37,7 @@ from tests.second_factors import totp_code
 from tests.web.compose.test_import import compose
 from tests.web.conftest import Page
 from tests.web.migration.rows import (
+    CONFLICT,
     PREVIEW,
     REHEARSED,
     end_last,
@@ -258,15 +260,24 @@ def migrations(browser, _values):
     source = store_source("old-1", "https")
     get_all(browser, page, "", "?to=shop-eu")
     row = store_migration(source, Cluster.objects.get(name="shop-eu"), **REHEARSED)
+    row.rehearsal |= {"options": {"max_txn_ops": 4096}}
     end_last(row, "restore", "rejected", code="leases_renewed", text=TRY_AGAIN)
     get_all(browser, "", page, SHOP, f"/operations/{row.operation_id}/")
     browser.post(f"{page}cut-over/", {"client_ports": "1-"}, status=INVALID)
     columns, skipped = finished(), {"is_settled": True, "outcome": "too_large"}
-    columns["late_writes"]["/app/2.json"] = {"revision": 92, **skipped}
+    late = {"revision": 92, "is_delete": False, **skipped}
+    columns["late_writes"]["/app/2.json"] = late
     ClusterMigration.objects.update(**columns, operation=None)
     get_all(browser, "", page, SHOP, "/clusters/old-1/delete/")
     with patch.object(late_writes, "preview_late_copy", return_value=PREVIEW):
         browser.post(f"{page}copy-writes/")
+    compare = f"{page}conflict/?key=/app/2.json"
+    with patch.object(conflicts, "read_conflict", return_value=CONFLICT):
+        browser.get(compare)
+    with patch.object(
+        conflicts, "read_conflict", side_effect=outdated_conflict_error()
+    ):
+        browser.get(compare, status=HTTPStatus.CONFLICT)
 
 
 @visit
