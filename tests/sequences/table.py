@@ -194,7 +194,7 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(space.fill, "", HEALTHY, weight=3),
     StepDefinition(space.delete_keys, "", (has_space,)),
-    StepDefinition(space.analyze, "snapshot", weight=5),
+    StepDefinition(space.analyze, "snapshot", weight=8),
     StepDefinition(space.compact, "compact", (all_up,)),
     StepDefinition(space.defragment, "defragment", (all_up,)),
     StepDefinition(
@@ -414,7 +414,7 @@ STEP_DEFINITIONS = (
         migration.reset_source,
         "",
         (*HEALTHY, migration.is_connected, unless(migration.has_unaccepted_reset)),
-        weight=6,
+        weight=16,
         is_fault=True,
     ),
     StepDefinition(

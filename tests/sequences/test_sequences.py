@@ -57,9 +57,9 @@ RUNS = {
     "migration and restores": Run(
         host="processes",
         sequence="connect-source:plain reset-source rehearse accept-reset cut-over "
-        "write-source copy-late-writes undo snapshot write-source undo restore:9 "
-        "copy-late-writes restore-by-name end-migration cut-over restore-by-name "
-        "delete-and-restore-by-name:unsaved cut-over "
+        "write-source copy-late-writes undo snapshot write-source undo "
+        "copy-late-writes restore:9 restore-by-name end-migration cut-over "
+        "restore-by-name delete-and-restore-by-name:unsaved cut-over "
         "delete-and-restore-by-name:unsaved disconnect-source delete",
     ),
     "late writes in older snapshots": Run(
