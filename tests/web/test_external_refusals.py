@@ -24,7 +24,13 @@ from clusters.core.external.refusals import (
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.operations.kinds import OPERATIONS, ExternalUse, select_kinds
 from clusters.core.spec import HostKind
-from clusters.models import Cluster, ExternalCluster, Observation, Operation
+from clusters.models import (
+    Cluster,
+    ExternalCluster,
+    Installation,
+    Observation,
+    Operation,
+)
 from tests import builders
 from tests.management.conftest import manage  # noqa: F401 (a fixture)
 from tests.management.test_documentation import COMMANDS
@@ -127,6 +133,7 @@ def test_only_these_operations_apply_to_external_clusters():
 
 
 def test_routes_work_or_refuse_before_they_read_the_request(cluster, root):
+    Installation.mark()  # The first request to a cluster would create it.
     before, wrong = stored_rows(), []
     for call in CALLS:
         code = CODES.get(call.external)

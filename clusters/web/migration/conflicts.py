@@ -40,6 +40,7 @@ def resolve(request: HttpRequest, name: str) -> HttpResponse:
         "source": row.source_name,
         "target": row.target.name,
         "found": found,
+        "keys": found.keys if found else (),
         "conflict": refusal and error_context(refusal),
     }
     status = error_status(refusal) if refusal else 200
