@@ -19,6 +19,7 @@ from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
 from clusters.engine.health.cluster_id import get_expected_cluster_id
+from clusters.etcd.auth_errors import CREDENTIALS_REQUIRED
 from clusters.models import (
     ChangeRecorder,
     Cluster,
@@ -29,6 +30,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.compiled import compiled_once
+from clusters.models.credentials import LoginLostError
 from clusters.models.event import LogLine
 from clusters.models.operation import (
     ACTIVE_STATES,
@@ -247,9 +249,21 @@ def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
     latest = _past_operations(cluster, now).filter(kind=kind).first()
     if latest is None or not latest.is_over:
         return latest is None
-    planned_for = (latest.plan or {}).get("generation", cluster.generation)
-    has_new_connection = not cluster.is_managed and planned_for != cluster.generation
-    return has_new_connection or now - latest.created_at >= _get_retry_delay(latest)
+    has_waited = now - latest.created_at >= _get_retry_delay(latest)
+    return has_waited or _has_new_access(cluster, latest)
+
+
+def _has_new_access(cluster: Cluster, latest: Operation) -> bool:
+    """Return whether the panel has a connection or credentials that `latest` lacked."""
+    if not cluster.is_managed:
+        planned_for = (latest.plan or {}).get("generation", cluster.generation)
+        return bool(planned_for != cluster.generation)
+    if latest.kind != OperationKind.SNAPSHOT or latest.code != CREDENTIALS_REQUIRED:
+        return False
+    try:
+        return cluster.login is not None
+    except LoginLostError:
+        return False
 
 
 def _get_retry_delay(latest: Operation) -> timedelta:

@@ -12,7 +12,8 @@ from clusters.actions import credentials as credential_actions
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.engine import credential_tests, sweep
-from clusters.models import Cluster, LoginTrial, Snapshot
+from clusters.engine.backups import scheduler
+from clusters.models import Cluster, LoginTrial, Operation, Snapshot
 from clusters.models.credentials import encrypt_login
 from clusters.tasks import reconcile
 from tests.engine.conftest import ACTOR
@@ -63,6 +64,21 @@ def test_snapshot_without_credentials_fails_with_advice(locked, finish):
     done = finish(actions.take_snapshot(ACTOR, "a"))
     assert (done.state, done.code) == ("failed", "login_needed")
     assert "etcdpanel set-credentials" in done.advice
+
+
+def test_a_scheduled_snapshot_is_repeated_once_the_panel_has_credentials(
+    locked, finish
+):
+    Cluster.objects.update(created_at=Now() - timedelta(hours=2))
+    sweep.check_clusters()
+    assert scheduler.start_due_snapshots() == 1
+    assert finish(Operation.objects.get(kind="snapshot")).code == "login_needed"
+    assert scheduler.start_due_snapshots() == 0
+    Cluster.objects.update(sealed_login="encrypted with a lost key")
+    assert scheduler.start_due_snapshots() == 0
+    set_login()
+    assert scheduler.start_due_snapshots() == 1
+    assert finish(Operation.objects.get(kind="snapshot")).state == "succeeded"
 
 
 def test_snapshots_are_taken_and_verified_with_credentials(
