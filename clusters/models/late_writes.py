@@ -40,25 +40,28 @@ def find_replaced(row: ClusterMigration) -> str:
     """
     if row.switched_at is None:
         return ""
+    if row.is_source_reset:  # first: nothing can be compared with it either
+        return row.source_name
     restores = committed_restores(row.target).filter(created_at__gt=row.switched_at)
-    if row.is_target_reset or restores.exists():
-        return row.target.name
-    return row.source_name if row.is_source_reset else ""
+    return row.target.name if row.is_target_reset or restores.exists() else ""
 
 
 def store_resets(row: ClusterMigration) -> None:
     """Store a reset since the cut-over, which the history may forget in time."""
-    if not row.is_source_reset and _has_reset_since(row.source, row.switched_at):
+    if not row.is_source_reset and _find_last_reset(row.source, row.switched_at):
         store_source_reset(row)
-    if not row.is_target_reset and _has_reset_since(row.target, row.switched_at):
-        reopen_copies(row, 0, is_reset=True)
+    if reset := _find_last_reset(row.target, row.switched_at):
+        is_new = any(one.last_reset < reset for one in load_writes(row).values())
+        if is_new or not row.is_target_reset:
+            reopen_copies(row, 0, is_reset=True, reset_at=reset)
 
 
-def _has_reset_since(cluster: Cluster | None, since: datetime | None) -> bool:
+def _find_last_reset(cluster: Cluster | None, since: datetime | None) -> float:
+    """Return the time of the cluster's last reset, or 0 if it had none since then."""
     if cluster is None or since is None:
-        return False
-    branches = load_history(str(cluster.pk)).branches
-    return any(branch.reset > since.timestamp() for branch in branches)
+        return 0
+    resets = (branch.reset for branch in load_history(str(cluster.pk)).branches)
+    return max((reset for reset in resets if reset > since.timestamp()), default=0)
 
 
 def store_source_reset(row: ClusterMigration) -> None:
@@ -68,13 +71,23 @@ def store_source_reset(row: ClusterMigration) -> None:
 
 
 @transaction.atomic
-def reopen_copies(read: ClusterMigration, revision: int, *, is_reset: bool) -> None:
-    """List the writes again that the target may lack after a return to `revision`."""
+def reopen_copies(
+    read: ClusterMigration, revision: int, *, is_reset: bool, reset_at: float = 0
+) -> None:
+    """List the writes again that the target may lack after a return to `revision`.
+
+    If the cause is the reset at the time `reset_at`, each write is reopened only once.
+    """
     rows = _same_cut_over(read)
     if (row := rows.select_for_update().first()) is None:
         return
     read.is_target_reset = row.is_target_reset or is_reset
-    writes = {key: _reopen(one, revision) for key, one in load_writes(row).items()}
+    writes = load_writes(row)
+    for key, write in writes.items():
+        if not reset_at:
+            writes[key] = _reopen(write, revision)
+        elif write.last_reset < reset_at:
+            writes[key] = replace(_reopen(write, revision), last_reset=reset_at)
     reopened = (
         replace(write, transaction=group)
         for write in writes.values()
@@ -93,13 +106,15 @@ def _reopen(write: RecordedWrite, revision: int) -> RecordedWrite:
     kept = [
         one for one in (*write.earlier_copies, write.copied_revision) if one <= revision
     ]
+    last = max(kept, default=0)
     return replace(
         write,
         is_settled=False,
         outcome="",
-        copied_revision=max(kept, default=0),
+        copied_revision=last,
         earlier_copies=tuple(kept[:-1]),
-        existed=any(kept) or None,
+        deleting_copies=tuple(one for one in write.deleting_copies if one <= revision),
+        existed=last not in write.deleting_copies if last else None,
         is_reopened=True,
     )
 
@@ -130,6 +145,8 @@ def store_check(read: ClusterMigration, check: SourceCheck) -> None:
                 existed=old.existed,
                 copied_revision=old.copied_revision,
                 earlier_copies=old.earlier_copies,
+                deleting_copies=old.deleting_copies,
+                last_reset=old.last_reset,
                 earlier_groups=(*old.earlier_groups, *[old.group] * (not old.is_open)),
             )
     rows.update(
@@ -166,6 +183,7 @@ def settle_writes(read: ClusterMigration, handled: Iterable[HandledWrite]) -> No
         outcome = str(each.outcome) if old.revision == done.revision else ""
         latest = max(done, old, key=lambda write: write.copied_revision)
         copies = {old.copied_revision, done.copied_revision, *old.earlier_copies}
+        deleted = done.copied_revision if done.existed is False else 0
         writes[done.key] = replace(
             old,
             is_reopened=False,
@@ -174,6 +192,7 @@ def settle_writes(read: ClusterMigration, handled: Iterable[HandledWrite]) -> No
             existed=latest.existed,
             copied_revision=latest.copied_revision,
             earlier_copies=tuple(sorted(copies - {0, latest.copied_revision})),
+            deleting_copies=tuple(sorted({*old.deleting_copies, deleted} - {0})),
         )
     rows.update(late_writes=_dump(writes.values()))
 

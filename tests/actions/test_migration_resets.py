@@ -196,6 +196,42 @@ def test_an_earlier_copy_that_a_recovery_keeps_is_no_conflict(target):
     assert (write.copied_revision, write.earlier_copies) == (1002, (1001,))
 
 
+def test_a_delete_that_a_recovery_keeps_is_no_delete_by_a_client(target):
+    row = store_migration("external", "a")
+    for revision, copied, existed in ((8, 1001, False), (9, 1002, True)):
+        (write,) = writes = written(revision, "key")
+        check = SourceCheck(revision=revision, writes=writes, is_complete=True)
+        store_check(row, check)
+        copy = replace(write, copied_revision=copied, existed=existed)
+        settle_writes(row, [HandledWrite(write=copy, outcome="put")])
+
+    reopen_copies(row, 1001, is_reset=False)
+
+    write = load_writes(ClusterMigration.objects.get())["key"]
+    assert (write.is_open, write.copied_revision, write.existed) == (True, 1001, False)
+
+
+def test_each_reset_of_the_target_lists_a_copy_again_once(target):
+    late = {"key": COPIES["late"]}
+    row = store_migration("external", "a", late_writes=late, switched_at=ago(minutes=5))
+    for _ in range(2):
+        reset(target)
+        record_late_writes()
+        assert len(view().late_writes) == 1
+
+        write = load_writes(ClusterMigration.objects.get())["key"]
+        copy = replace(write, copied_revision=2, existed=True)
+        settle_writes(row, [HandledWrite(write=copy, outcome="put")])
+        record_late_writes()
+        assert not view().late_writes
+
+
+def test_a_reset_source_is_named_although_the_target_was_reset_too(target):
+    both = {"is_source_reset": True, "is_target_reset": True}
+    store_migration("external", "a", late_writes=COPIES, **both)
+    assert view().replaced_cluster == "external"
+
+
 def test_a_reset_of_the_target_lists_all_copies_again(target):
     store_migration("external", "a", late_writes=COPIES, switched_at=ago(minutes=5))
     reset(target)

@@ -12,9 +12,9 @@ from clusters.core.text import say
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
 COPY_UNLISTED = say(
-    "To find the others, run `etcdpanel copy-keys` with --dry-run. Copy with "
-    "--keep-existing, or you overwrite the target's newer values. Then end the "
-    "migration."
+    "To find the others, run `etcdpanel copy-keys` with --dry-run. Copy them with "
+    "--keep-existing, which spares the target's newer values. Keys that were deleted "
+    "on the target come back. Then end the migration."
 )
 
 
@@ -23,13 +23,15 @@ class RecordedWrite:
     """The last write to a key, which `is_settled` once it has an `outcome`.
 
     `copied_revision` is the target's revision of the panel's last copy of the key, and
-    `earlier_copies` are those before. `existed` says whether the target has had the key
-    since that copy, or else since the cut-over; None if that is unknown.
+    `earlier_copies` are those before. Of these, `deleting_copies` deleted the key.
+    `existed` says whether the target has had the key since the last copy, or else since
+    the cut-over; None if that is unknown.
 
     Open writes with the same `transaction` are copied together or not at all. It is the
     first of their revisions, or 0 in the rows of earlier releases. `earlier_groups` are
     the key's settled transactions, which a recovery of the target may open again. A
-    write that `is_reopened` has not been compared with the target since.
+    write that `is_reopened` has not been compared with the target since. `last_reset`
+    is the time of the target's last reset that the other fields account for.
     """
 
     key: str
@@ -43,6 +45,8 @@ class RecordedWrite:
     earlier_copies: tuple[int, ...] = ()
     earlier_groups: tuple[int, ...] = ()
     is_reopened: bool = False
+    deleting_copies: tuple[int, ...] = ()
+    last_reset: float = 0.0
 
     @property
     def is_open(self) -> bool:

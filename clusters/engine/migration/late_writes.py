@@ -66,8 +66,11 @@ def _is_due(row: Sequence[Any]) -> bool:
     is_written |= bool(is_comparable) and any(
         one.get("is_reopened") for one in writes.values()
     )
+    may_lose_copies = not is_target_reset or any(
+        one.get("is_settled") for one in writes.values()
+    )
     return (not is_source_reset and (is_written or _went_back(source))) or (
-        not is_target_reset and _went_back(target)
+        may_lose_copies and _went_back(target)
     )
 
 
