@@ -14,6 +14,7 @@ from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.keyspace.results import PastDeletes
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.models import Cluster
+from clusters.models.history import load_history
 from clusters.queries.backups.recorded_changes import Change, ChangeFilter, list_changes
 from clusters.queries.key_times import (
     DeleteView,
@@ -90,7 +91,11 @@ def _list_recorded(cluster: Cluster, prefix: bytes) -> tuple[list[Change], bool]
             wanted, cursor=cursor, limit=_LOOP_DELETES, seconds=_LOOP_SECONDS
         )
         changes += list_changes(str(cluster.pk), more)[0]
-    return [c for c in changes if c.base and c.etcd_id == cluster.etcd_id], True
+    # Since a reset, the revisions of earlier deletes stand for other data.
+    branch = load_history(str(cluster.pk)).current
+    since = branch.reset if branch else 0
+    own = (c for c in changes if c.base and c.etcd_id == cluster.etcd_id)
+    return [change for change in own if change.at.timestamp() >= since], True
 
 
 def _join_loop(changes: Sequence[Change]) -> DeleteView | None:

@@ -118,7 +118,7 @@ class Command(RestoreCommand):
         except SpecError as error:
             if error.code in {"no_such_key", "no_such_snapshot"}:
                 with suppress(NotFoundError):  # the argument names no cluster
-                    self._point_to_delete(args, args.snapshot, 0)
+                    self._point_to_delete(args, args.snapshot, None)
             raise
         if args.snapshot == name:
             self._point_to_delete(args, name, get_snapshot(snapshot_id).revision)
@@ -172,22 +172,29 @@ class Command(RestoreCommand):
         counts = found.keys_now, found.keys_afterwards
         self.lead_with_keys(args, *counts, describe_selected_keys(args.prefix, *counts))
 
-    def _point_to_delete(self, args: Namespace, name: str, revision: int) -> None:
+    def _point_to_delete(
+        self, args: Namespace, name: str, revision: int | None
+    ) -> None:
         """Say so if the data lacks the values that the last delete removed."""
         if args.prefix is None or args.json:
             return
         found = find_last_delete(self.actor, name, args.prefix)
-        if (last := found.last) and last.before > revision:
-            template = _(
-                "This data is older than the last delete under the prefix. For the "
-                "values just before it, use: --at-revision %s"
-            )
-            self.print_error(template % last.before)
-        elif last and last.last <= revision:
-            template = _(
-                "This data is from after the last delete under the prefix. For the "
-                "values just before it, use: --at-revision %s"
-            )
+        if (last := found.last) and last.before != revision:
+            if revision is None:
+                template = _(
+                    "For the values just before the last delete under the prefix, "
+                    "use: --at-revision %s"
+                )
+            elif revision < last.before:
+                template = _(
+                    "This data is older than the last delete under the prefix. For "
+                    "the values just before it, use: --at-revision %s"
+                )
+            else:
+                template = _(
+                    "This data is from after the last delete under the prefix. For "
+                    "the values just before it, use: --at-revision %s"
+                )
             self.print_error(template % last.before)
         if not found.is_complete:
             self.print_error(

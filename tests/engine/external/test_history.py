@@ -4,13 +4,14 @@ import re
 import shutil
 import time
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 from django.db.models import F
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.actions.backups import listing
+from clusters.actions.backups import deleted_keys, listing
 from clusters.actions.backups.deleted_keys import find_last_delete
 from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.backups.rewind import preview_past_snapshot
@@ -170,6 +171,18 @@ def test_the_last_delete_comes_from_the_change_log_after_a_compaction(log, keys)
     assert (found.before, found.keys) == (revision, 2)
     past = preview_past_snapshot(ACTOR, "prod", revision=revision)
     assert past.keys_afterwards == log.write(revision=revision).manifest["keys"]
+
+
+def test_a_recorded_delete_from_before_a_reset_is_not_the_last(log, keys, monkeypatch):
+    with log.recording():
+        log.take_base()
+        put(keys, a="1")
+        keys.delete_all()
+        log.reach(logs.compact(keys))
+    assert find_last_delete(ACTOR, "prod", keys.prefix).last
+    history = SimpleNamespace(current=SimpleNamespace(reset=time.time() + 1))
+    monkeypatch.setattr(deleted_keys, "load_history", lambda _: history)
+    assert find_last_delete(ACTOR, "prod", keys.prefix).last is None
 
 
 def test_a_recorded_loop_is_one_delete_and_the_end_of_a_lease_is_none(log, keys):

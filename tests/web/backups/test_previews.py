@@ -1,5 +1,8 @@
 """Restores, undos and recoveries lead with the keys, and meet the same guards."""
 
+from argparse import Namespace
+from unittest.mock import Mock
+
 import pytest
 from django.contrib.auth.models import User
 from django.utils import timezone
@@ -304,3 +307,20 @@ def test_keys_that_no_snapshot_has_lead_to_the_moment_before_their_delete(
     done = manage("restore_keys", "a", "--prefix", "/app/")
 
     assert (done.code, "--at-revision 41" in done.err) == (2, True)
+    assert "older" not in done.err
+
+
+@pytest.mark.parametrize(
+    ("revision", "hint"), [(40, "older"), (41, ""), (70, "after"), (100, "after")]
+)
+def test_only_the_moment_before_a_delete_needs_no_hint(monkeypatch, revision, hint):
+    loop = DeleteView(before=41, last=100, keys=59, at=None)
+    found = FoundDeletes(deletes=[loop], is_complete=True)
+    monkeypatch.setattr(restore_keys, "find_last_delete", lambda *_: found)
+    command = Mock()
+
+    args = Namespace(prefix="/app/", json=False)
+    restore_keys.Command._point_to_delete(command, args, "a", revision)
+
+    printed = [call.args[0] for call in command.print_error.call_args_list]
+    assert [hint in line for line in printed] == ([True] if hint else [])
