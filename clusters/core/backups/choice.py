@@ -48,7 +48,8 @@ class Choice:
     `at` is the time of its data, as far as it is known. Writes in the last
     `uncertain_seconds` before a requested time may have later revisions. If it
     `is_replaced`, the cluster has been restored or reset since. The newest data lacks
-    `missing` revisions that the cluster is known to have had.
+    `missing` revisions that the cluster is known to have had. A source that
+    `has_failed_test` is chosen only if there is no other.
     """
 
     etcd_id: str
@@ -59,6 +60,7 @@ class Choice:
     is_replaced: bool = False
     uncertain_seconds: int = 0
     missing: int = 0
+    has_failed_test: bool = False
 
     @property
     def uses_log(self) -> bool:
@@ -176,7 +178,8 @@ class _Chooser:
         """Return an earlier branch's data, or else a snapshot that failed its test."""
         branches = [self._chosen] if self._chosen else self._history.branches[::-1]
         found = (self.find_newest(branch, NEWEST) for branch in branches)
-        failed = (self._from_snapshot(b, s) for b in branches for s in b.snapshots[-1:])
+        last = (self._from_snapshot(b, s) for b in branches for s in b.snapshots[-1:])
+        failed = (replace(one, has_failed_test=True) for one in last)
         return next(filter(None, found), None) or next(failed, None)
 
     def find_time(self, at: float) -> Choice:

@@ -256,6 +256,8 @@ def _warnings(point: Choice) -> Iterator[Text]:
             "The cluster had reached {count} later revision, which is not stored.",
             "The cluster had reached {count} later revisions, which are not stored.",
         )
+    if point.has_failed_test:
+        yield say("The only snapshot failed its test restore, so this may fail too.")
     if point.is_replaced:
         yield say("This data is from before the cluster was restored or reset.")
     if point.source and DataComparison.OTHER in point.source.members.values():

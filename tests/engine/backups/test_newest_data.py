@@ -4,10 +4,12 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups.restore_past import restore_past_as_new
+from clusters.actions.backups.rewind import preview_past_snapshot
 from clusters.core.clock import SUSPENSION_SECONDS
 from clusters.core.metrics.parsing import Reading
 from clusters.core.metrics.schedule import Schedule
@@ -51,6 +53,18 @@ def test_a_named_snapshot_is_restored_with_a_warning_about_newer_data(
     (warning,) = warnings
     assert f"lacks {newer - taken.revision} revisions" in str(warning.text)
     assert (finish(operation).state, get_revision("b")) == ("succeeded", taken.revision)
+
+
+def test_a_preview_says_that_the_only_snapshot_failed_its_test(taken, finish):
+    def is_noted():
+        notes = preview_past_snapshot(ACTOR, "a", at="latest").notes
+        return any("failed its test restore" in note for note in notes)
+
+    finish(actions.verify_snapshot(ACTOR, taken.pk))
+    assert not is_noted()
+    failure = {"state": "failed", "code": "restore_failed", "created_at": Now()}
+    Operation.objects.filter(kind="prove").update(**failure)
+    assert is_noted()
 
 
 def test_latest_is_restored_once_for_an_idempotency_key(newer, world, finish):
