@@ -44,4 +44,23 @@ RETIRED = (
     say("Remove or rename the container that uses it, or choose another cluster name."),
     say("The member is serving."),
     say("All restarted members are serving again."),
+    say(
+        "The source accepts larger requests than {name}, so some writes may fail "
+        "after the cut-over. Set these options of {name}: {options}."
+    ),
+    say("Clients have written to {name}. The cut-over replaces all of its keys."),
+    say(
+        "{name} already has the source's data. Another cut-over would replace what "
+        "was written since."
+    ),
+    say("{source} has changed since its cut-over to {target}. Keys to copy: {count}."),
+    say("Point the remaining clients at {target}, then copy their writes: {command}."),
+    say(
+        "{name} has taken the ports of {source}, whose clients would then use the "
+        "wrong data. To go back, delete {name} and restart the source on them."
+    ),
+    say(
+        "{name} has writes that were not copied to {target}. Without its connection "
+        "and the migration, the panel cannot copy them."
+    ),
 )

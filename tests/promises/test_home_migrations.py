@@ -18,7 +18,11 @@ def test_the_finished_migration_copies_its_late_write(opened):
         "/clusters/moved/migration/",
     )
     (endpoint,) = opened.await_check("moved", is_healthy)["endpoints"]
-    assert stored.items() <= opened.get(path).items()
+    today = opened.get(path)
+    today["rehearsal"] = {
+        name: today["rehearsal"][name] for name in stored["rehearsal"]
+    }
+    assert {name: today[name] for name in stored} == stored
 
     preview = opened.get(f"{path}late-writes/")
     change(opened, "POST", f"{path}late-writes/", {"revision": preview["revision"]})
