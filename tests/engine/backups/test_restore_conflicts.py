@@ -76,7 +76,7 @@ def test_second_undo_conflicts_at_first_then_redoes_the_restore(restore, world, 
     assert finish(restore()).state == "succeeded"
     restored = get_revision("a")
     first = undo()
-    assert get_conflict_message(undo).startswith("(command) started restore of a at ")
+    assert get_conflict_message(undo).startswith("(command) started undo of a at ")
     assert finish(first).state == "succeeded"
     assert get_revision("a") == restored + 3
     assert finish(undo()).state == "succeeded"
