@@ -1,0 +1,1 @@
+"""One function per subject that turns facts into findings."""
