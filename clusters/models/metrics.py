@@ -5,13 +5,18 @@ row on PostgreSQL, and a scrape must never delay an operation. A periodic job de
 rows that were written while their cluster was being deleted.
 """
 
+import uuid
+from collections.abc import Collection
 from typing import ClassVar
 
 from django.db import models
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.external.members import MAX_NAME_LENGTH
-from clusters.core.metrics.schedule import DEFAULT_INTERVAL_SECONDS
+from clusters.core.metrics.schedule import DEFAULT_INTERVAL_SECONDS, Schedule
+from clusters.core.metrics.series import Series
+from clusters.core.metrics.totals import cluster_value
 from clusters.models.cluster import Cluster
 
 
@@ -77,3 +82,21 @@ class MetricChunk(models.Model):
 
     def __str__(self) -> str:
         return f"{self.member_name} {self.start}"
+
+
+def key_rates(cluster_ids: Collection[uuid.UUID]) -> dict[uuid.UUID, float]:
+    """Return the net new keys per second of each cluster that has current values."""
+    rows = MetricScrape.objects.filter(cluster__in=cluster_ids)
+    found = {}
+    for pk, now, recent, interval in rows.values_list(
+        "pk", Now(), "recent", "interval"
+    ):
+        max_age = Schedule(interval=interval).max_age
+        rates = (
+            member.get("new_keys_per_second")
+            for member in recent.values()
+            if abs(now.timestamp() - member["sampled_at"]) <= max_age
+        )
+        if (rate := cluster_value(Series.KEYS, rates)) is not None:
+            found[pk] = rate
+    return found

@@ -21,7 +21,8 @@ class MemberMetrics:
     or None if etcd observed none, as on an idle member. `peer_round_trip_p99` is that
     to the member named `slowest_peer`. `leader_changes` covers the last 15 minutes.
     Both windows shrink with a scrape interval below the default. `slow_watchers` are
-    those of the `watchers` that lag behind the current revision.
+    those of the `watchers` that lag behind the current revision. `new_keys_per_second`
+    is the net change of `keys` in about the last minute.
     """
 
     sampled_at: float
@@ -38,6 +39,7 @@ class MemberMetrics:
     requests_per_second: float | None = None
     reads_per_second: float | None = None
     keys: int | None = None
+    new_keys_per_second: float | None = None
     watchers: int | None = None
     slow_watchers: int | None = None
     leader_changes: tuple[LeaderChanges, ...] = ()

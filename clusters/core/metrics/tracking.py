@@ -13,6 +13,7 @@ from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.series import RATES, Sample, Series
 
 _P99 = 0.99
+_KEY_RATE_SCRAPES = 3
 # etcd observes a peer's round trip only every 30 s, so a scrape may find no new one.
 _ROUND_TRIP_SECONDS = 45
 # Limits the backoff: a member that fails its probes may serve metrics at any time.
@@ -28,6 +29,7 @@ class MemberState:
 
     `sampled_at` is None if the last scrape gave no sample, and `is_unbroken` is false
     if it read no counters. `failures` counts the failed requests in a row.
+    `key_counts` has the time and the keys of the last scrapes of the same process.
     """
 
     counters: Counters | None = None
@@ -35,6 +37,7 @@ class MemberState:
     sampled_at: float | None = None
     observed: Sequence[_Observed] = ()
     leader_changes: Sequence[LeaderChanges] = ()
+    key_counts: Sequence[tuple[float, float]] = ()
     failures: int = 0
     failed_at: float = 0.0
 
@@ -87,7 +90,8 @@ def track(
     began = earlier.at if earlier and _is_recent(earlier.at, at, schedule) else at
     increase = counters.since(earlier) if earlier and began < at else None
     since = _covered_since(state, at, schedule) if state.is_unbroken else at
-    state = _advance(state, counters, began, increase, schedule)
+    keys = reading.gauges.get(Series.KEYS)
+    state = _advance(state, counters, began, increase, keys, schedule)
     gauges = {**attempt.sizes, **reading.gauges}
     latencies = _Latencies(state.observed, reading, peers)
     values = dict(gauges)
@@ -105,8 +109,16 @@ def track(
         request_p99=p99.get(Series.REQUEST_LATENCY),
         requests_per_second=values.get(Series.REQUESTS),
         reads_per_second=values.get(Series.READS),
+        new_keys_per_second=_slope(state.key_counts),
     )
     return Update(state, Sample(at, since, at - began, values), recent)
+
+
+def _slope(counts: Sequence[tuple[float, float]]) -> float | None:
+    if not counts[1:]:
+        return None
+    (began, first), (ended, last) = counts[0], counts[-1]
+    return (last - first) / (ended - began)
 
 
 def _is_recent(moment: float, now: float, schedule: Schedule) -> bool:
@@ -123,6 +135,7 @@ def _advance(
     counters: Counters,
     began: float,
     increase: Increase | None,
+    keys: float | None,
     schedule: Schedule,
 ) -> MemberState:
     """Add the increase to the time windows, and drop what has left them."""
@@ -137,12 +150,14 @@ def _advance(
         observed.append((at, increase.buckets))
     if increase and (number := int(increase.counters.get(Series.LEADER_CHANGES, 0))):
         changes.append(LeaderChanges(began, at, number))
+    counts = state.key_counts[1 - _KEY_RATE_SCRAPES :] if increase else ()
     return MemberState(
         counters=counters,
         is_unbroken=True,
         sampled_at=at,
         observed=observed,
         leader_changes=changes,
+        key_counts=() if keys is None else [*counts, (at, keys)],
     )
 
 

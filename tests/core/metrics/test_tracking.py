@@ -197,3 +197,14 @@ def test_request_latency_covers_the_reads_and_writes_of_keys(member, of_grpc):
     _, sample, recent = member.scrape(30, duration_lines(seconds, of_grpc=of_grpc))
     assert sample.values[Series.REQUEST_LATENCY] == pytest.approx(0.00396)
     assert recent.request_p99 == pytest.approx(0.00396)
+
+
+def test_new_keys_are_those_of_the_last_minute_of_one_process(member):
+    def rate(at, keys, **values):
+        line = f"etcd_debugging_mvcc_keys_total {keys}\n"
+        return member.scrape(at, line, **values).recent.new_keys_per_second
+
+    counts = (0, 300, 1200, 1200, 1200, 600)
+    rates = [rate(30 * number, keys) for number, keys in enumerate(counts)]
+    assert rates == [None, 10, 20, 15, 0, -10]
+    assert rate(180, 9000, started_at=2000) is None

@@ -5,6 +5,7 @@ import time
 import pytest
 
 from clusters.core.metrics.problems import ScrapeProblem
+from clusters.models.metrics import key_rates
 from clusters.queries.metrics.recent import recent_metrics
 from tests import builders
 from tests.stored_metrics import store_problem, store_recent
@@ -36,3 +37,12 @@ def test_an_outdated_sample_has_no_values(age, changes):
     assert (member.sampled_at, member.is_current) == (at, False)
     assert (member.size, member.fsync_p99) == (None, None)
     assert len(member.leader_changes) == changes
+
+
+def test_key_rates_ignore_outdated_and_lagging_members(django_assert_num_queries):
+    a, b = builders.cluster_row("a"), builders.cluster_row("b", first_port=21_000)
+    for number, rate in enumerate((0, 20, 900)):
+        store_recent(a, f"etcd{number}", new_keys_per_second=rate)
+    store_recent(b, "etcd1", sampled_at=time.time() - 200, new_keys_per_second=5)
+    with django_assert_num_queries(1):
+        assert key_rates([a.pk, b.pk]) == {a.pk: 20}
