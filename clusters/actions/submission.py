@@ -331,7 +331,7 @@ def require_idle(cluster_name: str) -> None:
         who=running.actor_name,
         kind=running.variant,
         cluster=cluster_name,
-        when=running.created_at.strftime("%H:%M:%S UTC"),
+        when=running.created_at.strftime("%Y-%m-%d %H:%M:%S UTC"),
         done=done,
         total=total,
     )

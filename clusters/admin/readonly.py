@@ -78,7 +78,7 @@ def status_label(status: str) -> str:
 
 def format_time(at: datetime | None) -> str:
     """Format a time to the second, as in logs."""
-    return date_format(at, "Y-m-d H:i:s") if at else "-"
+    return date_format(at, "DATETIME_FORMAT") if at else "-"
 
 
 def format_stored_text(text: Mapping[str, Any] | None) -> str:

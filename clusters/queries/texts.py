@@ -17,6 +17,7 @@ from django.utils.translation import gettext
 
 from clusters.core.text import DETAILS, Text, Value
 from clusters.queries import codes
+from clusters.queries.message_times import mark_times
 from clusters.queries.step_titles import format_step_key
 
 _REWORDED = Path(__file__).with_name("reworded.json")
@@ -52,9 +53,9 @@ def translate(text: Text) -> str:
         return ""
     if isinstance(detailed := text.params.get(DETAILS), Text) and _shows_details.get():
         return translate(detailed)
+    text = mark_times(Text(gettext(current_template(text.template)), text.params))
     params = {name: _value(name, value) for name, value in text.params.items()}
-    template = gettext(current_template(text.template))
-    return template.format(**params) if params else template
+    return text.template.format(**params) if params else text.template
 
 
 def current_template(template: str) -> str:

@@ -6,6 +6,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from playwright.sync_api import expect
 
+from clusters.core.text import say
 from clusters.models import Event, StateTransition
 from clusters.models.audit import AuditEntry
 from tests.browser.fake_operation import FakeOperation
@@ -70,15 +71,17 @@ def test_the_audit_log_filters_by_time_of_day(tab_with, ann, has_script, start, 
 
 def test_the_log_of_an_operation_is_local(tab_with, docker):
     running = FakeOperation()
-    running.say("taken at 2026-07-31 20:00:00 UTC")
+    running.say(say("taken at {when} UTC", when="2026-07-31 20:00:00"))
     Event.objects.update(at=datetime(2026, 7, 31, 20, tzinfo=UTC))
     page = tab_with(timezone_id="Europe/Berlin").open(running.path)
     lines = page.locator("#log li")
     expect(lines).to_have_text(["22:00:00.000taken at 2026-07-31 22:00:00 UTC+2"])
     expect(page.locator("#log-title")).to_have_text("Log UTC+2")
 
-    running.say("due at 2026-01-31 20:00 UTC")
+    due = "2026-01-31 20:00"
+    running.say(say("{key} at {when} UTC", key=f"/{due} UTC", when=due), "done")
 
-    expect(lines.last).to_contain_text("due at 2026-01-31 21:00 UTC+1")
+    expect(lines.nth(1)).to_contain_text(f"/{due} UTC at 2026-01-31 21:00 UTC+1")
+    expect(lines.last).to_contain_text("done")
     local = Event.objects.latest("number").at.astimezone(ZoneInfo("Europe/Berlin"))
     expect(lines.last.locator("time")).to_contain_text(f"{local:%H:%M:%S}")

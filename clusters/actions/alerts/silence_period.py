@@ -19,7 +19,7 @@ def parse_period(
 
     `duration` is seconds, or text with a unit. Raises SpecError.
     """
-    start = max(now, _parse_time("starts_at", starts_at)) if starts_at else now
+    start = max(now, parse_time("starts_at", starts_at)) if starts_at else now
     if start - now > _LIMIT:
         text = say("A silence must start within {days} days.", days=MAX_DAYS)
         raise _error("starts_at", text)
@@ -27,7 +27,7 @@ def parse_period(
         raise _error("duration", say("Give either a duration or an end time."))
     if not ends_at:
         return start, start + _parse_duration(duration)
-    end = _parse_time("ends_at", ends_at)
+    end = parse_time("ends_at", ends_at)
     if end <= start:
         text = say("The end must be after {time} UTC.", time=f"{start:%Y-%m-%d %H:%M}")
         raise _error("ends_at", text)
@@ -52,7 +52,7 @@ def _parse_duration(duration: int | str) -> timedelta:
     return timedelta(seconds=seconds)
 
 
-def _parse_time(field: str, text: str) -> datetime:
+def parse_time(field: str, text: str) -> datetime:
     """Parse an ISO 8601 time, which is in UTC unless it has an offset."""
     try:
         moment = datetime.fromisoformat(

@@ -245,11 +245,12 @@ def _change_log_problems(
 def _deletion_warnings(to_delete: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
     if not to_delete:
         return
-    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in to_delete[:_MAX_NAMED]]
+    names = [f"{row.taken_at:%Y-%m-%d %H:%M} UTC" for row in to_delete[:_MAX_NAMED]]
+    times = ", ".join([*names, *(["…"] if len(to_delete) > _MAX_NAMED else [])])
     text = say_count(
         len(to_delete),
         "This deletes {count} snapshot now: {names}.",
         "This deletes {count} snapshots now: {names}.",
-        names=", ".join([*names, *(["…"] if len(to_delete) > _MAX_NAMED else [])]),
+        names=say("{when}", when=times),
     )
     yield Problem(field="hourly", code="snapshots_go", text=text, can_accept=True)

@@ -13,8 +13,10 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions
+from clusters.actions.alerts.silence_period import parse_time
 from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.core.errors import SpecError
+from clusters.core.text import say
 from clusters.queries.alerts.listing import CURRENT, rule_titles
 from clusters.queries.alerts.silences import (
     SilenceState,
@@ -69,11 +71,13 @@ def create(request: HttpRequest) -> HttpResponse:
             errors = {each.field: translate(each.text) for each in error.problems}
         else:
             end = f"{silence.ends_at:%Y-%m-%d %H:%M}"
-            messages.success(request, _("Created a silence that ends at %s UTC.") % end)
+            text = say("Created a silence that ends at {when} UTC.", when=end)
+            messages.success(request, translate(text))
             return redirect("silences")
     clusters, hosts = silence_targets()
     context = {
         "values": values,
+        "times": {f: _format_input(f, values[f]) for f in ("starts_at", "ends_at")},
         "errors": errors,
         "needs_confirmation": needs_confirmation,
         "default_duration": _DEFAULT_DURATION,
@@ -91,6 +95,14 @@ def expire(request: HttpRequest, silence_id: UUID) -> HttpResponse:
     actions.expire_silence(get_actor(request), silence_id)
     messages.success(request, _("The silence has expired."))
     return redirect("silences")
+
+
+def _format_input(field: str, text: str) -> str:
+    """Return a time as the value of a `datetime-local` input, in UTC."""
+    try:
+        return f"{parse_time(field, text):%Y-%m-%dT%H:%M}"
+    except SpecError:
+        return ""
 
 
 def _options(labels: dict[str, str], selected: str) -> list[tuple[str, str]]:

@@ -2,6 +2,7 @@
 // page unchanged.
 
 import { fetchFragment } from "./connection.js";
+import { showLocalTimes } from "./local_times.js";
 
 const FILE_NAME = /filename(?:="|\*=utf-8'')([^"]*)/;
 
@@ -26,6 +27,7 @@ async function issue(form) {
   form.elements.previous.value = issued; // the same values are now a new request
   const result = document.getElementById("issued");
   result.innerHTML = (await fetchFragment(`${issued}&part=live`)) ?? "";
+  showLocalTimes(result);
   result.focus();
 }
 

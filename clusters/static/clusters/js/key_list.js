@@ -2,6 +2,7 @@
 // the number of matches and the open key, so that Back restores them and no URL has the text.
 
 import { enableKeyboard, enableSelection } from "./key_rows.js";
+import { showLocalTimes } from "./local_times.js";
 
 const wideScreen = matchMedia("(min-width: 70rem)");
 // A search pauses after this many further matches.
@@ -25,6 +26,7 @@ async function fetchPart(url, id, options) {
   const response = await fetch(url, { redirect: "error", ...options });
   const part = new DOMParser().parseFromString(await response.text(), "text/html").getElementById(id);
   if (!part) throw new Error(response.statusText);
+  showLocalTimes(part);
   return part;
 }
 

@@ -2,11 +2,13 @@
 
 const MINUTE = 60000;
 const TIME = String.raw`(\d{4}-\d\d-\d\d) (\d\d:\d\d(?::\d\d)?)`;
-const ZONE = String.raw` UTC(?![+-]\d)`;
 // In a range, only the end has the zone.
-const UTC_TIME = new RegExp(String.raw`${TIME}(?:${ZONE}|(?=\D{1,6}${TIME}${ZONE}))`, "g");
-// Messages have their times in plain text. Users' text is in child elements.
-const TIMED = "[data-local-time], .notice p, .notice strong, .wrong span, .points li";
+const timesIn = (zone) => new RegExp(String.raw`${TIME}(?:${zone}|(?=\D{1,6}${TIME}${zone}))`, "g");
+const UTC_TIME = timesIn(String.raw`\sUTC(?![+-]\d)`);
+// The server marks its own times in messages (message_times.py), to tell them from users' text.
+const MARK = "\u00a0UTC";
+const MARKED_TIME = timesIn(MARK);
+const VERBATIM = "code, pre, textarea, script";
 
 // The date and time on a local clock, such as 2030-01-31T18:00:00.
 const localClock = (moment, length = 19) =>
@@ -26,17 +28,34 @@ function zoneAt(moment) {
   return `UTC${offset < 0 ? "-" : "+"}${hours}${minutes ? `:${minutes}` : ""}`;
 }
 
-function toLocal(_match, day, time) {
+function toLocal(match, day, time) {
   const moment = new Date(`${day}T${time}Z`);
+  if (Number.isNaN(moment.getTime())) return match;
   const [localDay, localTime] = localClock(moment).split("T");
   return `${localDay} ${localTime.slice(0, time.length)} ${zoneAt(moment)}`;
 }
 
+export const hasTime = (message) => /\d-\d\d[ T]\d\d:/.test(message);
+
 export const withLocalTimes = (message) => message.replace(UTC_TIME, toLocal);
+
+function convertMarkedTimes(root) {
+  const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const node = texts.currentNode;
+    if (node.data.includes(MARK) && !node.parentElement.closest(VERBATIM)) {
+      node.data = node.data.replace(MARKED_TIME, toLocal);
+    }
+  }
+  for (const element of root.querySelectorAll(`[title*="${MARK}"]`)) {
+    element.title = element.title.replace(MARKED_TIME, toLocal);
+  }
+}
 
 // Converts HTML from the server. Call it once for each document, before any morph.
 export function showLocalTimes(root) {
-  for (const element of root.querySelectorAll(TIMED)) {
+  convertMarkedTimes(root);
+  for (const element of root.querySelectorAll("[data-local-time]")) {
     for (const node of element.childNodes) {
       if (node.nodeType === Node.TEXT_NODE) node.data = withLocalTimes(node.data);
     }

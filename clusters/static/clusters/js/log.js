@@ -1,6 +1,6 @@
 // The operation log: follow, filter by level, search, and skip duplicate lines.
 
-import { localLogTime, withLocalTimes } from "./local_times.js";
+import { localLogTime } from "./local_times.js";
 
 const list = document.getElementById("log");
 const fold = document.getElementById("log-fold");
@@ -76,7 +76,7 @@ export function addEvent(line) {
   element.className = `line-${ranks[line.level] === undefined ? "info" : line.level}`;
   element.querySelector("time").dateTime = line.at;
   element.querySelector("time").textContent = localLogTime(line.at);
-  element.querySelector(".line-words").textContent = withLocalTimes(line.message);
+  element.querySelector(".line-words").textContent = line.message;
   add(element);
 }
 

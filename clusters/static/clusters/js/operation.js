@@ -4,6 +4,7 @@
 import { announce } from "./announce.js";
 import { fetchFragment, fragmentUrl } from "./connection.js";
 import { apply } from "./fragments.js";
+import { hasTime } from "./local_times.js";
 import { addElements, addEvent, lastNumber } from "./log.js";
 
 const BETWEEN = 120;
@@ -16,6 +17,7 @@ const state = document.getElementById("operation");
 let stream = null;
 let isFetching = false;
 let isWanted = false;
+let awaitedLine = 0;
 let timer = 0;
 let due = Infinity;
 
@@ -57,9 +59,16 @@ function show(html) {
   announce(`${root.dataset.sayOver} ${state.dataset.word}`);
 }
 
+// Only a fragment tells the panel's times from users' text. Later lines wait for it too.
+function receive(line) {
+  if (lastNumber() >= awaitedLine && !hasTime(line.message)) return addEvent(line);
+  awaitedLine = line.number;
+  return refresh();
+}
+
 function listen() {
   stream = new EventSource(`${root.dataset.events}?after=${lastNumber()}`);
-  stream.addEventListener("line", (event) => addEvent(JSON.parse(event.data)));
+  stream.addEventListener("line", (event) => receive(JSON.parse(event.data)));
   stream.addEventListener("progress", refresh);
   stream.addEventListener("end", () => {
     stream.close();

@@ -1,0 +1,5 @@
+"""The formats that differ from Django's."""
+
+from etcdpanel.formats import DATETIME_FORMAT
+
+__all__ = ["DATETIME_FORMAT"]
