@@ -20,10 +20,12 @@ from clusters.core.tls_state import TlsState
 from clusters.models import Cluster, Member, Operation
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.advice.views import FindingView, finding_view
 from clusters.queries.health.cluster_warnings import (
     ClusterWarning,
-    cluster_warnings,
+    cluster_findings,
     storage_state,
+    warning_view,
 )
 from clusters.queries.health.recommended_actions import RecommendedActionView
 from clusters.queries.health.snapshot_failures import snapshot_failed_at
@@ -84,6 +86,7 @@ class ClusterRow:
     is_managed: bool = True
     unchecked: int = 0
     operation_variant: str | None = None
+    findings: tuple[FindingView, ...] = ()
 
     @property
     def can_upgrade(self) -> bool:
@@ -188,10 +191,14 @@ def fresh_facts(cluster: Cluster) -> ClusterHealthFacts:
 def row_fields(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> list[dict[str, Any]]:
-    """Return the ClusterRow fields for each cluster, including its warnings."""
-    warnings = cluster_warnings(clusters, running)
+    """Return the ClusterRow fields for each cluster, including its findings."""
+    found = cluster_findings(clusters, running)
     return [
-        base_row_fields(c, running.get(c.name)) | {"warnings": warnings[c.name]}
+        base_row_fields(c, running.get(c.name))
+        | {
+            "findings": tuple(finding_view(c.name, one) for one in found[c.name]),
+            "warnings": tuple(map(warning_view, found[c.name])),
+        }
         for c in clusters
     ]
 

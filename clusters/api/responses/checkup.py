@@ -4,6 +4,7 @@ from rest_framework.serializers import CharField
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
+from clusters.api.responses.findings import RemedyAnswer
 from clusters.queries.checkup.report import CheckupItem, CheckupReport
 
 
@@ -13,6 +14,8 @@ class CheckupItemAnswer(Answer):
 
     code = described("Stable code of the rule.")
     severity = described("`info`, `warning` or `critical`.")
+    finding = described("Code of the finding, as in a cluster's `findings`.")
+    remedies = RemedyAnswer(many=True, help_text="The best is first.")
     fix = described("What to do.")
     commands = described("Commands or etcd flags.")
     link = described("Path of the panel's page for the fix, or empty.")

@@ -6,6 +6,7 @@ from clusters.api.fields import OptionValueField
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.external_details import ExternalAnswer
+from clusters.api.responses.findings import FindingAnswer
 from clusters.api.responses.operations import OperationRowAnswer
 from clusters.queries.cluster_rows import AdvisoryView, ClusterRow
 from clusters.queries.clusters.container_access import ContainerAccess
@@ -163,6 +164,7 @@ class ClusterRowAnswer(Answer):
         "False for an external cluster, which the panel did not create."
     )
     verdict = VerdictAnswer()
+    findings = FindingAnswer(many=True, help_text="The most severe is first.")
     warnings = ClusterWarningAnswer(many=True)
     marks = MarkAnswer(many=True)
     hands_off = described("True if automatic repair is paused.")

@@ -1,9 +1,12 @@
 """A finding and its remedies. Every interface only selects and displays them."""
 
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum, auto
+from typing import Any
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.text import NOTHING, Text
 
 
@@ -24,24 +27,41 @@ class RemedyKind(StrEnum):
 
     CLIENT = auto()
     MANUAL = auto()
+    ADD_DESTINATION = auto()
     ANALYZE_CLUSTER = auto()
+    CHANGE_CONNECTION = auto()
     CLEAR_ALARMS = auto()
     DEFRAGMENT_CLUSTER = auto()
+    ENABLE_AUTH = auto()
+    ENABLE_TLS = auto()
+    FINISH_TLS = auto()
     FIX_SPACE = auto()
     FREE_SPACE = auto()
+    LIST_CERTIFICATES = auto()
+    LIST_DESTINATIONS = auto()
     LIST_LEASES = auto()
+    RESIZE_CLUSTER = auto()
+    ROTATE_CA = auto()
     SET_OPTIONS = auto()
+    SHOW_CERTIFICATES = auto()
+    SNAPSHOT_CLUSTER = auto()
     SPREAD_CLUSTER = auto()
+    UPGRADE_CLUSTER = auto()
+    VERIFY_SNAPSHOT = auto()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Remedy:
-    """One way to resolve a finding. `options` are the etcd options that it sets."""
+    """One way to resolve a finding.
+
+    `options` are the etcd options that it sets, and `flags` the switches of its page.
+    """
 
     text: Text
     kind: RemedyKind = RemedyKind.MANUAL
     commands: tuple[str, ...] = ()
     options: Mapping[str, str] = field(default_factory=dict)
+    flags: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,6 +71,7 @@ class Finding:
     With a `label`, it is shown beside the cluster's state and fails `--check`; without
     one, only the check-up lists it. Only the `cause` may name keys. `subject` is the
     part of the evidence whose change ends a dismissal, and `sources` are URLs.
+    `operation` (an ID) and `destination` (a name) are those that it is about.
     """
 
     code: str
@@ -62,3 +83,41 @@ class Finding:
     evidence: tuple[Text, ...] = ()
     subject: tuple[object, ...] = ()
     sources: tuple[str, ...] = ()
+    operation: str = ""
+    destination: str = ""
+
+    @property
+    def summary(self) -> Text:
+        return join_sentences(self.text, self.cause)
+
+    @property
+    def advice(self) -> Text:
+        return self.remedies[0].text
+
+    @property
+    def fingerprint(self) -> str:
+        parts = sorted({str(part) for part in self.subject})
+        return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
+
+    def is_covered_by(self, fingerprint: str, severity: Severity) -> bool:
+        """Return whether a dismissal applies: same subject, and no more severe."""
+        return fingerprint == self.fingerprint and self.severity.rank <= severity.rank
+
+    def as_json(self) -> dict[str, Any]:
+        """Return what a health check stores of it in `host_warnings`."""
+        texts = {"label": self.label, "what": self.summary, "do": self.advice}
+        return {"code": self.code} | {name: t.as_json() for name, t in texts.items()}
+
+
+def build_warning(
+    code: str, label: Text, what: Text, do: Text, kind: RemedyKind = RemedyKind.MANUAL
+) -> Finding:
+    """Return a finding that has a label and a single remedy."""
+    remedy = Remedy(text=do, kind=kind)
+    return Finding(code=code, label=label, text=what, remedies=(remedy,))
+
+
+def panel_remedy(cluster: str, text: Text, kind: RemedyKind, *arguments: str) -> Remedy:
+    """Return the remedy that runs one of the panel's commands on the cluster."""
+    command = " ".join(("etcdpanel", kind.replace("_", "-"), cluster, *arguments))
+    return Remedy(text=text, kind=kind, commands=(command,))

@@ -2,17 +2,16 @@
 
 from collections.abc import Callable, Iterator
 
+from clusters.core.advice.finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts
-from clusters.core.checkup.results import (
-    DAY,
-    Fix,
-    Item,
-    Results,
-    Severity,
-    Unchecked,
-    panel_fix,
-)
+from clusters.core.checkup.results import DAY, ItemCode, Results, Unchecked
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.text import Text, say
 
@@ -36,11 +35,12 @@ def check_backups(facts: ClusterFacts) -> Results:
                 date=facts.format_date(backups.newest_verified),
             )
         )
-    yield Item(
+    yield Finding(
+        code=ItemCode.NO_OFFSITE_BACKUP,
         severity=Severity.WARNING if _is_expected(facts) else Severity.INFO,
-        title=say("No recent backup is verified and stored off-site"),
+        text=say("No recent backup is verified and stored off-site"),
         evidence=tuple(lines),
-        fix=fix,
+        remedies=(fix,),
         subject=(backups.newest_verified,),
     )
 
@@ -53,11 +53,12 @@ def check_v2_keys(facts: ClusterFacts) -> Results:
             say("No endpoint lists the v2 keys, and a member may serve the v2 API.")
         )
     elif usage.is_found:
-        yield Item(
+        yield Finding(
+            code=ItemCode.V2_KEYS,
             severity=Severity.WARNING,
-            title=say("Keys of the v2 API are not backed up"),
+            text=say("Keys of the v2 API are not backed up"),
             evidence=(usage.describe(),),
-            fix=Fix(text=MIGRATION_ADVICE),
+            remedies=(Remedy(text=MIGRATION_ADVICE),),
         )
 
 
@@ -67,7 +68,7 @@ def check_panel_archive(facts: ClusterFacts) -> Results:
 
 def check_archives(
     backups: BackupFacts, now: float, format_date: Callable[[float], str]
-) -> Iterator[Item]:
+) -> Iterator[Finding]:
     """Warn only once archives have stopped, since `backup-panel` may be in use."""
     newest = backups.newest_archive
     if (newest or 0) > now - MAX_ARCHIVE_AGE_DAYS * DAY:
@@ -82,11 +83,14 @@ def check_archives(
     command = "etcdpanel approve-destination NAME --archives"
     if backups.approved_for_archives:
         text, command = say("Check the destinations."), "etcdpanel list-destinations"
-    yield Item(
+    yield Finding(
+        code=ItemCode.NO_PANEL_ARCHIVE,
         severity=Severity.WARNING if newest else Severity.INFO,
-        title=say("The panel itself has no recent backup"),
+        text=say("The panel itself has no recent backup"),
         evidence=(evidence,),
-        fix=Fix(text=text, action="list_destinations", commands=(command,)),
+        remedies=(
+            Remedy(text=text, kind=RemedyKind.LIST_DESTINATIONS, commands=(command,)),
+        ),
         subject=(newest,),
     )
 
@@ -103,26 +107,26 @@ def _is_expected(facts: ClusterFacts) -> bool:
     return not facts.is_managed or is_exposed(facts)
 
 
-def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
+def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Remedy]:
     backups = facts.backups
     if backups.failure:
         cause, advice = backups.failure
-        return cause, panel_fix(facts, advice, "snapshot_cluster")
+        return cause, panel_remedy(facts.name, advice, RemedyKind.SNAPSHOT_CLUSTER)
     if not backups.destinations:
         evidence = say(
             "There is no backup destination outside the panel's disk. Snapshots of "
             "this cluster: {count}.",
             count=backups.snapshots,
         )
-        return evidence, Fix(
+        return evidence, Remedy(
             text=say("Add a destination: an S3 bucket, or a folder on another disk."),
-            action="add_destination",
+            kind=RemedyKind.ADD_DESTINATION,
             commands=("etcdpanel add-destination NAME ADDRESS",),
         )
     if len(backups.unusable) == backups.destinations:
-        return backups.unusable[0], Fix(
+        return backups.unusable[0], Remedy(
             text=say("Repair the destination, or add another one."),
-            action="add_destination",
+            kind=RemedyKind.ADD_DESTINATION,
             commands=("etcdpanel list-destinations",),
         )
     if (backups.newest_copied or 0) <= since:
@@ -131,10 +135,10 @@ def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
             date=facts.format_date(max(since, facts.created_at)),
         )
         text = say("Take a snapshot. If it is not copied, check the destinations.")
-        return evidence, panel_fix(facts, text, "snapshot_cluster")
+        return evidence, panel_remedy(facts.name, text, RemedyKind.SNAPSHOT_CLUSTER)
     evidence = say(
         "The snapshot of {date} is stored off-site, but has not passed a test restore.",
         date=facts.format_date(backups.newest_copied or 0),
     )
     text = say("Verify the newest snapshot. With a schedule, the panel does so daily.")
-    return evidence, panel_fix(facts, text, "verify_snapshot")
+    return evidence, panel_remedy(facts.name, text, RemedyKind.VERIFY_SNAPSHOT)

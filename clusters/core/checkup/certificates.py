@@ -2,17 +2,16 @@
 
 from collections.abc import Sequence
 
+from clusters.core.advice.finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.checkup.evidence import Certificate
 from clusters.core.checkup.facts import ClusterFacts
-from clusters.core.checkup.results import (
-    DAY,
-    Fix,
-    Item,
-    Results,
-    Severity,
-    Unchecked,
-    panel_fix,
-)
+from clusters.core.checkup.results import DAY, ItemCode, Results, Unchecked
 from clusters.core.text import Text, say, say_count
 from clusters.core.tls.expiry import CA_NOTICE_DAYS, CRITICAL_DAYS, NOTICE_DAYS
 
@@ -25,7 +24,7 @@ def check_server_certificates(facts: ClusterFacts) -> Results:
         "The panel renews these certificates unless their CA expires with them. The "
         "Security tab shows why it has not."
     )
-    fix = panel_fix(facts, text, "show_certificates")
+    fix = panel_remedy(facts.name, text, RemedyKind.SHOW_CERTIFICATES)
     if not facts.is_managed:
         text = say("Replace the files of --cert-file and --key-file on each member.")
         if evidence.has_kubernetes is not False:
@@ -34,20 +33,28 @@ def check_server_certificates(facts: ClusterFacts) -> Results:
                 "plane."
             )
             text = say("{first} {second}", first=text, second=kubeadm)
-        fix = Fix(text=text)
+        fix = Remedy(text=text)
     what = say("A server certificate")
-    yield from _expiring(facts, evidence.server_certificates, NOTICE_DAYS, what, fix)
+    yield from _expiring(
+        ItemCode.SERVER_CERTIFICATE,
+        facts,
+        evidence.server_certificates,
+        NOTICE_DAYS,
+        what,
+        fix,
+    )
     yield from _unread(facts)
 
 
 def check_client_certificates(facts: ClusterFacts) -> Results:
     if facts.issued_certificates:
         text = say("Issue a new certificate with the same name, or revoke the old one.")
-        yield Item(
+        yield Finding(
+            code=ItemCode.CLIENT_CERTIFICATE,
             severity=Severity.WARNING,
-            title=say("A client certificate has expired or expires soon"),
+            text=say("A client certificate has expired or expires soon"),
             evidence=(facts.issued_certificates,),
-            fix=panel_fix(facts, text, "list_certificates"),
+            remedies=(panel_remedy(facts.name, text, RemedyKind.LIST_CERTIFICATES),),
             subject=tuple(facts.issued_certificates.params.values()),
         )
     what = say("The panel's client certificate")
@@ -56,20 +63,24 @@ def check_client_certificates(facts: ClusterFacts) -> Results:
         "checks and backups stop."
     )
     found = facts.evidence.client_certificates
-    yield from _expiring(facts, found, NOTICE_DAYS, what, Fix(text=text))
+    yield from _expiring(
+        ItemCode.CLIENT_CERTIFICATE, facts, found, NOTICE_DAYS, what, Remedy(text=text)
+    )
     if _awaits_evidence(facts):
         yield _NOT_READ
 
 
 def check_authorities(facts: ClusterFacts) -> Results:
     text = say("Rotate the CAs, then issue new certificates for all clients.")
-    fix = panel_fix(facts, text, "rotate_ca")
+    fix = panel_remedy(facts.name, text, RemedyKind.ROTATE_CA)
     if not facts.is_managed:
         limit = facts.now + CA_NOTICE_DAYS * DAY
         expiring = [ca for ca in facts.evidence.authorities if ca.expires_at < limit]
-        fix = Fix(text=external_ca_advice(expiring))
+        fix = Remedy(text=external_ca_advice(expiring))
     what = say("A CA")
-    yield from _expiring(facts, facts.evidence.authorities, CA_NOTICE_DAYS, what, fix)
+    yield from _expiring(
+        ItemCode.CA, facts, facts.evidence.authorities, CA_NOTICE_DAYS, what, fix
+    )
     yield from _unread(facts)
 
 
@@ -116,22 +127,24 @@ def _awaits_evidence(facts: ClusterFacts) -> bool:
 
 
 def _expiring(
+    code: ItemCode,
     facts: ClusterFacts,
     certificates: Sequence[Certificate],
     days: int,
     what: Text,
-    fix: Fix,
+    fix: Remedy,
 ) -> Results:
     found = [one for one in certificates if one.expires_at < facts.now + days * DAY]
     if not found:
         return
     first = min(one.expires_at for one in found)
     is_critical = first < facts.now + CRITICAL_DAYS * DAY
-    yield Item(
+    yield Finding(
+        code=code,
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        title=_title(facts, what, first),
+        text=_title(facts, what, first),
         evidence=tuple(_describe(facts, one) for one in found),
-        fix=fix,
+        remedies=(fix,),
         subject=tuple(one.fingerprint for one in found),
     )
 

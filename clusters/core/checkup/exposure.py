@@ -5,16 +5,20 @@ from dataclasses import replace
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
+from clusters.core.advice.finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
     BEHIND_PROXY,
     NO_ANSWER,
-    Fix,
-    Item,
+    ItemCode,
     Results,
-    Severity,
     Unchecked,
-    panel_fix,
 )
 from clusters.core.text import quote, say
 
@@ -55,13 +59,16 @@ def check_tls(facts: ClusterFacts) -> Results:
         "Restart the members with certificates and https URLs, one at a time. Change "
         "peer URLs with `etcdctl member update`."
     )
-    yield Item(
+    yield Finding(
+        code=ItemCode.NO_TLS,
         severity=Severity.WARNING,
-        title=say("Traffic beyond loopback is not encrypted"),
+        text=say("Traffic beyond loopback is not encrypted"),
         evidence=tuple(evidence),
-        fix=_enable_tls(facts)
-        if facts.is_managed
-        else Fix(text=external, commands=tuple(flags)),
+        remedies=(
+            _enable_tls(facts)
+            if facts.is_managed
+            else Remedy(text=external, commands=tuple(flags)),
+        ),
         subject=(*clients, *peers),
     )
 
@@ -94,13 +101,18 @@ def check_authentication(facts: ClusterFacts) -> Results:
         "user and then enable authentication."
     )
     commands = ("user add root", "user grant-role root root", "auth enable")
-    yield Item(
+    yield Finding(
+        code=ItemCode.NO_AUTHENTICATION,
         severity=Severity.WARNING,
-        title=say("Clients beyond loopback need no credentials"),
+        text=say("Clients beyond loopback need no credentials"),
         evidence=(line,),
-        fix=panel_fix(facts, managed, "enable_auth")
-        if facts.is_managed
-        else Fix(text=external, commands=tuple(f"etcdctl {one}" for one in commands)),
+        remedies=(
+            panel_remedy(facts.name, managed, RemedyKind.ENABLE_AUTH)
+            if facts.is_managed
+            else Remedy(
+                text=external, commands=tuple(f"etcdctl {one}" for one in commands)
+            ),
+        ),
         subject=tuple(exposed),
     )
 
@@ -110,13 +122,13 @@ def is_exposed(facts: ClusterFacts) -> bool:
     return bool(_exposed(_client_urls(facts)))
 
 
-def _enable_tls(facts: ClusterFacts) -> Fix:
+def _enable_tls(facts: ClusterFacts) -> Remedy:
     if any(not _is_plain(url) for url in facts.client_urls):
         text = say("Finish enabling TLS, once all clients use https.")
-        finish = panel_fix(facts, text, "enable_tls", "--finish")
-        return replace(finish, action="finish_tls")
+        finish = panel_remedy(facts.name, text, RemedyKind.ENABLE_TLS, "--finish")
+        return replace(finish, kind=RemedyKind.FINISH_TLS)
     text = say("Enable TLS. Clients can switch while the cluster serves both schemes.")
-    return panel_fix(facts, text, "enable_tls")
+    return panel_remedy(facts.name, text, RemedyKind.ENABLE_TLS)
 
 
 def _client_urls(facts: ClusterFacts) -> tuple[str, ...]:

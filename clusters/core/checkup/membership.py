@@ -2,17 +2,21 @@
 
 from collections import defaultdict
 
+from clusters.core.advice.finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
     BEHIND_PROXY,
     CHANGING,
     NO_ANSWER,
-    Fix,
-    Item,
+    ItemCode,
     Results,
-    Severity,
     Unchecked,
-    panel_fix,
 )
 from clusters.core.etcd.defragmentation import missing_fix
 from clusters.core.etcd.releases import (
@@ -41,7 +45,7 @@ def check_data_loss(facts: ClusterFacts) -> Results:
         is_corrupting = any(a.must_accept for each in found.values() for a in each)
         title = say("etcd {version} has known data-loss bugs", version=str(min(found)))
         severity = Severity.CRITICAL if is_corrupting else Severity.WARNING
-        yield _release_item(facts, severity, title, found)
+        yield _release_item(ItemCode.RELEASE_DATA_LOSS, facts, severity, title, found)
     if unknown := [v for v in versions if v.major_minor not in MINOR_RELEASES]:
         yield _unknown_release(unknown[0])
     elif not versions:
@@ -58,7 +62,9 @@ def check_support(facts: ClusterFacts) -> Results:
         title = say("etcd {version} lacks security fixes", version=str(oldest))
         if found[oldest][0].code == "release_end_of_life":
             title = say("etcd {version} is past its end of life", version=str(oldest))
-        yield _release_item(facts, Severity.WARNING, title, found)
+        yield _release_item(
+            ItemCode.RELEASE_UNSUPPORTED, facts, Severity.WARNING, title, found
+        )
     if not versions:
         yield Unchecked(NO_ANSWER)
     elif versions[-1].major_minor > max(MINOR_RELEASES):
@@ -78,16 +84,19 @@ def check_mixed_versions(facts: ClusterFacts) -> Results:
     if len(names) > 1:
         minors = {tuple(version.split(".")[:2]) for version in names}
         text = say("Run the same release on all members.")
-        yield Item(
+        yield Finding(
+            code=ItemCode.MIXED_VERSIONS,
             severity=Severity.WARNING if len(minors) > 1 else Severity.INFO,
-            title=say("The members run {count} different versions", count=len(names)),
+            text=say("The members run {count} different versions", count=len(names)),
             evidence=tuple(
                 say("etcd {version}: {names}.", version=version, names=", ".join(each))
                 for version, each in sorted(names.items())
             ),
-            fix=panel_fix(facts, text, "upgrade_cluster")
-            if facts.is_managed
-            else Fix(text=say("Upgrade the older members, one at a time.")),
+            remedies=(
+                panel_remedy(facts.name, text, RemedyKind.UPGRADE_CLUSTER)
+                if facts.is_managed
+                else Remedy(text=say("Upgrade the older members, one at a time.")),
+            ),
             subject=tuple(names),
         )
     if not names:
@@ -111,11 +120,12 @@ def check_placement(facts: ClusterFacts) -> Results:
         yield Unchecked(CHANGING)
     elif facts.placement and (loss := facts.placement.crowded):
         text = say("Spread the members over the usable hosts. They move one at a time.")
-        yield Item(
+        yield Finding(
+            code=ItemCode.SHARED_HOST,
             severity=Severity.INFO,
-            title=say("The quorum depends on the host {host}", host=loss.name),
+            text=say("The quorum depends on the host {host}", host=loss.name),
             evidence=(loss.text,),
-            fix=panel_fix(facts, text, "spread_cluster"),
+            remedies=(panel_remedy(facts.name, text, RemedyKind.SPREAD_CLUSTER),),
             subject=(loss.name,),
         )
 
@@ -138,17 +148,20 @@ def check_size(facts: ClusterFacts) -> Results:
     )
     text = say("Add or remove one member.")
     larger = str(min(facts.size + 1, _MAX_MANAGED_SIZE))
-    yield Item(
+    yield Finding(
+        code=ItemCode.EVEN_SIZE,
         severity=Severity.INFO if failures_survived(facts.size) else Severity.WARNING,
-        title=say("The cluster has an even number of voters"),
+        text=say("The cluster has an even number of voters"),
         evidence=(evidence,),
-        fix=panel_fix(facts, text, "resize_cluster", larger)
-        if facts.is_managed
-        else Fix(
-            text=say(
-                "Add or remove one member with the tool that installed the cluster, or "
-                "with `etcdctl member add` or `etcdctl member remove`."
-            )
+        remedies=(
+            panel_remedy(facts.name, text, RemedyKind.RESIZE_CLUSTER, larger)
+            if facts.is_managed
+            else Remedy(
+                text=say(
+                    "Add or remove one member with the tool that installed the "
+                    "cluster, or with `etcdctl member add` or `etcdctl member remove`."
+                )
+            ),
         ),
         subject=(facts.size,),
     )
@@ -206,11 +219,12 @@ def _unknown_release(version: Version) -> Unchecked:
 
 
 def _release_item(
+    code: ItemCode,
     facts: ClusterFacts,
     severity: Severity,
     title: Text,
     found: dict[Version, list[Advisory]],
-) -> Item:
+) -> Finding:
     advisories = {str(a.text): a for each in found.values() for a in each}.values()
     target = str(_next_release(min(found)))
     external = say(
@@ -219,13 +233,16 @@ def _release_item(
         version=target,
     )
     managed = say("Upgrade the cluster. The panel proposes the next version.")
-    return Item(
+    return Finding(
+        code=code,
         severity=severity,
-        title=title,
+        text=title,
         evidence=tuple(advisory.text for advisory in advisories),
-        fix=panel_fix(facts, managed, "upgrade_cluster")
-        if facts.is_managed
-        else Fix(text=external),
+        remedies=(
+            panel_remedy(facts.name, managed, RemedyKind.UPGRADE_CLUSTER)
+            if facts.is_managed
+            else Remedy(text=external),
+        ),
         subject=tuple(found),
         sources=tuple(dict.fromkeys(advisory.source for advisory in advisories)),
     )

@@ -1,11 +1,10 @@
 """The results of the check-up's rules."""
 
-import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.advice.finding import Finding
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import Text, say
 
@@ -37,48 +36,6 @@ class ItemCode(StrEnum):
     NO_PANEL_ARCHIVE = "no_panel_archive"
 
 
-class Severity(StrEnum):
-    """How urgent an item is, in ascending order."""
-
-    INFO = "info"
-    WARNING = "warning"
-    CRITICAL = "critical"
-
-    @property
-    def rank(self) -> int:
-        return list(Severity).index(self)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Fix:
-    """How to resolve an item. `action` names the panel's action that does it."""
-
-    text: Text
-    action: str = ""
-    commands: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Item:
-    """A risk. `subject` is the part of the evidence whose change ends a dismissal."""
-
-    severity: Severity
-    title: Text
-    evidence: tuple[Text, ...]
-    fix: Fix
-    subject: tuple[object, ...] = ()
-    sources: tuple[str, ...] = ()
-
-    @property
-    def fingerprint(self) -> str:
-        parts = sorted({str(part) for part in self.subject})
-        return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
-
-    def is_covered_by(self, fingerprint: str, severity: Severity) -> bool:
-        """Return whether a dismissal applies: same subject, and no more severe."""
-        return fingerprint == self.fingerprint and self.severity.rank <= severity.rank
-
-
 @dataclass(frozen=True, slots=True)
 class Unchecked:
     """A rule lacks the evidence to decide, for the whole cluster or a part of it."""
@@ -87,13 +44,7 @@ class Unchecked:
 
 
 # A rule that yields nothing has passed.
-Results = Iterator[Item | Unchecked]
-
-
-def panel_fix(facts: ClusterFacts, text: Text, action: str, *arguments: str) -> Fix:
-    """Return the fix that runs one of the panel's commands on the cluster."""
-    command = " ".join(("etcdpanel", action.replace("_", "-"), facts.name, *arguments))
-    return Fix(text=text, action=action, commands=(command,))
+Results = Iterator[Finding | Unchecked]
 
 
 def format_bytes(count: int) -> str:

@@ -3,9 +3,10 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
+from clusters.core.advice.finding import Finding
 from clusters.core.checkup import backups, certificates, exposure, membership, storage
 from clusters.core.checkup.facts import ClusterFacts
-from clusters.core.checkup.results import Item, ItemCode, Results, Unchecked
+from clusters.core.checkup.results import ItemCode, Results, Unchecked
 from clusters.core.text import Text, say
 
 
@@ -19,7 +20,7 @@ class Rule(NamedTuple):
 class Checkup(NamedTuple):
     """The results by code; `items` are ordered by severity, the highest first."""
 
-    items: dict[ItemCode, Item]
+    items: dict[ItemCode, Finding]
     unchecked: dict[ItemCode, Text]
     passed: tuple[ItemCode, ...]
 
@@ -71,7 +72,7 @@ def run_checkup(facts: ClusterFacts) -> Checkup:
     """Apply the rules that concern the cluster."""
     codes = [code for code in RULES if _applies(code, facts)]
     results = [(code, result) for code in codes for result in RULES[code].check(facts)]
-    items = [(code, one) for code, one in results if isinstance(one, Item)]
+    items = [(code, one) for code, one in results if isinstance(one, Finding)]
     return Checkup(
         items=dict(sorted(items, key=lambda pair: -pair[1].severity.rank)),
         unchecked={c: one.reason for c, one in results if isinstance(one, Unchecked)},

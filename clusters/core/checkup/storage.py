@@ -4,18 +4,22 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
+from clusters.core.advice.finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.checkup.results import (
     DAY,
     NO_ANSWER,
-    Fix,
-    Item,
+    ItemCode,
     Results,
-    Severity,
     Unchecked,
     format_bytes,
-    panel_fix,
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.defragmentation import describe_risk
@@ -72,14 +76,15 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
     least = min(MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * quota)
     found = [m for m in measured if _free(m) >= max(least, m.db_size_in_use)]
     if found:
-        yield Item(
+        yield Finding(
+            code=ItemCode.FRAGMENTATION,
             severity=Severity.WARNING,
-            title=say(
+            text=say(
                 "Defragmenting would reclaim {size}",
                 size=format_bytes(max(map(_free, found))),
             ),
             evidence=tuple(map(_describe_usage, found)),
-            fix=_with_risk(facts, _defragmentation_fix(facts, found)),
+            remedies=(_with_risk(facts, _defragmentation_fix(facts, found)),),
         )
 
 
@@ -109,13 +114,16 @@ def check_quota(facts: ClusterFacts) -> Results:
         size=format_bytes(fullest.db_size),
         quota=format_bytes(quota),
     )
-    yield Item(
+    yield Finding(
+        code=ItemCode.QUOTA,
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        title=say(
+        text=say(
             "The database is at {share} of its quota", share=f"{int(100 * share)}%"
         ),
         evidence=(evidence,),
-        fix=_with_risk(facts, _quota_fix(facts, 2 * quota * max(round(share), 1))),
+        remedies=(
+            _with_risk(facts, _quota_fix(facts, 2 * quota * max(round(share), 1))),
+        ),
         subject=(quota,),
     )
 
@@ -133,7 +141,7 @@ def _describe_usage(member: MemberFacts) -> Text:
     )
 
 
-def _compaction_item(facts: ClusterFacts, history: History) -> Item:
+def _compaction_item(facts: ClusterFacts, history: History) -> Finding:
     evidence = say(
         "The cluster has never been compacted: it keeps all {count} revisions.",
         count=history.revision,
@@ -155,17 +163,20 @@ def _compaction_item(facts: ClusterFacts, history: History) -> Item:
     flags = "--auto-compaction-mode=periodic --auto-compaction-retention=1h"
     options = ("auto_compaction_mode=periodic", "auto_compaction_retention=1h")
     is_long = history.revision - history.oldest >= MANY_REVISIONS
-    return Item(
+    return Finding(
+        code=ItemCode.NO_COMPACTION,
         severity=Severity.WARNING if is_long else Severity.INFO,
-        title=say("Old revisions are not compacted"),
+        text=say("Old revisions are not compacted"),
         evidence=(evidence,),
-        fix=panel_fix(facts, managed, "set_options", *options)
-        if facts.is_managed
-        else Fix(text=external, commands=(flags,)),
+        remedies=(
+            panel_remedy(facts.name, managed, RemedyKind.SET_OPTIONS, *options)
+            if facts.is_managed
+            else Remedy(text=external, commands=(flags,)),
+        ),
     )
 
 
-def _with_risk(facts: ClusterFacts, fix: Fix) -> Fix:
+def _with_risk(facts: ClusterFacts, fix: Remedy) -> Remedy:
     """Add a warning if the members' release is not safe to defragment."""
     risk = describe_risk((m.version for m in facts.members), len(facts.members))
     if not risk:
@@ -173,11 +184,11 @@ def _with_risk(facts: ClusterFacts, fix: Fix) -> Fix:
     return replace(fix, text=say("{first} {second}", first=fix.text, second=risk))
 
 
-def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Fix:
+def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Remedy:
     if facts.is_managed or facts.allows_maintenance:
         text = say("Defragment the members. Each pauses while its file is rewritten.")
-        return panel_fix(facts, text, "defragment_cluster")
-    return Fix(
+        return panel_remedy(facts.name, text, RemedyKind.DEFRAGMENT_CLUSTER)
+    return Remedy(
         text=say(
             "Allow maintenance to defragment from the panel, or run these commands one "
             "at a time, with your TLS and user flags."
@@ -190,7 +201,7 @@ def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) ->
     )
 
 
-def _quota_fix(facts: ClusterFacts, larger: int) -> Fix:
+def _quota_fix(facts: ClusterFacts, larger: int) -> Remedy:
     text = say(
         "Compact and defragment. If that frees too little, delete keys or raise the "
         "quota on every member with {flag}.",
@@ -200,8 +211,8 @@ def _quota_fix(facts: ClusterFacts, larger: int) -> Fix:
     )
     text = say("{first} {second}", first=text, second=suggest_analysis(facts.name))
     if facts.is_managed or facts.allows_maintenance:
-        return panel_fix(facts, text, "free_space")
-    return Fix(
+        return panel_remedy(facts.name, text, RemedyKind.FREE_SPACE)
+    return Remedy(
         text=say(
             "{first} {second}",
             first=text,

@@ -5,9 +5,8 @@ panel may be cut off, or only the host's Docker engine or SSH server may have st
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from typing import Any
 
+from clusters.core.advice.finding import Finding, build_warning
 from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.observed import NO_ANSWER, HostFacts, MemberReport, ObservedCluster
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -18,20 +17,6 @@ HOST_UNREACHABLE = "host_unreachable"
 # The cause for a member that does not answer the panel but is connected to its peers.
 PANEL_CUT_OFF = "panel_cut_off"
 UNREACHABLE_CAUSES = frozenset({HOST_UNREACHABLE, PANEL_CUT_OFF})
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class HostWarning:
-    """A problem on a host that the health of the members does not show."""
-
-    code: str
-    label: Text
-    what: Text
-    do: Text
-
-    def as_json(self) -> dict[str, Any]:
-        texts = {"label": self.label, "what": self.what, "do": self.do}
-        return {"code": self.code} | {name: t.as_json() for name, t in texts.items()}
 
 
 def diagnose_unreachable_member(
@@ -77,7 +62,7 @@ def diagnose_unreachable_member(
 
 def find_host_warnings(
     spec: ClusterSpec, observed: ObservedCluster, reports: Mapping[str, MemberReport]
-) -> Iterator[HostWarning]:
+) -> Iterator[Finding]:
     """Yield a warning for each unusable host whose members still answer."""
     for name, host in observed.hosts.items():
         answering = [
@@ -96,7 +81,7 @@ def find_host_warnings(
             host=name,
             reason=host.facts.reason,
         )
-        yield HostWarning(
+        yield build_warning(
             code="host_unusable",
             label=say("host unusable"),
             what=what,

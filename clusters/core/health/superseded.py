@@ -3,7 +3,10 @@
 import shlex
 from dataclasses import dataclass
 
-from clusters.core.health.reachability import HostWarning
+from clusters.core.advice.finding import (
+    Finding,
+    build_warning,
+)
 from clusters.core.hosts.systemd_layout import unit_name, volume_dir
 from clusters.core.names import instance_name
 from clusters.core.spec import HostKind
@@ -36,7 +39,7 @@ class SupersededData:
     error: Text = NOTHING
 
 
-def describe_unreached_member(data: SupersededData) -> HostWarning:
+def describe_unreached_member(data: SupersededData) -> Finding:
     """Warn that the panel has had no chance to disable a superseded member."""
     names: dict[str, Value] = {
         "member": data.member,
@@ -59,7 +62,7 @@ def describe_unreached_member(data: SupersededData) -> HostWarning:
             "hosts, then remove the host."
         )
     do = say("{first} {then}", first=_disabling_advice(data), then=confirm)
-    return HostWarning(
+    return build_warning(
         code=UNREACHABLE, label=say("old member may be running"), what=what, do=do
     )
 
@@ -80,9 +83,9 @@ def _disabling_advice(data: SupersededData) -> Text:
     )
 
 
-def describe_enabled_member(data: SupersededData) -> HostWarning:
+def describe_enabled_member(data: SupersededData) -> Finding:
     """Warn that a superseded member has not been removed from its host."""
-    return HostWarning(
+    return build_warning(
         code="superseded_running",
         label=say("old member running"),
         what=say(
@@ -99,9 +102,9 @@ def describe_enabled_member(data: SupersededData) -> HostWarning:
     )
 
 
-def describe_unread_data(data: SupersededData) -> HostWarning:
+def describe_unread_data(data: SupersededData) -> Finding:
     """Warn that the data may hold writes, because reading it failed."""
-    return HostWarning(
+    return build_warning(
         code="superseded_unread",
         label=say("old data unread"),
         what=say(
@@ -120,7 +123,7 @@ def describe_unread_data(data: SupersededData) -> HostWarning:
     )
 
 
-def describe_unknown_writes(data: SupersededData) -> HostWarning:
+def describe_unknown_writes(data: SupersededData) -> Finding:
     """Report the writes that only the superseded member has, and how to read them."""
     count = data.revision - data.known_revision
     names: dict[str, Value] = {
@@ -156,7 +159,7 @@ def describe_unknown_writes(data: SupersededData) -> HostWarning:
             "member/snap/db from its volume as a snapshot.",
             why=data.error,
         )
-    return HostWarning(
+    return build_warning(
         code="superseded_writes",
         label=say("writes on old member"),
         what=what,

@@ -1,8 +1,8 @@
 """What clients must do before and after a stage of enabling TLS or of a rotation."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
 
+from clusters.core.advice.finding import Finding, build_warning
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.spec import BootstrapMode, ClusterSpec
 from clusters.core.text import Text, say
@@ -14,37 +14,27 @@ from clusters.core.tls.stages import (
 )
 from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode
 
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class UnfinishedChange:
-    """The texts of a cluster warning."""
-
-    code: str
-    label: Text
-    what: Text
-    do: Text
-
-
-_MIXED = UnfinishedChange(
+_MIXED = build_warning(
     code="tls_unfinished",
     label=say("http still open"),
     what=say("TLS is not required yet: anyone can still connect over http."),
     do=say("Switch all clients to https, then finish enabling TLS."),
 )
-_ROTATING = UnfinishedChange(
+_ROTATING = build_warning(
     code="rotation_unfinished",
     label=say("CA rotation unfinished"),
     what=say("Members trust both the old and the new CAs."),
     do=say("Give all clients new certificates, then finish the rotation."),
 )
-_INTERRUPTED = UnfinishedChange(
+_INTERRUPTED = build_warning(
     code="tls_change_interrupted",
     label=say("TLS change interrupted"),
     what=say("A stage of enabling TLS or of a CA rotation is only partly applied."),
     do=say("Run the stage again, from the Security tab or with the same command."),
 )
-_HALF_FINISHED = replace(
-    _INTERRUPTED,
+_HALF_FINISHED = build_warning(
+    code=_INTERRUPTED.code,
+    label=_INTERRUPTED.label,
     what=say(
         "Members already present certificates of the new CA. Clients that have only "
         "the old ca.crt cannot connect."
@@ -130,7 +120,7 @@ def endpoint_change(spec: ClusterSpec, stage: Stage) -> EndpointChange:
     return changes.get(stage, EndpointChange())
 
 
-def describe_unfinished(spec: ClusterSpec) -> UnfinishedChange | None:
+def describe_unfinished(spec: ClusterSpec) -> Finding | None:
     """Return the warning for a change of which only a part is applied."""
     if not incoming_generation(spec):
         return None

@@ -6,6 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
+from clusters.core.advice.finding import build_warning
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
 from clusters.core.external.member_health import check_members
@@ -22,7 +23,6 @@ from clusters.core.health.detection import find_data_reset_issues, most_severe_f
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.partitions import link_facts
-from clusters.core.health.reachability import HostWarning
 from clusters.core.health.space import get_space_usage
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.spec import ClusterSpec
@@ -173,7 +173,7 @@ def _etcdctl(settings: ConnectionSettings, found: Findings) -> str:
 
 def _as_warning(issue: HealthIssue) -> dict[str, Any]:
     """Show missing access in lists too: it stops the snapshots of a healthy cluster."""
-    warning = HostWarning(
+    warning = build_warning(
         code=issue.code.value,
         label=say("no access"),
         what=say("{why} Snapshots fail until this is corrected.", why=issue.what),

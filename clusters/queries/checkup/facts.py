@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from django.db.models import Count, Exists, Max, OuterRef, Q
 from django.utils import timezone
 
+from clusters.core.advice.finding import Finding
 from clusters.core.checkup.backups import check_archives
 from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.checkup.facts import (
@@ -15,7 +16,6 @@ from clusters.core.checkup.facts import (
     MemberFacts,
     PlacementFacts,
 )
-from clusters.core.checkup.results import Item
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.external.snapshots import is_behind_proxy
@@ -75,7 +75,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     return _with_certificates(facts, cluster) if spec.has_certificates else facts
 
 
-def find_archive_risk() -> Item | None:
+def find_archive_risk() -> Finding | None:
     """Apply the rule about the panel's archive, which needs no cluster."""
     backups = _archives(Place.objects.filter(on_panel_disk=False))
     return next(check_archives(backups, timezone.now().timestamp(), _format_date), None)
@@ -206,7 +206,7 @@ def _with_certificates(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
         for row in expiry.authorities
         if row.is_issuer
     )
-    warnings = {found.code: found.what for _, found in certificate_warnings([cluster])}
+    warnings = {found.code: found.text for _, found in certificate_warnings([cluster])}
     return replace(
         facts,
         issued_certificates=warnings.get("client_certificate_expiring", NOTHING),

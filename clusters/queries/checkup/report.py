@@ -3,15 +3,17 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.urls import reverse
-
+from clusters.core.advice.finding import (
+    Finding,
+    Severity,
+)
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.checkup.results import Item, ItemCode, Severity
+from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.errors import NotFoundError
-from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.text import say
 from clusters.models import CheckupDismissal, CheckupEvidence
+from clusters.queries.advice.views import RemedyView, finding_view
 from clusters.queries.checkup.facts import find_archive_risk, load_facts
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
@@ -22,23 +24,11 @@ _SEVERITY_LABELS = {
     Severity.WARNING: say("warning"),
     Severity.CRITICAL: say("critical"),
 }
-# The page and its label for the action of each fix.
-_PAGES = {
-    **{name: (one.url_name, one.label) for name, one in ACTION_BY_COMMAND.items()},
-    "add_destination": ("place_new", say("Add a destination…")),
-    "list_destinations": ("places", say("Open the destinations")),
-    "enable_auth": ("cluster_security", say("Open the Security tab")),
-    "finish_tls": ("cluster_security", say("Open the Security tab")),
-    "list_certificates": ("cluster_security", say("Open the Security tab")),
-    "show_certificates": ("cluster_security", say("Open the Security tab")),
-    "snapshot_cluster": ("cluster_backups", say("Open the Backups tab")),
-    "verify_snapshot": ("cluster_backups", say("Open the Backups tab")),
-}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckupItem:
-    """One risk. `link` is the path of the page that fixes it, if there is one."""
+    """The `finding` of the rule `code`. `fix` to `link_label` are its first remedy."""
 
     code: str
     severity: str
@@ -54,6 +44,8 @@ class CheckupItem:
     is_dismissed: bool
     dismissed_by: str
     dismissed_at: datetime | None
+    finding: str
+    remedies: tuple[RemedyView, ...]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -129,32 +121,29 @@ def _rule_result(code: ItemCode, reason: str = "") -> RuleResult:
 
 
 def _item_view(
-    name: str, code: ItemCode, item: Item, dismissal: CheckupDismissal | None
+    name: str, code: ItemCode, item: Finding, dismissal: CheckupDismissal | None
 ) -> CheckupItem:
     if dismissal and not item.is_covered_by(
         dismissal.fingerprint, Severity(dismissal.severity)
     ):
         dismissal = None
-    link, link_label = _link(name, item.fix.action) if item.fix.action else ("", "")
+    view = finding_view(name, item)
+    first = view.remedies[0]
     return CheckupItem(
         code=code.value,
         severity=item.severity.value,
         severity_label=translate(_SEVERITY_LABELS[item.severity]),
-        title=translate(item.title),
-        evidence=tuple(map(translate, item.evidence)),
+        title=view.text,
+        evidence=tuple(filter(None, (view.cause, *view.evidence))),
         sources=item.sources,
-        fix=translate(item.fix.text),
-        commands=item.fix.commands,
-        link=link,
-        link_label=link_label,
+        fix=first.text,
+        commands=first.commands,
+        link=first.link,
+        link_label=first.link_label,
+        finding=view.code,
+        remedies=view.remedies,
         fingerprint=item.fingerprint,
         is_dismissed=dismissal is not None,
         dismissed_by=format_actor(dismissal.dismissed_by) if dismissal else "",
         dismissed_at=dismissal.dismissed_at if dismissal else None,
     )
-
-
-def _link(name: str, action: str) -> tuple[str, str]:
-    url_name, label = _PAGES[action]
-    arguments = [] if action in {"add_destination", "list_destinations"} else [name]
-    return reverse(url_name, args=arguments), translate(label)

@@ -9,7 +9,10 @@ from django.db.models import Case, Exists, F, OuterRef, Q, When
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.health.reachability import HostWarning
+from clusters.core.advice.finding import (
+    Finding,
+    build_warning,
+)
 from clusters.core.text import Text, say, say_count
 from clusters.core.tls.expiry import CA_NOTICE_DAYS, NOTICE_DAYS
 from clusters.core.tls_state import TlsState
@@ -29,7 +32,7 @@ RENEWAL_GRACE = timedelta(days=1)
 MIN_FAILURES = 2
 _MAX_NAMES = 5
 
-Found = Iterator[tuple[uuid.UUID, HostWarning]]
+Found = Iterator[tuple[uuid.UUID, Finding]]
 
 
 def certificate_warnings(clusters: Sequence[Cluster]) -> Found:
@@ -49,9 +52,9 @@ def certificate_warnings(clusters: Sequence[Cluster]) -> Found:
     yield from client_warnings(states, CLIENT_NOTICE)
 
 
-def ca_warning(expires_at: datetime, *, is_rotating: bool) -> HostWarning:
+def ca_warning(expires_at: datetime, *, is_rotating: bool) -> Finding:
     if expires_at <= timezone.now():
-        return HostWarning(
+        return build_warning(
             code="ca_expired",
             label=say("CA expired"),
             what=say(
@@ -64,7 +67,7 @@ def ca_warning(expires_at: datetime, *, is_rotating: bool) -> HostWarning:
                 "--at-once`. Then issue new certificates for all clients."
             ),
         )
-    return HostWarning(
+    return build_warning(
         code="ca_expiring",
         label=say("CA expiring"),
         what=say(
@@ -103,7 +106,7 @@ def _delivery_warnings(
             yield pk, _late_files_warning(late)
 
 
-def _renewal_warning(rows: Sequence[TlsDelivery]) -> HostWarning:
+def _renewal_warning(rows: Sequence[TlsDelivery]) -> Finding:
     has_failed = any(row.failure for row in rows)
     what = say(
         "The certificates of {names} have not been renewed; the first is valid until "
@@ -114,12 +117,12 @@ def _renewal_warning(rows: Sequence[TlsDelivery]) -> HostWarning:
     what, do = _explain(what, rows)
     if has_failed:
         label = say("renewal failed")
-        return HostWarning(code="renewal_failed", label=label, what=what, do=do)
+        return build_warning(code="renewal_failed", label=label, what=what, do=do)
     label = say("renewal overdue")
-    return HostWarning(code="renewal_overdue", label=label, what=what, do=do)
+    return build_warning(code="renewal_overdue", label=label, what=what, do=do)
 
 
-def _late_files_warning(rows: Sequence[TlsDelivery]) -> HostWarning:
+def _late_files_warning(rows: Sequence[TlsDelivery]) -> Finding:
     what = say(
         "The current TLS files have not reached {names}. Until they do, a certificate "
         "that was just revoked is accepted there, and new server names are not served.",
@@ -127,7 +130,7 @@ def _late_files_warning(rows: Sequence[TlsDelivery]) -> HostWarning:
     )
     what, do = _explain(what, rows)
     label = say("TLS files overdue")
-    return HostWarning(code="tls_files_overdue", label=label, what=what, do=do)
+    return build_warning(code="tls_files_overdue", label=label, what=what, do=do)
 
 
 def _explain(what: Text, rows: Sequence[TlsDelivery]) -> tuple[Text, Text]:
@@ -169,9 +172,9 @@ def client_warnings(states: dict[uuid.UUID, TlsState], notice: timedelta) -> Fou
         yield pk, _client_warning([(name, at) for _, _, name, at in group])
 
 
-def _client_warning(expiring: Sequence[tuple[str, datetime]]) -> HostWarning:
+def _client_warning(expiring: Sequence[tuple[str, datetime]]) -> Finding:
     names = list(dict.fromkeys(name for name, _ in expiring))
-    return HostWarning(
+    return build_warning(
         code="client_certificate_expiring",
         label=say("client certificate expiring"),
         what=say_count(

@@ -6,9 +6,12 @@ from datetime import timedelta
 
 from django.utils import timezone
 
+from clusters.core.advice.finding import (
+    Finding,
+    build_warning,
+)
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
 from clusters.core.clock import format_time
-from clusters.core.health.reachability import HostWarning
 from clusters.core.text import Text, say
 from clusters.models import ChangeRecorder, ChangeSegment, Cluster, Place
 
@@ -18,7 +21,7 @@ _GAP_SHOWN = timedelta(hours=1)
 
 def change_log_warnings(
     clusters: Sequence[Cluster],
-) -> Iterator[tuple[uuid.UUID, HostWarning]]:
+) -> Iterator[tuple[uuid.UUID, Finding]]:
     schedules = (getattr(cluster, "snapshot_schedule", None) for cluster in clusters)
     if not (ids := [one.pk for one in schedules if one and one.continuous]):
         return
@@ -33,7 +36,7 @@ def change_log_warnings(
             )
             do = Text.from_json(row.advice) or say("Check the panel's worker.")
             label = say("change log behind")
-            found = HostWarning(code="change_log_lag", label=label, what=what, do=do)
+            found = build_warning(code="change_log_lag", label=label, what=what, do=do)
             yield row.pk, found
         if row.gap_at and now - row.gap_at < _GAP_SHOWN:
             cause = GAP_CAUSES[GapReason(row.gap_reason)]
@@ -42,7 +45,7 @@ def change_log_warnings(
                 "See the Backups tab. While the cluster serves, a new snapshot follows."
             )
             label = say("change log gap")
-            found = HostWarning(code="change_log_gap", label=label, what=what, do=do)
+            found = build_warning(code="change_log_gap", label=label, what=what, do=do)
             yield row.pk, found
     for place in Place.objects.filter(created_at__lt=now - timedelta(minutes=5)):
         pending = ChangeSegment.pending_uploads(place, MAX_LAG_SECONDS).order_by()
@@ -53,4 +56,7 @@ def change_log_warnings(
         do = say("Check the link to the destination and the panel's worker.")
         label = say("copy overdue")
         for pk in (pk for pk in ids if str(pk) in behind and not place.code):
-            yield pk, HostWarning(code="change_log_copy", label=label, what=what, do=do)
+            yield (
+                pk,
+                build_warning(code="change_log_copy", label=label, what=what, do=do),
+            )

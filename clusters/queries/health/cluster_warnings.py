@@ -12,11 +12,16 @@ from datetime import timedelta
 from django.db.models import Max, Q, QuerySet, Subquery
 from django.utils import timezone
 
+from clusters.core.advice.finding import (
+    Finding,
+    RemedyKind,
+    build_warning,
+)
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.forecast import forecast_sudden_rise
-from clusters.core.health.reachability import HostWarning
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.text import Text, say
@@ -53,40 +58,30 @@ class ClusterWarning:
     operation: str = ""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class UntranslatedWarning:
-    """A ClusterWarning before translation. `destination` is the one that it names."""
-
-    code: str
-    label: Text
-    what: Text
-    do: Text
-    operation: str = ""
-    destination: str = ""
-
-    def translate(self) -> ClusterWarning:
-        return ClusterWarning(
-            code=self.code,
-            label=translate(self.label),
-            what=translate(self.what),
-            do=translate(self.do),
-            operation=self.operation,
-        )
+WarningIterator = Iterator[tuple[Cluster, Finding]]
 
 
-WarningIterator = Iterator[tuple[Cluster, UntranslatedWarning]]
+def warning_view(found: Finding) -> ClusterWarning:
+    return ClusterWarning(
+        code=str(found.code),
+        label=translate(found.label),
+        what=translate(found.summary),
+        do=translate(found.advice),
+        operation=found.operation,
+    )
 
 
-def cluster_warnings(
+def cluster_findings(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
-) -> dict[str, tuple[ClusterWarning, ...]]:
-    """Return warnings by cluster name, for rows from `with_observation`.
+) -> dict[str, list[Finding]]:
+    """Return findings by cluster name, worst first, for rows from `with_observation`.
 
     The number of queries does not depend on the number of clusters.
     """
-    by_name: dict[str, tuple[ClusterWarning, ...]] = {c.name: () for c in clusters}
-    for cluster, found in find_warnings(clusters, running):
-        by_name[cluster.name] += (found.translate(),)
+    by_name: dict[str, list[Finding]] = {c.name: [] for c in clusters}
+    pairs = find_warnings(clusters, running)
+    for cluster, found in sorted(pairs, key=lambda pair: -pair[1].severity.rank):
+        by_name[cluster.name].append(found)
     return by_name
 
 
@@ -107,10 +102,6 @@ def find_warnings(
     )
 
 
-def _warning(code: str, label: Text, what: Text, do: Text) -> UntranslatedWarning:
-    return UntranslatedWarning(code=code, label=label, what=what, do=do)
-
-
 def _is_being_deleted(operation: Operation | None) -> bool:
     return operation is not None and operation.rules.state == ClusterState.DELETING
 
@@ -123,7 +114,7 @@ def _paused_operations(
     for cluster in clusters:
         operation = running.get(cluster.name)
         if operation is not None and operation.paused_at is not None:
-            yield cluster, _warning("operation_paused", label, what, do)
+            yield cluster, build_warning("operation_paused", label, what, do)
 
 
 def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -132,8 +123,12 @@ def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
             cluster.observation.cluster_facts if vars(cluster).get("is_fresh") else {}
         )
         for stored in facts.get("host_warnings", ()):
-            texts = (Text.from_json(stored[key]) for key in ("label", "what", "do"))
-            yield cluster, _warning(stored["code"], *texts)
+            label, what, do = (
+                Text.from_json(stored[key]) for key in ("label", "what", "do")
+            )
+            has_no_access = stored["code"] == IssueCode.AUTH_ON
+            kind = RemedyKind.CHANGE_CONNECTION if has_no_access else RemedyKind.MANUAL
+            yield cluster, build_warning(stored["code"], label, what, do, kind)
 
 
 def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -143,7 +138,12 @@ def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
             when = join_sentences(found.describe(), found.caveat(cluster.options))
             what = say("The database is growing fast. {when}", when=when)
             do = suggest_analysis(cluster.name)
-            yield cluster, _warning("filling_fast", label, what, do)
+            yield (
+                cluster,
+                build_warning(
+                    "filling_fast", label, what, do, RemedyKind.ANALYZE_CLUSTER
+                ),
+            )
 
 
 def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -152,7 +152,7 @@ def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
         return
     for row, found in superseded_warnings(Q(cluster__in=affected)):
         if row.cluster_id is not None:
-            yield affected[row.cluster_id], _from_host_warning(found)
+            yield affected[row.cluster_id], found
 
 
 def _problems_by_id(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -161,17 +161,13 @@ def _problems_by_id(clusters: Sequence[Cluster]) -> WarningIterator:
         *certificate_warnings(clusters),
         *change_log_warnings(clusters),
     ):
-        yield by_id[cluster_id], _from_host_warning(found)
+        yield by_id[cluster_id], found
 
 
 def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
     """Return a host's warnings, which also cover the members of deleted clusters."""
     found = superseded_warnings(Q(host=host))
-    return tuple(_from_host_warning(warning).translate() for _, warning in found)
-
-
-def _from_host_warning(found: HostWarning) -> UntranslatedWarning:
-    return _warning(found.code, found.label, found.what, found.do)
+    return tuple(warning_view(warning) for _, warning in found)
 
 
 def _unfinished_tls_changes(
@@ -183,7 +179,7 @@ def _unfinished_tls_changes(
             continue
         has_tls = cluster.tls or any(member.tls for member in members)
         if has_tls and (found := describe_unfinished(cluster.to_spec(members))):
-            yield cluster, _warning(found.code, found.label, found.what, found.do)
+            yield cluster, found
 
 
 def _missing_backups(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -198,7 +194,7 @@ def _missing_backups(clusters: Sequence[Cluster]) -> WarningIterator:
     for key, cluster in scheduled.items():
         if failed := failures.get(cluster.pk):
             label = say("backup failed")
-            found = _warning("backup_failed", label, *describe_failure(failed))
+            found = build_warning("backup_failed", label, *describe_failure(failed))
             yield cluster, replace(found, operation=str(failed.pk))
         interval = timedelta(hours=cluster.snapshot_schedule.hours)
         due = newest.get(key, cluster.created_at) + interval
@@ -208,7 +204,10 @@ def _missing_backups(clusters: Sequence[Cluster]) -> WarningIterator:
                 when=f"{due:%Y-%m-%d %H:%M}",
             )
             do = say("Take a snapshot now. If that fails, the operation says why.")
-            yield cluster, _warning("backup_overdue", say("backup overdue"), what, do)
+            yield (
+                cluster,
+                build_warning("backup_overdue", say("backup overdue"), what, do),
+            )
 
 
 def storage_state() -> dict[str, Subquery]:
@@ -232,11 +231,11 @@ def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
         seen_at = getattr(cluster, "foreign_folder_seen_at", None)
         if location and seen_at and seen_at > since:
             error, label = ForeignFolderError(location), say("wrong snapshot folder")
-            yield cluster, _warning(error.code, label, error.text, error.advice)
+            yield cluster, build_warning(error.code, label, error.text, error.advice)
         recorded = getattr(cluster, "snapshot_warnings", None) or {}
         for code, texts in MESSAGES.items():
             if str(cluster.pk) in recorded.get(code, ()):
-                yield cluster, _warning(code, *texts)
+                yield cluster, build_warning(code, *texts)
 
 
 @compiled_once
@@ -272,7 +271,10 @@ def _newer_key_copies(
             "delete {uuid}/tls-keys.age at the destination.",
             uuid=str(cluster.pk),
         )
-        yield cluster, _warning("key_copy_newer", say("CA keys not saved"), what, do)
+        yield (
+            cluster,
+            build_warning("key_copy_newer", say("CA keys not saved"), what, do),
+        )
 
 
 def describe_failing_destination(destination: Place) -> Text:
@@ -289,7 +291,13 @@ def _failing_destination(
     """Warn every cluster that has snapshots or a schedule."""
     what = describe_failing_destination(destination)
     do = Text.from_json(destination.cure)
-    found = _warning("destination_failing", say("destination failing"), what, do)
+    found = build_warning(
+        "destination_failing",
+        say("destination failing"),
+        what,
+        do,
+        RemedyKind.LIST_DESTINATIONS,
+    )
     snapshots = Snapshot.objects.filter(deleted_at=None).order_by()
     backed_up = set(snapshots.values_list("cluster_uuid", flat=True).distinct())
     for cluster in clusters:
@@ -314,5 +322,11 @@ def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningI
                 name=destination.name,
             )
             do = say("Check the link to the destination and the panel's worker.")
-            found = _warning("copy_overdue", say("copy overdue"), what, do)
+            found = build_warning(
+                "copy_overdue",
+                say("copy overdue"),
+                what,
+                do,
+                RemedyKind.LIST_DESTINATIONS,
+            )
             yield cluster, replace(found, destination=destination.name)

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
+from clusters.core.advice.finding import Finding
 from clusters.core.errors import Problem
-from clusters.core.health.reachability import HostWarning
 from clusters.core.health.superseded import (
     MAY_SERVE,
     SupersededData,
@@ -26,7 +26,7 @@ def has_superseded_members() -> Exists:
     return Exists(_reportable().filter(cluster=OuterRef("pk")))
 
 
-def superseded_warnings(where: Q) -> Iterator[tuple[SupersededMember, HostWarning]]:
+def superseded_warnings(where: Q) -> Iterator[tuple[SupersededMember, Finding]]:
     """Yield the warning for each selected member that needs one."""
     rows = _reportable().filter(where).select_related("host", "operation")
     in_use = Exists(Member.objects.filter(host=OuterRef("host")))

@@ -33,7 +33,7 @@ def tls_status(name: str) -> TlsStatus:
     elif problem := next(stage_problems(spec, stages[0]), None):
         stages, reason = stages[1:], problem.text
     unfinished = describe_unfinished(spec)
-    next_step = (unfinished.what, unfinished.do) if unfinished else ()
+    next_step = (unfinished.text, unfinished.advice) if unfinished else ()
     return TlsStatus(
         mode=spec.tls.mode.value,
         is_unfinished=unfinished is not None,

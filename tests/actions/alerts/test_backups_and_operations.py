@@ -3,6 +3,7 @@
 import pytest
 from django.utils import timezone
 
+from clusters.core.advice.finding import build_warning
 from clusters.core.text import say
 from clusters.models import (
     AlertEvaluation,
@@ -14,7 +15,6 @@ from clusters.models import (
 )
 from clusters.models.operation import Via
 from clusters.queries.alerts.conditions import warnings
-from clusters.queries.health.cluster_warnings import UntranslatedWarning
 from tests.alert_evaluation import (
     STOPPED,
     Evaluations,
@@ -120,7 +120,7 @@ def test_failed_verification_lasts_until_one_passes(alerts):
 )
 def test_any_other_warning_needs_attention(alerts, monkeypatch, code, is_reported):
     text = say("Something.")
-    warning = UntranslatedWarning(code=code, label=text, what=text, do=text)
+    warning = build_warning(code=code, label=text, what=text, do=text)
     monkeypatch.setattr(warnings, "find_warnings", lambda rows, _: [(rows[0], warning)])
     assert alerts.lasting(300) == [("firing", "needs_attention", "a")] * is_reported
 

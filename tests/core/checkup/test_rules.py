@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.advice.finding import Severity
 from clusters.core.checkup.evidence import (
     Certificate,
     Evidence,
@@ -16,7 +17,7 @@ from clusters.core.checkup.facts import (
     MemberFacts,
     PlacementFacts,
 )
-from clusters.core.checkup.results import DAY, ItemCode, Severity
+from clusters.core.checkup.results import DAY, ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.text import say
@@ -117,7 +118,7 @@ def test_releases(version, data_loss, unsupported):
 )
 def test_the_proposed_upgrade_skips_no_minor_version(version, target):
     result = checkup(members=members(version), is_managed=False)
-    assert f"to {target}," in str(result.items["release_unsupported"].fix.text)
+    assert f"to {target}," in str(result.items["release_unsupported"].advice)
 
 
 @pytest.mark.parametrize("version", ["3.3.25", "3.9.0"])
@@ -226,14 +227,14 @@ def test_certificates(field, code, notice):
 def test_the_title_says_when_a_certificate_expires(days, title):
     evidence = {"server_certificates": (certificate(days),), "has_kubernetes": False}
     item = checkup(evidence, is_managed=False).items[ItemCode.SERVER_CERTIFICATE]
-    assert str(item.title) == f"A server certificate {title}"
-    assert "kubeadm" not in str(item.fix.text)
+    assert str(item.text) == f"A server certificate {title}"
+    assert "kubeadm" not in str(item.advice)
 
 
 def test_the_proposed_quota_is_a_multiple_of_the_current_one():
     full = members(size=17 * MIB, in_use=17 * MIB)
     item = checkup({"quota": 16 * MIB}, members=full).items[ItemCode.QUOTA]
-    assert f"={32 * MIB}" in str(item.fix.text)
+    assert f"={32 * MIB}" in str(item.advice)
 
 
 @pytest.mark.parametrize(
@@ -243,7 +244,7 @@ def test_the_proposed_quota_is_a_multiple_of_the_current_one():
 def test_a_release_that_defragments_unsafely_is_upgraded_first(versions, is_risky):
     result = checkup(members=members(*versions, size=2000 * MIB))
     for code in (ItemCode.FRAGMENTATION, ItemCode.QUOTA):
-        assert ("Upgrade first" in str(result.items[code].fix.text)) == is_risky
+        assert ("Upgrade first" in str(result.items[code].advice)) == is_risky
 
 
 def test_unread_certificates_are_not_passed():
@@ -328,7 +329,7 @@ def test_plain_peer_urls_count():
 )
 def test_the_backup_item_names_the_missing_step(backups, action):
     item = checkup(backups=backups, is_managed=False).items["no_offsite_backup"]
-    assert (item.severity, item.fix.action) == ("warning", action)
+    assert (item.severity, item.remedies[0].kind) == ("warning", action)
 
 
 def test_a_failing_destination_does_not_lower_the_backup_item():
@@ -342,7 +343,7 @@ def test_archives_that_have_stopped_are_a_warning():
     backups = BackupFacts(approved_for_archives=True, newest_archive=NOW - 3 * DAY)
     item = checkup(backups=backups).items["no_panel_archive"]
     assert item.severity == "warning"
-    assert item.fix.commands == ("etcdpanel list-destinations",)
+    assert item.remedies[0].commands == ("etcdpanel list-destinations",)
 
 
 def test_v2_keys_are_a_warning_whose_dismissal_outlasts_more_writes():

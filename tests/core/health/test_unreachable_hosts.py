@@ -149,10 +149,10 @@ def test_answering_member_on_an_unusable_host_is_a_warning(kind, advice):
     spec = spread(kind)
     reports = builders.reports(spec, etcd3=builders.unreachable_report(spec, "etcd3"))
     (warning,) = find_host_warnings(spec, observe("m2", "m3"), reports)
-    assert str(warning.what) == (
+    assert str(warning.text) == (
         "etcd2 is running, but the panel cannot manage its host m2. It is off."
     )
-    assert advice in str(warning.do)
+    assert advice in str(warning.advice)
 
 
 @pytest.mark.parametrize(

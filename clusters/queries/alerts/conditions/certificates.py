@@ -45,10 +45,10 @@ def _report_managed(
     ca_expiry = _find_ca_expiry(states, context.now + CA_NOTICE_FACTOR * notice)
     for pk, expires_at in ca_expiry.items():
         found = ca_warning(expires_at, is_rotating=states[pk].is_rotating)
-        _report(context, clusters[pk], "ca", (found.what, found.do), expires_at)
+        _report(context, clusters[pk], "ca", (found.summary, found.advice), expires_at)
     _report_members(context, {pk: clusters[pk] for pk in states}, ca_expiry, notice)
     for pk, found in client_warnings(states, notice):
-        _report(context, clusters[pk], "clients", (found.what, found.do), None)
+        _report(context, clusters[pk], "clients", (found.summary, found.advice), None)
 
 
 def _report(

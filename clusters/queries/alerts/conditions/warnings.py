@@ -11,6 +11,7 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from clusters.core.advice.finding import Finding
 from clusters.core.alerts.conditions import (
     Absence,
     Condition,
@@ -41,7 +42,6 @@ from clusters.queries.alerts.conditions.context import (
 )
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.health.cluster_warnings import (
-    UntranslatedWarning,
     describe_failing_destination,
     find_warnings,
 )
@@ -83,7 +83,7 @@ _DRIFT_CODES = ("unknown_members", "no_restart")
 # It takes over from the alert `host_down`, which ends with the recovery or delete.
 _HOLD_SECONDS = {superseded.UNREACHABLE: 0}
 
-_ByCode = dict[str, dict[Cluster, list[UntranslatedWarning]]]
+_ByCode = dict[str, dict[Cluster, list[Finding]]]
 
 
 def find_warning_conditions(context: Context) -> None:
@@ -118,8 +118,8 @@ def _report_storage(context: Context, found: _ByCode) -> None:
             key=f"storage/{code}",
             subject=min(names.values()) if len(names) == 1 else "etcdpanel",
             clusters=names,
-            cause=warning.what,
-            next_step=warning.do,
+            cause=warning.summary,
+            next_step=warning.advice,
             path="/snapshots/",
         )
         context.findings.add(condition)
@@ -151,15 +151,17 @@ def _report_backups(context: Context, found: _ByCode) -> None:
             context.findings.add(condition)
 
 
-def _describe(warnings: Sequence[UntranslatedWarning]) -> tuple[Text, Text]:
-    return join_first_sentences(warning.what for warning in warnings), warnings[0].do
+def _describe(warnings: Sequence[Finding]) -> tuple[Text, Text]:
+    return join_first_sentences(warning.summary for warning in warnings), warnings[
+        0
+    ].advice
 
 
 _destinations = compiled_once(Place.objects.all)
 
 
 def _report_destinations(
-    context: Context, late: Mapping[Cluster, Sequence[UntranslatedWarning]]
+    context: Context, late: Mapping[Cluster, Sequence[Finding]]
 ) -> None:
     for destination in _destinations():
         key = f"destination:{destination.name}"
@@ -184,7 +186,7 @@ def _report_destinations(
             context.findings.mark(Absence.UNKNOWN, key, _DESTINATION)
         elif missing:
             cause = join_first_sentences(
-                say("{name}: {why}", name=cluster.name, why=warning.what)
+                say("{name}: {why}", name=cluster.name, why=warning.summary)
                 for cluster, warning in missing.items()
             )
             context.findings.add(
@@ -193,7 +195,7 @@ def _report_destinations(
 
 
 def _report_other(
-    context: Context, cluster: Cluster, warnings: Sequence[UntranslatedWarning]
+    context: Context, cluster: Cluster, warnings: Sequence[Finding]
 ) -> None:
     code = warnings[0].code
     is_delivery, is_log = code in _DELIVERY_CODES, code.startswith("change_log")
@@ -261,8 +263,8 @@ def _superseded_without_cluster() -> Iterator[Condition]:
             key=f"{host_scope(row.host_id)}/{row.pk}",
             subject=row.host.name,
             host_id=row.host_id,
-            cause=warning.what,
-            next_step=warning.do,
+            cause=warning.summary,
+            next_step=warning.advice,
             path=f"/hosts/{row.host.name}/",
             hold_seconds=_HOLD_SECONDS.get(warning.code),
         )

@@ -1,0 +1,1 @@
+"""Load the facts for findings, and translate findings for display."""

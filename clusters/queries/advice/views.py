@@ -1,0 +1,89 @@
+"""Findings in the active language, with the page for each remedy."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from urllib.parse import urlencode
+
+from django.urls import reverse
+
+from clusters.core.advice.finding import Finding, Remedy, RemedyKind
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
+from clusters.core.text import NOTHING, Text, say
+from clusters.queries.texts import translate
+
+_SECURITY = "cluster_security", say("Open the Security tab")
+_BACKUPS = "cluster_backups", say("Open the Backups tab")
+# The page of each kind of remedy, and the label of its link.
+_PAGES: Mapping[str, tuple[str, Text]] = {
+    **{name: (one.url_name, one.label) for name, one in ACTION_BY_COMMAND.items()},
+    RemedyKind.ADD_DESTINATION: ("place_new", say("Add a destination…")),
+    RemedyKind.ANALYZE_CLUSTER: ("cluster_keys_space", say("What fills it?")),
+    RemedyKind.CHANGE_CONNECTION: ("cluster_connection", say("Change the connection…")),
+    RemedyKind.ENABLE_AUTH: _SECURITY,
+    RemedyKind.FINISH_TLS: _SECURITY,
+    RemedyKind.LIST_CERTIFICATES: _SECURITY,
+    RemedyKind.LIST_DESTINATIONS: ("places", say("Open the destinations")),
+    RemedyKind.LIST_LEASES: ("cluster_keys_leases", say("Show all leases")),
+    RemedyKind.SHOW_CERTIFICATES: _SECURITY,
+    RemedyKind.SNAPSHOT_CLUSTER: _BACKUPS,
+    RemedyKind.VERIFY_SNAPSHOT: _BACKUPS,
+}
+_WITHOUT_CLUSTER = {RemedyKind.ADD_DESTINATION, RemedyKind.LIST_DESTINATIONS}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RemedyView:
+    """A remedy. `link` is the path of its page, if it has one."""
+
+    kind: str
+    text: str
+    commands: tuple[str, ...]
+    options: Mapping[str, str]
+    link: str
+    link_label: str
+
+    @property
+    def opens_keys(self) -> bool:
+        return self.kind in {RemedyKind.ANALYZE_CLUSTER, RemedyKind.LIST_LEASES}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FindingView:
+    """A finding. `operation` is the ID of the failed operation, if it is about one."""
+
+    code: str
+    severity: str
+    label: str
+    text: str
+    cause: str
+    evidence: tuple[str, ...]
+    remedies: tuple[RemedyView, ...]
+    operation: str
+
+
+def finding_view(cluster_name: str, finding: Finding) -> FindingView:
+    return FindingView(
+        code=str(finding.code),
+        severity=finding.severity.value,
+        label=translate(finding.label),
+        text=translate(finding.text),
+        cause=translate(finding.cause),
+        evidence=tuple(map(translate, finding.evidence)),
+        remedies=tuple(_remedy_view(cluster_name, one) for one in finding.remedies),
+        operation=finding.operation,
+    )
+
+
+def _remedy_view(cluster_name: str, remedy: Remedy) -> RemedyView:
+    page, label = _PAGES.get(remedy.kind, ("", NOTHING))
+    arguments = [] if remedy.kind in _WITHOUT_CLUSTER else [cluster_name]
+    options = {f"options.{name}": value for name, value in remedy.options.items()}
+    query = urlencode(options | dict.fromkeys(remedy.flags, "on"))
+    return RemedyView(
+        kind=remedy.kind.value,
+        text=translate(remedy.text),
+        commands=remedy.commands,
+        options=dict(remedy.options),
+        link=page and f"{reverse(page, args=arguments)}?{query}".removesuffix("?"),
+        link_label=translate(label),
+    )
