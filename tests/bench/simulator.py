@@ -16,6 +16,7 @@ import resource
 import socket
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -35,6 +36,8 @@ from tests.bench.client_port import ClientPort
 from tests.bench.fleet import INSTALLATION, Fleet, operation_id
 
 METRICS_PAGE = "metrics.txt"
+# Each cluster takes one write of this size per second. Its file grows by whole pages.
+_WRITE_BYTES, _PAGE_BYTES = 3000, 4096
 _METHODS = (("Maintenance", "Status"), ("KV", "Range"), ("Cluster", "MemberList"))
 
 
@@ -75,11 +78,12 @@ def simulated(fleet: Fleet, cores: list[int]) -> Iterator[Simulator]:
 
 
 class _Members:
-    """The members, behind one gRPC server. The index grows, as on a cluster in use."""
+    """The members, behind one gRPC server. Their databases grow with the time."""
 
     def __init__(self, page: str) -> None:
         self.hung, self.leaderless = 0, -1
         self.checks = 0
+        self._began = time.monotonic()
         self._open: list[Any] = []
         self._page = page
         own, peers = (
@@ -108,7 +112,6 @@ class _Members:
         header = {
             "cluster_id": spec.predicted_cluster_id(),
             "member_id": ids[member.name],
-            "revision": 7,
             "raft_term": 2,
         }
         status = etcdrpc.StatusResponse(
@@ -116,8 +119,6 @@ class _Members:
             version=spec.version,
             leader=ids["etcd1"],
             raftTerm=2,
-            dbSize=20_480,
-            dbSizeInUse=16_384,
         )
         members = [
             {
@@ -163,8 +164,12 @@ class _Members:
             if number < self.hung:
                 await asyncio.Event().wait()
             self.checks += method == "Range"  # each check of a member has one read
+            response.header.revision = writes = 7 + int(time.monotonic() - self._began)
             if isinstance(response, etcdrpc.StatusResponse):
-                response.raftIndex += 1
+                response.raftIndex = response.raftAppliedIndex = writes + 4
+                pages = writes * _WRITE_BYTES // _PAGE_BYTES
+                response.dbSizeInUse = pages * _PAGE_BYTES
+                response.dbSize = (pages + 2) * _PAGE_BYTES
                 if number == self.leaderless:
                     response = copy.deepcopy(response)
                     response.leader = 0

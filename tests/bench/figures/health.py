@@ -1,4 +1,4 @@
-"""Health checks of 1,000 simulated clusters by a real panel on one core.
+"""Health checks of 1,000 simulated, growing clusters by a real panel on one core.
 
 The panel, its database (SQLite) and its workers are real; members and engines are
 those of `simulator`. A tenth of the clusters hang in the second half of the run. The
@@ -22,11 +22,12 @@ from typing import Any
 
 import psutil
 
-from clusters.etcd.compat import etcdrpc, grpc
+from clusters.etcd.compat import grpc
 from clusters.etcd.http import http_get
 from etcdpanel.up.console import print_error
 from tests import dependencies
 from tests.bench import pairs
+from tests.bench.bare_checks import open_channel, prepare_check
 from tests.bench.fleet import SIZE, Fleet
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
@@ -79,14 +80,8 @@ def measure(count: int) -> list[Outcome]:
         alerts = bench.time_alerts(count)
         memory = bench.monitor().memory_full_info().pss / 1e6
         troubled = bench.phase(hung, count)
-    cpu = pairs.ratios_of(healthy.cpu)
-    notes = [
-        f"the whole worker: {cpu['ours'] * 1000:.2f} ms for each member check",
-        f"the three calls on an open channel: {cpu['theirs'] * 1000:.2f} ms",
-        f"the monitor takes {memory:.0f} MB PSS with {size} clusters",
-    ]
     return [
-        of_ratios("health: CPU", TARGET_CPU, cpu, notes),
+        _cpu(healthy, f"the monitor takes {memory:.0f} MB PSS with {size} clusters"),
         _slowest(f"health: start until {size} are checked", TARGET_START, [start]),
         _slowest("health: quorum lost to webhook", TARGET_ALERT, alerts),
         _age(f"health: oldest check of {size}", healthy),
@@ -98,6 +93,28 @@ def measure(count: int) -> list[Outcome]:
         ),
         _growth(f"health: create, {hung} hung", troubled.creates, healthy.creates),
     ]
+
+
+def measure_age(count: int) -> list[Outcome]:
+    """Run only the first half, without the long waits for alerts and for scrapes."""
+    size = int(os.environ.get("CLUSTERS") or CLUSTERS)
+    with _bench(size) as bench:
+        start = bench.time_start()
+        healthy = bench.phase(0, count, awaits_scrapes=False)
+    return [
+        _cpu(healthy),
+        _slowest(f"health: start until {size} are checked", TARGET_START, [start]),
+        _age(f"health: oldest check of {size}", healthy),
+    ]
+
+
+def _cpu(phase: Phase, *more_notes: str) -> Outcome:
+    cpu = pairs.ratios_of(phase.cpu)
+    notes = [
+        f"the whole worker: {cpu['ours'] * 1000:.2f} ms for each member check",
+        f"the three calls on an open channel: {cpu['theirs'] * 1000:.2f} ms",
+    ]
+    return of_ratios("health: CPU", TARGET_CPU, cpu, [*notes, *more_notes])
 
 
 def _slowest(figure: str, target: float, seconds: list[float]) -> Outcome:
@@ -197,7 +214,7 @@ class Bench:
             lambda: str({row[1] for row in self._observations()}),
         )
 
-    def phase(self, hung: int, creates: int) -> Phase:
+    def phase(self, hung: int, creates: int, *, awaits_scrapes: bool = True) -> Phase:
         self._simulator.hang(hung)
         self._await_states(hung)
         threading.Event().wait(WINDOW_SECONDS)  # the channels open
@@ -205,8 +222,8 @@ class Bench:
         with self._sampling() as (seen, scraped):
             cpu = [self._cpu_window() for _ in range(WINDOWS)]
             times = [self._create(f"real-{hung}-{n}") for n in range(creates)]
-            # Until a tenth of the clusters have been scraped again
-            until(lambda: len(_gaps(scraped, others)) >= len(others) / 10, 900)
+            if awaits_scrapes:  # until a tenth of the clusters have been scraped again
+                until(lambda: len(_gaps(scraped, others)) >= len(others) / 10, 900)
         ended = time.time()
         gaps = {name: _gaps(seen, [name]) for name in seen}
         return Phase(
@@ -273,22 +290,12 @@ class Bench:
         """Return the CPU time of Status, Range and MemberList on an open channel."""
         spec = self._fleet.spec(self._fleet.clusters - 1)
         address = f"{spec.bind_address}:{spec.members[0].client_port}"
-        with grpc.insecure_channel(address, [("grpc.enable_http_proxy", 0)]) as channel:
-            calls = [
-                (etcdrpc.MaintenanceStub(channel).Status, etcdrpc.StatusRequest()),
-                (
-                    etcdrpc.KVStub(channel).Range,
-                    etcdrpc.RangeRequest(key=b"health", count_only=True),
-                ),
-                (
-                    etcdrpc.ClusterStub(channel).MemberList,
-                    etcdrpc.MemberListRequest(linearizable=True),
-                ),
-            ]
+        with open_channel(address) as channel:
+            check = prepare_check(channel)
             grpc.channel_ready_future(channel).result(30)
             began = time.process_time()
-            for call, request in calls * REFERENCE_CHECKS:
-                call(request, timeout=30)
+            for _ in range(REFERENCE_CHECKS):
+                check()
             return (time.process_time() - began) / REFERENCE_CHECKS
 
     def _create(self, name: str) -> float:

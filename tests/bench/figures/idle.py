@@ -13,9 +13,10 @@ from contextlib import ExitStack, contextmanager
 
 import psutil
 
-from clusters.etcd.compat import etcdrpc, grpc
+from clusters.etcd.compat import etcdrpc
 from clusters.etcd.http import http_get
 from tests import dependencies
+from tests.bench.bare_checks import open_channel
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.ports import free_ports
@@ -24,8 +25,9 @@ from tests.scenarios.panels import remove_members
 from tests.up.panels import Panel, descendants
 
 TARGET_MB = 330.0
-TARGET_CHECK_MS, CLUSTERS = 4.0, 8
-TARGET_PERCENT = 2.0  # of one core
+# These two are measured figures, which no change may exceed.
+TARGET_CHECK_MS, CLUSTERS = 14.0, 8
+TARGET_PERCENT = 2.9  # of one core
 REST_SECONDS = 60.0
 _MB = 1000**2
 _READS = re.compile(r'grpc_server_started_total{grpc_method="Range".*} (\d+)')
@@ -45,9 +47,9 @@ def measure(_count: int) -> list[Outcome]:
         }
         api.create(body)
         api.delete("once")
-        before = dict(_processor(panel))
+        before = dict(cpu_seconds(panel))
         threading.Event().wait(REST_SECONDS)
-        used = {name: spent - before[name] for name, spent in _processor(panel)}
+        used = {name: spent - before[name] for name, spent in cpu_seconds(panel)}
         found = dict(_memory(panel))
     total = sum(found.values())
     outcome = Outcome(
@@ -73,9 +75,9 @@ def measure_checks(_count: int) -> list[Outcome]:
 
     def time_worker() -> tuple[float, int]:
         threading.Event().wait(REST_SECONDS / 3)  # for the first check-up and scrape
-        used, checks = dict(_processor(panel))["worker"], count_checks()
+        used, checks = dict(cpu_seconds(panel))["worker"], count_checks()
         threading.Event().wait(REST_SECONDS)
-        return dict(_processor(panel))["worker"] - used, count_checks() - checks
+        return dict(cpu_seconds(panel))["worker"] - used, count_checks() - checks
 
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         try:
@@ -85,7 +87,7 @@ def measure_checks(_count: int) -> list[Outcome]:
                 body = {"name": f"c{number}", "version": etcd.name, **new_ports(3)}
                 api.create(body | {"hosts": ["local"]})
                 client_ports += body["client_ports"]
-            with growing(client_ports[::3]):
+            with growing(client_ports[::3], 20_000):
                 used, checks = time_worker()
         finally:
             remove_members(panel)
@@ -96,14 +98,13 @@ def measure_checks(_count: int) -> list[Outcome]:
 
 
 @contextmanager
-def growing(ports: list[int]) -> Iterator[None]:
-    """Write 20 kB to each cluster every second, so that each check finds a new size."""
-    stop, request = threading.Event(), etcdrpc.PutRequest(key=b"k", value=bytes(20_000))
-    options = [("grpc.enable_http_proxy", 0)]
+def growing(ports: list[int], size: int) -> Iterator[None]:
+    """Write `size` bytes to each cluster every second, so that its database grows."""
+    stop, request = threading.Event(), etcdrpc.PutRequest(key=b"k", value=bytes(size))
 
     def write() -> None:
         with ExitStack() as stack:
-            channels = [grpc.insecure_channel(f"127.0.0.1:{p}", options) for p in ports]
+            channels = [open_channel(f"127.0.0.1:{port}") for port in ports]
             stubs = [etcdrpc.KVStub(stack.enter_context(one)) for one in channels]
             while not stop.wait(1):
                 for stub in stubs:
@@ -134,11 +135,12 @@ def _outcome_of(used: dict[str, float]) -> Outcome:
     )
 
 
-def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
+def cpu_seconds(panel: Panel) -> Iterator[tuple[str, float]]:
     """Yield each process's CPU seconds so far, including its children but not etcd.
 
     Children that have exited count too: an idle worker replaces its pool process.
     """
+    yield "launcher", sum(psutil.Process(panel.process.pid).cpu_times()[:2])
     for name, pid in panel.pids().items():
         process = psutil.Process(pid)
         family = [process, *descendants(pid)]

@@ -1,0 +1,100 @@
+"""Benchmark: the CPU time of the whole panel with 50 real clusters under writes.
+
+Each has one member, and gets a write of 3 kB about once a second. The members' own time
+does not count. The reference, `bare_checks`, runs meanwhile. CLUSTERS sets the number.
+"""
+
+import os
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import psutil
+
+from etcdpanel.home import ROOT
+from tests import dependencies
+from tests.bench.figures.idle import cpu_seconds, growing
+from tests.bench.outcome import Outcome
+from tests.bench.panel import running
+from tests.bench.rest import PanelApi
+from tests.ports import free_ports
+from tests.scenarios.panels import remove_members
+from tests.up.panels import Panel
+
+CLUSTERS, VALUE_BYTES = 50, 3000
+TARGET_PERCENT = 15.0  # of one core
+WARM_UP_SECONDS = WINDOW_SECONDS = 60.0
+
+
+def measure(_count: int) -> list[Outcome]:
+    size, etcd = int(os.environ.get("CLUSTERS") or CLUSTERS), dependencies.etcd_dir("3")
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        try:
+            ports = _create_clusters(api, size, etcd.name)
+            with growing(ports, VALUE_BYTES), _reference(ports) as reference:
+                threading.Event().wait(WARM_UP_SECONDS)
+                outcome = _time_window(panel, reference, size)
+            states = [row["verdict"]["state"] for row in api.rest.results("/clusters/")]
+            assert states == ["healthy"] * size, states
+        finally:
+            remove_members(panel)
+    return [outcome]
+
+
+def _create_clusters(api: PanelApi, size: int, version: str) -> list[int]:
+    """Return the client ports."""
+
+    def create(number: int) -> int:
+        port, peer_port = free_ports(2)
+        body = {"name": f"c{number}", "size": 1, "version": version, "hosts": ["local"]}
+        api.create(body | {"client_ports": [port], "peer_ports": [peer_port]})
+        return port
+
+    api.usable_host("local")
+    with ThreadPoolExecutor(2) as threads:
+        return list(threads.map(create, range(size)))
+
+
+@contextmanager
+def _reference(ports: list[int]) -> Iterator[psutil.Process]:
+    command = [sys.executable, "-m", "tests.bench.bare_checks", *map(str, ports)]
+    with subprocess.Popen(command, cwd=ROOT) as process:
+        try:
+            yield psutil.Process(process.pid)
+            assert process.poll() is None, "the reference has failed"
+        finally:
+            process.kill()
+
+
+def _time_window(panel: Panel, reference: psutil.Process, size: int) -> Outcome:
+    def read() -> dict[str, float]:
+        return dict(cpu_seconds(panel), reference=sum(reference.cpu_times()[:2]))
+
+    before, began = read(), time.monotonic()
+    threading.Event().wait(WINDOW_SECONDS)
+    used = {name: spent - before[name] for name, spent in read().items()}
+    seconds = time.monotonic() - began
+    percents = {name: 100 * spent / seconds for name, spent in used.items()}
+    theirs = used.pop("reference")
+    ours = sum(used.values())
+    total = 100 * ours / seconds
+    return Outcome(
+        figure=f"CPU of the panel, {size} clusters under writes",
+        target=TARGET_PERCENT,
+        unit="%",
+        median=total,
+        least=total,
+        most=total,
+        ours=ours,
+        theirs=theirs,
+        count=1,
+        notes=[
+            ", ".join(f"{name} {share:.1f} %" for name, share in percents.items()),
+            f"{ours / theirs:.1f} × the reference",
+        ],
+        raw=percents,
+    )
