@@ -14,7 +14,6 @@ from celery import shared_task
 from django.db.models import QuerySet
 
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
-from clusters.engine.analysis import run as analyses
 from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
@@ -22,7 +21,7 @@ from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.migration.late_writes import record_late_writes
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
-from clusters.engine.read_requests import ReadRequestJob
+from clusters.engine.reconcile import is_operation_waiting, maintain_snapshots, run_pass
 from clusters.engine.tls import delivery
 from clusters.engine.worker_identity import is_home_queue
 from clusters.models import (
@@ -41,8 +40,6 @@ from clusters.models.credential_test import REQUEST_EXPIRES
 WATCH_EXPIRES = 10
 # A worker that starts later than this finds its work by polling.
 FORWARD_EXPIRES = 60
-# The threads in which a repeating `reconcile` runs analyses.
-_read_requests = ReadRequestJob()
 
 
 @shared_task(soft_time_limit=3500, time_limit=3600)
@@ -122,7 +119,7 @@ def watch_snapshots() -> None:
     """Maintain the snapshot folder, start due snapshots, and enqueue syncs."""
     if _is_delivered(watch_snapshots):
         start_recorder(_get_worker_pid())
-    _maintain_snapshots()
+    maintain_snapshots()
     for destination_id in destination_sync.get_due_destinations():
         visit_place.delay(destination_id)
 
@@ -152,15 +149,13 @@ def _get_worker_pid() -> int:
     return os.getppid() if in_pool else os.getpid()
 
 
-def _maintain_snapshots() -> None:
-    wiring.get_snapshot_catalog().maintain()
-    scheduler.start_due_snapshots()
-    scheduler.start_due_verification()
+@shared_task
+def watch_migrations() -> None:
+    record_late_writes()
 
 
 @shared_task
 def collect_checkup_evidence() -> None:
-    record_late_writes()
     collector.collect_due()
 
 
@@ -263,44 +258,12 @@ def reconcile(
     repeats this: copies to backup destinations continue for as long as its process
     lives, and hosts and clusters are only checked when they are due.
     """
-    sweep.record_periodic_task()
-    sweep.check_hosts(only_due=background_copies)
-    with shutdown.extra_stop_check(is_asked_to_end):
-        advanced = sweep.enqueue_due_operations(dispatch.advance_operation)
-    for check_id in sweep.get_pending_checks():
-        check_runner.run_check(check_id)
-    for token_id in sweep.get_pending_tokens():
-        token_requests.process_token(token_id)
-    for trial_id in credential_tests.get_pending_credential_tests():
-        credential_tests.run_credential_test(trial_id)
-    delivery.deliver_due()
-    (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
-    store_monitor.observe_stores()
-    record_late_writes()
-    if background_copies:
-        start_recorder(os.getpid())
-        _read_requests.start_analyses()
-    else:  # a repeating caller must stay free for operations
-        collector.collect_due()
-        analyses.run_ready()
-    _maintain_snapshots()
-    for destination_id in destination_sync.get_due_destinations():
-        if not wiring.get_snapshot_catalog().is_usable():
-            break
-        if background_copies:
-            sync_process.start_sync_process(destination_id, os.getpid())
-            continue
-        destination_sync.sync_destination(
-            destination_id,
-            wiring.get_snapshot_catalog(),
-            lambda: is_asked_to_end() or has_work(),
-        )
-    return advanced
+    return run_pass(is_asked_to_end, is_repeated=background_copies)
 
 
 def has_work() -> bool:
     """Return whether an operation is waiting for a worker."""
-    return Operation.claimable().exclude(routing.foreign_operations()).exists()
+    return is_operation_waiting()
 
 
 # The names that earlier releases exported.

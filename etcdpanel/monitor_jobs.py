@@ -6,20 +6,18 @@ import threading
 import time
 from collections.abc import Callable
 from functools import partial
+from pkgutil import resolve_name
 
 from django.db import connection
-from django.utils.module_loading import import_string
 
 from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.alerts.evaluation import Evaluator
-from clusters.actions.notifications.heartbeat import request_heartbeat
-from clusters.core.jobs import CHECK, MONITOR, REQUEST, Job, jobs_of
+from clusters.core.jobs import CHECK, JOBS, MONITOR, REQUEST, Job, jobs_of
 from clusters.engine import wiring
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
 from clusters.engine.monitor.loop import Monitor
-from clusters.engine.monitor.worker_networks import join_missing_networks
 from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
 from etcdpanel.notifier import Notifier
@@ -37,24 +35,26 @@ def create_runner(max_channels: int) -> "JobRunner":
     runner, scraper = JobRunner(), Scraper()
     on_request = partial(runner.wake, REQUEST)
     database = DatabaseAlert(socket.gethostname(), send)
-    functions: dict[str, Callable[[], object]] = {
-        "health-checks": Monitor(max_channels, partial(runner.wake, CHECK)).tick,
-        "live-reads": LiveReadJob(on_request).run,
-        "read-requests": ReadRequestJob(on_request).tick,
-        "scraper": scraper.tick,
-        "alerts": Evaluator().tick,
-        "notifications": Notifier().tick,
-        "heartbeat-url": partial(request_heartbeat, send),
-        "database-check": database.check,
-        "database-alert": database.tick,
-        "networks": join_missing_networks,
+    # The argument of each function that takes one; for a method, its object.
+    arguments: dict[str, object] = {
+        "health-checks": Monitor(max_channels, partial(runner.wake, CHECK)),
+        "live-reads": LiveReadJob(on_request),
+        "read-requests": ReadRequestJob(on_request),
+        "scraper": scraper,
+        "alerts": Evaluator(),
+        "notifications": Notifier(),
+        "heartbeat-url": send,
+        "database-check": database,
+        "database-alert": database,
     }
-    jobs = {job.name: job for job in jobs_of(MONITOR)}
+    # The monitor's heartbeat follows the first job.
+    jobs = {job.name: job for job in (JOBS["health-checks"], *jobs_of(MONITOR))}
     jobs["scraper"] = jobs["scraper"]._replace(seconds=scraper.tick_seconds)
     if not wiring.may_run_in_container():
         del jobs["networks"]
     for name, job in jobs.items():
-        runner.add(job, functions.get(name) or import_string(job.function))
+        call = resolve_name(job.function)
+        runner.add(job, partial(call, arguments[name]) if name in arguments else call)
     return runner
 
 

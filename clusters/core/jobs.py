@@ -17,10 +17,11 @@ class Process(Enum):
 class Job(NamedTuple):
     """A function that is called every `seconds`, or at once if it took longer.
 
-    `function` is a dotted path, or a task's name. It is empty if the job's process
-    supplies the function, as for a job that keeps state. The process is replaced if a
-    call takes over `hung_after` seconds. With `in_reconcile`, each pass of `reconcile`
-    calls the function too.
+    `function` is `module:name`, or a task's name. For a method, the job's process has
+    the object. That process is replaced if a call takes over `hung_after` seconds.
+
+    `in_reconcile` is what each pass of `reconcile` calls for the job, if anything:
+    `SAME` for its function, or one that takes the pass.
 
     A job with `idle_seconds` returns whether it has more work. If not, it sleeps that
     long, or until one of `woken_by` occurs: an event, or the end of another job's call.
@@ -30,9 +31,9 @@ class Job(NamedTuple):
     name: str
     process: Process
     seconds: float
-    function: str = ""
-    hung_after: float = 60
-    in_reconcile: bool = False
+    function: str
+    hung_after: float
+    in_reconcile: str = ""
     idle_seconds: float = 0
     woken_by: tuple[str, ...] = ()
 
@@ -42,67 +43,188 @@ REQUEST = "request"  # the broker announced a request that waits in the database
 OPERATION = "operation"  # the worker received an operation
 CHECK = "check"  # a full health check has ended
 
+SAME = "same"
+# The limit of a job that makes any number of calls, each with a timeout of its own.
+_MANY_CALLS = 1800
+
 POOL, MONITOR, WORKER, WEB = Process
+# `reconcile` keeps this order: it requests operations, runs them, checks the clusters,
+# and then does what depends on their health.
 _TABLE = (
-    # These three are not `in_reconcile`: `tasks.reconcile` does their work inline.
-    Job("sweep", POOL, 5, "clusters.tasks.sweep", 90, idle_seconds=15),
-    Job("snapshots", POOL, 10, "clusters.tasks.watch_snapshots", 90, idle_seconds=30),
-    Job(
-        "checkup",
-        POOL,
-        10,
-        "clusters.tasks.collect_checkup_evidence",
-        90,
-        idle_seconds=60,
-    ),
-    Job("health-checks", MONITOR, 0.5, idle_seconds=3, woken_by=(OPERATION,)),
-    # One call serves until the connection to the broker fails.
-    Job("live-reads", MONITOR, 1, hung_after=inf),
-    # While the broker is down, live-reads returns every second, which wakes this job.
-    # If an announcement is lost, the poll must come within `BRIEF_WAIT_SECONDS`.
-    Job(
-        "read-requests", MONITOR, 0.02, idle_seconds=2, woken_by=(REQUEST, "live-reads")
-    ),
-    # The scraper runs more often if needed, at least four times per metrics interval.
-    Job("scraper", MONITOR, 2, idle_seconds=10, woken_by=(OPERATION,)),
-    Job("alerts", MONITOR, 1, idle_seconds=5, woken_by=(CHECK,)),
-    Job("notifications", MONITOR, 0.5, idle_seconds=30, woken_by=(REQUEST, "alerts")),
-    Job(
-        "history",
-        MONITOR,
-        5,
-        "clusters.actions.alerts.evaluation.delete_expired_history",
-        hung_after=120,
-        idle_seconds=60,
-    ),
-    Job("heartbeat-url", MONITOR, 5),
-    Job("broker-check", MONITOR, 5, "clusters.actions.outages.check_broker"),
-    Job("database-check", MONITOR, 5),
-    # It counts the intervals without a database check. Each send has its own deadline.
-    Job("database-alert", MONITOR, 5, hung_after=inf),
-    # Both wait for health checks, each for at most 10 seconds.
     Job(
         "rollouts",
         MONITOR,
         2,
-        "clusters.actions.rollouts.runner.advance_rollouts",
-        hung_after=inf,
-        in_reconcile=True,
+        "clusters.actions.rollouts.runner:advance_rollouts",
+        hung_after=_MANY_CALLS,
+        in_reconcile=SAME,
     ),
     Job(
         "defragmentation",
         MONITOR,
         10,
-        "clusters.actions.automatic_maintenance.start_due_defragmentation",
-        hung_after=inf,
-        in_reconcile=True,
+        "clusters.actions.automatic_maintenance:start_due_defragmentation",
+        hung_after=_MANY_CALLS,
+        in_reconcile=SAME,
     ),
-    # Each call to an engine has a timeout.
-    Job("networks", MONITOR, 2, hung_after=inf, idle_seconds=10, woken_by=(OPERATION,)),
     # It never sleeps: no event tells of a worker's death. Other lost work can wait.
-    Job("operation-poll", WORKER, 0.5, hung_after=inf),
-    Job("slow-poll", WORKER, 5, hung_after=inf),
-    Job("worker-watch", WEB, 5, hung_after=inf, idle_seconds=20),
+    Job(
+        "operation-poll",
+        WORKER,
+        0.5,
+        "clusters.tasks:enqueue_operations",
+        hung_after=inf,
+        in_reconcile="clusters.engine.reconcile:run_operations",
+    ),
+    Job(
+        "slow-poll",
+        WORKER,
+        5,
+        "etcdpanel.work_poller:WorkPoller._slow_poll",
+        hung_after=inf,
+        in_reconcile="clusters.engine.reconcile:run_requests",
+    ),
+    # It finds the same work as those two polls.
+    Job("sweep", POOL, 5, "clusters.tasks.sweep", hung_after=90, idle_seconds=15),
+    Job(
+        "health-checks",
+        MONITOR,
+        0.5,
+        "clusters.engine.monitor.loop:Monitor.tick",
+        hung_after=60,
+        in_reconcile="clusters.engine.reconcile:check_health",
+        idle_seconds=3,
+        woken_by=(OPERATION,),
+    ),
+    Job(
+        "migrations",
+        POOL,
+        10,
+        "clusters.tasks.watch_migrations",
+        hung_after=90,
+        in_reconcile=SAME,
+        idle_seconds=60,
+    ),
+    Job(
+        "checkup",
+        POOL,
+        10,
+        "clusters.tasks.collect_checkup_evidence",
+        hung_after=90,
+        in_reconcile="clusters.engine.reconcile:collect_evidence",
+        idle_seconds=60,
+    ),
+    # One call serves until the connection to the broker fails.
+    Job(
+        "live-reads",
+        MONITOR,
+        1,
+        "clusters.engine.live_reads:LiveReadJob.run",
+        hung_after=inf,
+    ),
+    # While the broker is down, live-reads returns every second, which wakes this job.
+    # If an announcement is lost, the poll must come within `BRIEF_WAIT_SECONDS`.
+    Job(
+        "read-requests",
+        MONITOR,
+        0.02,
+        "clusters.engine.read_requests:ReadRequestJob.tick",
+        hung_after=60,
+        in_reconcile="clusters.engine.reconcile:run_analyses",
+        idle_seconds=2,
+        woken_by=(REQUEST, "live-reads"),
+    ),
+    Job(
+        "snapshots",
+        POOL,
+        10,
+        "clusters.tasks.watch_snapshots",
+        hung_after=90,
+        in_reconcile="clusters.engine.reconcile:run_backups",
+        idle_seconds=30,
+    ),
+    # The scraper runs more often if needed, at least four times per metrics interval.
+    Job(
+        "scraper",
+        MONITOR,
+        2,
+        "clusters.engine.metrics.scraper:Scraper.tick",
+        hung_after=60,
+        idle_seconds=10,
+        woken_by=(OPERATION,),
+    ),
+    Job(
+        "alerts",
+        MONITOR,
+        1,
+        "clusters.actions.alerts.evaluation:Evaluator.tick",
+        hung_after=60,
+        idle_seconds=5,
+        woken_by=(CHECK,),
+    ),
+    Job(
+        "notifications",
+        MONITOR,
+        0.5,
+        "etcdpanel.notifier:Notifier.tick",
+        hung_after=60,
+        idle_seconds=30,
+        woken_by=(REQUEST, "alerts"),
+    ),
+    Job(
+        "history",
+        MONITOR,
+        5,
+        "clusters.actions.alerts.evaluation:delete_expired_history",
+        hung_after=120,
+        idle_seconds=60,
+    ),
+    Job(
+        "heartbeat-url",
+        MONITOR,
+        5,
+        "clusters.actions.notifications.heartbeat:request_heartbeat",
+        hung_after=60,
+    ),
+    Job(
+        "broker-check",
+        MONITOR,
+        5,
+        "clusters.actions.outages:check_broker",
+        hung_after=60,
+    ),
+    Job(
+        "database-check",
+        MONITOR,
+        5,
+        "clusters.actions.alerts.database_down:DatabaseAlert.check",
+        hung_after=60,
+    ),
+    # It counts the intervals without a database check.
+    Job(
+        "database-alert",
+        MONITOR,
+        5,
+        "clusters.actions.alerts.database_down:DatabaseAlert.tick",
+        hung_after=_MANY_CALLS,
+    ),
+    Job(
+        "networks",
+        MONITOR,
+        2,
+        "clusters.engine.monitor.worker_networks:join_missing_networks",
+        hung_after=_MANY_CALLS,
+        idle_seconds=10,
+        woken_by=(OPERATION,),
+    ),
+    Job(
+        "worker-watch",
+        WEB,
+        5,
+        "etcdpanel.worker_watch:WorkerWatch.tick",
+        hung_after=inf,
+        idle_seconds=20,
+    ),
 )
 JOBS = {job.name: job for job in _TABLE}
 

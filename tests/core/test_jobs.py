@@ -3,11 +3,14 @@
 import subprocess
 import sys
 from importlib import import_module
+from math import inf
+from pkgutil import resolve_name
 
 import pytest
 
 from clusters.actions.authentication import BRIEF_WAIT_SECONDS
 from clusters.core import jobs
+from clusters.engine import reconcile
 from etcdpanel.celery import app
 from etcdpanel.home import ROOT
 
@@ -15,7 +18,7 @@ pytestmark = pytest.mark.quick
 
 
 def test_no_job_is_declared_twice():
-    functions = [job.function for job in jobs._TABLE if job.function]
+    functions = [job.function for job in jobs._TABLE]
     assert len(jobs.JOBS) == len(jobs._TABLE)
     assert len(set(functions)) == len(functions)
 
@@ -25,6 +28,31 @@ def test_a_job_is_woken_by_known_events_and_its_sleep_is_no_hang(job):
     assert set(job.woken_by) <= {jobs.REQUEST, jobs.OPERATION, jobs.CHECK, *jobs.JOBS}
     assert job.idle_seconds or not job.woken_by
     assert max(job.seconds, job.idle_seconds) < job.hung_after
+
+
+@pytest.mark.parametrize("job", jobs.JOBS.values(), ids=lambda job: job.name)
+def test_a_row_names_its_function_and_a_limit_if_its_process_is_watched(job):
+    assert job.process is jobs.POOL or callable(resolve_name(job.function))
+    is_watched = job.process in {jobs.POOL, jobs.MONITOR} and job.name != "live-reads"
+    assert (job.hung_after < inf) == is_watched
+
+
+@pytest.mark.django_db
+def test_reconcile_runs_operations_before_checks_and_backups_last(monkeypatch):
+    called = []
+
+    def resolve(name):
+        called.append((function := resolve_name(name)).__name__)
+        return function
+
+    monkeypatch.setattr(reconcile, "resolve_name", resolve)
+    monkeypatch.setattr(reconcile.sweep, "check_hosts", lambda **_: None)
+    assert reconcile.run_pass(lambda: False, is_repeated=False) == 0
+    assert called == [
+        *("advance_rollouts", "start_due_defragmentation", "run_operations"),
+        *("run_requests", "check_health", "watch_migrations", "collect_evidence"),
+        *("run_analyses", "run_backups"),
+    ]
 
 
 def test_a_read_whose_announcement_is_lost_starts_while_its_page_waits():

@@ -6,13 +6,11 @@ from argparse import SUPPRESS, Namespace
 from collections.abc import Callable
 
 from django.core.management.base import CommandParser
-from django.utils.module_loading import import_string
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.operations.reconcile import has_worker_exited
-from clusters.core.jobs import JOBS
 from clusters.management.base import ExitCode, PanelCommand
 
 PAUSE_SECONDS = 1.0
@@ -55,9 +53,6 @@ class Command(PanelCommand):
     def _once(
         self, args: Namespace, should_stop: Callable[[], bool], *, quiet: bool
     ) -> int:
-        for job in JOBS.values():
-            if job.in_reconcile:
-                import_string(job.function)()
         advanced = actions.reconcile_once(should_stop, background_copies=args.forever)
         if args.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)

@@ -1,6 +1,7 @@
 """The monitor runs its rows of the job table, and reports a job that hangs."""
 
 import os
+from inspect import signature
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -50,8 +51,10 @@ def test_every_row_of_the_monitor_gets_a_function_and_health_checks_come_first(
     monkeypatch,
 ):
     monkeypatch.setattr(monitor_jobs.wiring, "may_run_in_container", lambda: True)
-    names = [job.name for job in monitor_jobs.create_runner(10)._functions]
-    assert names == [job.name for job in jobs_of(MONITOR)]
+    functions = monitor_jobs.create_runner(10)._functions
+    names = [job.name for job in functions]
+    assert set(names) == {job.name for job in jobs_of(MONITOR)}
+    assert not any(signature(call).parameters for call in functions.values())
     assert names[0] == "health-checks", "the monitor's heartbeat follows this job"
 
 
