@@ -43,6 +43,9 @@ from clusters.models.step import is_applied
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.operations.progress import stopped_at_snapshot
 
+# If their write check fails, there may be more to reclaim by the time of a retry.
+_RECLAIM_SPACE = {OperationKind.FREE_SPACE, OperationKind.FIX_SPACE}
+
 
 @action("operation.retry", Policy.CHANGE_OPERATION, subjects.operation)
 def retry_operation(
@@ -74,7 +77,7 @@ def retry_operation(
     kind = OperationKind(old.kind)
     if needs_proof(old):
         return retry_proof(actor, old)
-    if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
+    if old.cluster is not None and kind not in _RECLAIM_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
         return change_members(
             actor, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)

@@ -55,7 +55,7 @@ class ActionCommand(ProvisioningCommand):
         return type("Command", (cls,), {"action": action, **attributes})
 
     def run_from_argv(self, argv: list[str]) -> None:
-        takes_etcd_flags = self.action.edits_settings
+        takes_etcd_flags = self.action.takes_options
         super().run_from_argv(rewrite_etcd_flags(argv) if takes_etcd_flags else argv)
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -66,8 +66,10 @@ class ActionCommand(ProvisioningCommand):
             parser.add_argument("member", help=_("name or ID of the member"))
         for argument in action.arguments:
             _add_argument(parser, argument)
+        if action.takes_options:
+            _add_options(parser)
         if action.edits_settings:
-            _add_settings(parser)
+            _add_container_settings(parser)
         add_accept(parser)
         if action.may_need_confirm:
             parser.add_argument(
@@ -91,7 +93,8 @@ class ActionCommand(ProvisioningCommand):
             cluster=args.name,
             member=args.member if action.per_member else "",
             values={each.name: _value(args, each) for each in action.arguments},
-            **(_settings(args) if action.edits_settings else {}),
+            options=_options(args) if action.takes_options else {},
+            container=_container_settings(args) if action.edits_settings else {},
         )
         plan = call.preview()
         if args.dry_run:
@@ -155,7 +158,7 @@ def _value(args: Namespace, argument: Argument) -> Any:
     return not value if argument.is_negated else value
 
 
-def _add_settings(parser: CommandParser) -> None:
+def _add_options(parser: CommandParser) -> None:
     parser.add_argument(
         "option",
         nargs="*",
@@ -165,24 +168,29 @@ def _add_settings(parser: CommandParser) -> None:
     parser.add_argument(
         "--option", dest="flags", action="append", default=[], help=SUPPRESS
     )
+
+
+def _add_container_settings(parser: CommandParser) -> None:
     for row in CONTAINER_FIELDS.values():
         add_argument(parser, row)
     parser.set_defaults(**dict.fromkeys(CONTAINER_FIELDS), label=[])
 
 
-def _settings(args: Namespace) -> dict[str, Any]:
-    """Return the options and container settings given; an empty value unsets one."""
+def _options(args: Namespace) -> dict[str, Any]:
+    """Return the options given; an empty value unsets one."""
     options = parse_option_pairs([*args.option, *args.flags])
+    return {name: None if value == "" else value for name, value in options.items()}
+
+
+def _container_settings(args: Namespace) -> dict[str, Any]:
+    """Return the container settings given; an empty value unsets one."""
     named = {name: getattr(args, name) for name in ("image", "memory", "cpus")}
     container: dict[str, Any] = {
         name: value or None for name, value in named.items() if value is not None
     }
     if labels := parse_label_pairs(args.label):
         container["labels"] = {name: value or None for name, value in labels.items()}
-    return {
-        "options": {name: None if v == "" else v for name, v in options.items()},
-        "container": container,
-    }
+    return container
 
 
 def show_change(

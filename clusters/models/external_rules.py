@@ -8,6 +8,7 @@ from clusters.core.external.refusals import find_refusal
 from clusters.core.keyspace.errors import writes_not_allowed_error
 from clusters.core.names import is_dns_label
 from clusters.core.operations.kinds import OPERATIONS, ExternalUse
+from clusters.core.text import NOTHING, Text
 from clusters.models.external import ExternalCluster
 
 
@@ -18,10 +19,10 @@ def require_managed(name: str) -> None:
 
 def require_permitted(name: str, kind: str) -> None:
     """Raise ConflictError if the cluster is external and rules out this operation."""
-    _require(name, OPERATIONS[kind].on_external)
+    _require(name, OPERATIONS[kind].on_external, OPERATIONS[kind].external_advice)
 
 
-def _require(name: str, use: ExternalUse) -> None:
+def _require(name: str, use: ExternalUse, advice: Text = NOTHING) -> None:
     if use == ExternalUse.ALWAYS or not is_dns_label(name):
         return
     rows = ExternalCluster.objects.filter(cluster__name=name)
@@ -29,4 +30,5 @@ def _require(name: str, use: ExternalUse) -> None:
         raise writes_not_allowed_error(name)
     for is_allowed in rows.values_list("allows_maintenance", flat=True):
         if refusal := find_refusal(name, use, allows_maintenance=is_allowed):
+            refusal.advice = advice or refusal.advice
             raise refusal

@@ -80,6 +80,7 @@ class OperationKind(models.TextChoices):
     DEFRAGMENT = "defragment", _("defragment")
     CLEAR_ALARMS = "clear_alarms", _("clear alarms")
     FREE_SPACE = "free_space", _("compact and defragment")
+    FIX_SPACE = "fix_space", _("fix a space shortage")
     CLEAN_UP = "clean_up", _("clean-up")
     SNAPSHOT = "snapshot", _("snapshot")
     REWIND = "rewind", _("point-in-time snapshot")
@@ -93,6 +94,11 @@ class OperationKind(models.TextChoices):
     DISCONNECT = "disconnect", _("disconnect")
 
 
+DEFRAGMENTING_KINDS = (
+    OperationKind.DEFRAGMENT,
+    OperationKind.FREE_SPACE,
+    OperationKind.FIX_SPACE,
+)
 READ_ONLY_KINDS = select_kinds(lambda rules: rules.is_read_only)
 # The snapshots for analyses, which say nothing about a cluster's backups.
 FOR_ANALYSIS = Q(request__has_key=SnapshotReason.ANALYSIS.value)

@@ -18,7 +18,12 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import AutoDefragmentation, Cluster, MaintenanceWindow
 from clusters.models.maintenance import NEVER
-from clusters.models.operation import OperationKind, OperationState, Via
+from clusters.models.operation import (
+    DEFRAGMENTING_KINDS,
+    OperationKind,
+    OperationState,
+    Via,
+)
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.rows import member_rows
@@ -26,7 +31,6 @@ from clusters.queries.texts import translate
 
 # Also after a failure or a run that freed too little, so that neither repeats at once.
 COOLDOWN = timedelta(hours=6)
-_DEFRAGMENTING = (OperationKind.DEFRAGMENT, OperationKind.FREE_SPACE)
 # An alarm that is seen later than this after a defragmentation may be a new one.
 _SAME_ALARM_WITHIN = timedelta(minutes=10)
 # The issues that defragmentation cures, and those that leave a cluster healthy.
@@ -142,7 +146,7 @@ def has_leftover_alarm(cluster: Cluster) -> bool:
     """Return whether NOSPACE has outlasted an automatic defragmentation."""
     if observed_facts(cluster).get("code") != IssueCode.NO_SPACE or cluster.hands_off:
         return False
-    kinds = (*_DEFRAGMENTING, OperationKind.CLEAR_ALARMS)
+    kinds = (*DEFRAGMENTING_KINDS, OperationKind.CLEAR_ALARMS)
     last = cluster.operations.filter(kind__in=kinds).first()
     if last is None or last.finished_at is None:
         return False
@@ -210,7 +214,7 @@ def _describe_unknown_zone(window: MaintenanceWindow | None) -> Text:
 
 
 def _find_start(cluster: Cluster) -> datetime:
-    last = _find_last_run(cluster, *_DEFRAGMENTING)
+    last = _find_last_run(cluster, *DEFRAGMENTING_KINDS)
     return _in_window(cluster, last + COOLDOWN if last else timezone.now())
 
 

@@ -244,6 +244,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "exceeds_quota": _("the restored cluster refuses writes"),
     "keys_of_other_cluster": _("the keys come from another cluster"),
     "shrinks": _("members are removed"),
+    "quota_exceeds_disk": _("the database can fill the disk"),
     "disk_space_unknown": _("defragmenting can fill a disk"),
     "empty_values": _("the keys get empty values"),
     "file_incomplete": _("only the keys in the file are imported"),

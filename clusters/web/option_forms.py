@@ -129,6 +129,32 @@ class OptionsForm(BaseOptionsForm):
         return option_value(name, text) if text else None
 
 
+class SelectedOptionsForm(OptionsForm):
+    """Shows only the options `names`, which start with the `proposed` values."""
+
+    def __init__(
+        self,
+        submitted: Mapping[str, Any],
+        options: Mapping[str, Value],
+        names: Iterable[str],
+        proposed: OptionChanges,
+    ) -> None:
+        self._names = tuple(names)
+        if not any(key.startswith(PREFIX) for key in submitted):
+            submitted = {f"{PREFIX}{n}": str(v or "") for n, v in proposed.items()}
+        super().__init__(submitted, options, {})
+        self.is_asked = True
+
+    @property
+    def changes(self) -> OptionChanges:
+        """Include unchanged options: a request without any gets the recommended."""
+        return {**super().changes, **{name: self._read(name) for name in self._names}}
+
+    @property
+    def common_options(self) -> list[forms.BoundField]:
+        return [self[f"{PREFIX}{name}"] for name in self._names]
+
+
 def format_field_value(value: Any) -> str:
     """Format a value for a form field, with one label per line."""
     if isinstance(value, Mapping):

@@ -145,6 +145,11 @@ def what_cancels(kind: str) -> str:
             "The operation stops after the current step and removes the new members "
             "that have not taken over yet. Finished moves stay."
         )
+    if kind == "fix_space":
+        return gettext(
+            "The operation stops after the current step and rolls back the options. "
+            "Compaction is not undone."
+        )
     if rules.rollback:
         return gettext(
             "The operation stops after the current step and rolls back all members."

@@ -75,6 +75,7 @@ CHANGE_BY_STEP = {
     StepKind.TAKE_OFFLINE_SNAPSHOT: "recover",
     StepKind.RESTORE_DATA: "restore",
     StepKind.COMMIT_DATA: "restore",
+    StepKind.CHECK_SPACE: "fix_space",
     StepKind.COMPACT: "free_space",
     StepKind.DEFRAGMENT: "free_space",
     StepKind.CLEAR_ALARMS: "free_space",
@@ -92,6 +93,10 @@ CHANGE_BY_STEP = {
     StepKind.COMMIT_TLS: "finish_rotation",
     StepKind.INSTALL_TLS: "finish_rotation",
 }
+OPTIONS_BY_CHANGE = {
+    "configure": {"snapshot_count": 5000},
+    "fix_space": {"auto_compaction_retention": "5m"},
+}
 REMOVAL_STEPS = {
     StepKind.REMOVE_MEMBER,
     StepKind.REMOVE_VOLUME,
@@ -107,6 +112,7 @@ READ_ONLY_STEPS = {
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
+    StepKind.CHECK_SPACE,
     StepKind.FORGET_MEMBER,
     StepKind.COMMIT_OPTIONS,
     StepKind.COMMIT_VERSION,
@@ -399,10 +405,8 @@ class FailpointRuns:
         if wanted == "finish_rotation":
             first = actions.change_members(ACTOR, name, ChangeRequest(kind="rotate_ca"))
             self._finish(first)
-        if wanted == "configure":
-            change_request = ChangeRequest(
-                kind=wanted, options={"snapshot_count": 5000}
-            )
+        if options := OPTIONS_BY_CHANGE.get(wanted):
+            change_request = ChangeRequest(kind=wanted, options=options)
             return actions.change_members(ACTOR, name, change_request)
         if wanted in {"upgrade", "downgrade", "finish_rotation"}:
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))

@@ -96,6 +96,7 @@ def test_command_list_is_complete():
         "export_cluster",
         "export_keys",
         "export_prometheus",
+        "fix_space",
         "free_space",
         "grant_permission",
         "import_cluster",

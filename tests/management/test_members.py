@@ -30,6 +30,7 @@ def cluster(db):
         (["defragment_cluster", "a"], "defragment"),
         (["clear_alarms", "a"], "clear_alarms"),
         (["free_space", "a"], "free_space"),
+        (["fix_space", "a", "auto_compaction_retention=5m"], "fix_space"),
         (["upgrade_cluster", "a"], "upgrade"),
         (["downgrade_cluster", "a", "3.5.36"], "downgrade"),
     ],

@@ -25,6 +25,7 @@ row("members/<str:member>/move-leader/", post(OPERATOR, "member.move_leader"),
     was="members/<str:member>/lead/")
 
 row = section(CLUSTER_PAGE, external=External.NOT_MANAGED)
+row("fix-space/", get(VIEWER), post(OPERATOR, "cluster.fix_space", fills_form=False))
 row("resize/", get(VIEWER), post(OPERATOR, "cluster.resize"))
 row("spread/", get(VIEWER), post(OPERATOR, "member.move", prepare=given.second_host))
 row("members/<str:member>/move/", get(VIEWER),
@@ -69,6 +70,7 @@ row("upgrade/",
 row("downgrade/", post(OPERATOR, "cluster.downgrade", {"version": "3.6"}))
 row("options/",
     post(OPERATOR, "cluster.change_options", {"options": {"log_level": "warn"}}))
+row("fix-space/", post(OPERATOR, "cluster.fix_space"))
 row("resize/", post(OPERATOR, "cluster.resize", {"size": 5}))
 row("adopt/", post(OPERATOR, "cluster.adopt_members", prepare=given.outdated))
 row("sync-members/", post(OPERATOR, "cluster.sync_members", prepare=given.stranger),

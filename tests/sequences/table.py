@@ -204,6 +204,14 @@ STEP_DEFINITIONS = (
         weight=lambda w: 30 if w.is_full else 4,
         promises_writes=True,
     ),
+    StepDefinition(
+        space.fix_space,
+        "fix_space",
+        (all_up,),
+        lambda w: ["keep", "raise"] if w.quota == w.first_quota else ["keep"],
+        weight=lambda w: 20 if w.is_full else 3,
+        promises_writes=True,
+    ),
     StepDefinition(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),
     StepDefinition(
         space.quota,

@@ -154,6 +154,8 @@ def serialize_change_request(
         request["pause_on_failure"] = True
     if change_request.no_snapshot:
         request["no_snapshot"] = True
+    if change_request.keep_options:
+        request["keep_options"] = True
     if change_request.source:
         request["source"] = change_request.source
     if change_request.wait_for_clients:
@@ -180,6 +182,7 @@ def get_change_request(operation: Operation) -> ChangeRequest:
         image=request.get("image", ""),
         pause_on_failure=request.get("pause_on_failure", False),
         no_snapshot=request.get("no_snapshot", False),
+        keep_options=request.get("keep_options", False),
         source=request.get("source", ""),
         wait_for_clients=request.get("wait_for_clients", False),
     )

@@ -89,8 +89,8 @@ def pop_container_settings(body: dict[str, Any]) -> dict[str, Any]:
     return {name: body.pop(name) for name in SETTINGS if name in body}
 
 
-class SettingsBody(ContainerBody):
-    """Changes of etcd options and container settings."""
+class OptionChangesBody(StrictSerializer):
+    """Changes of etcd options."""
 
     options = OptionsField(
         child=OptionValueField(allow_null=True),
@@ -99,18 +99,23 @@ class SettingsBody(ContainerBody):
     )
 
 
+class SettingsBody(ContainerBody, OptionChangesBody):
+    """Changes of etcd options and container settings."""
+
+
 def action_body(action: ClusterAction) -> type[StrictSerializer]:
     """Return the serializer of an action's request body."""
     if action.kind == OperationKind.REPLACE:
         return ReplaceBody
-    if not action.arguments and not action.edits_settings:
+    if not action.arguments and not action.takes_options:
         return ActBody
     name = action.body_name or action.command.title().replace("_", "") + "Body"
     fields: dict[str, Any] = {"__doc__": "The arguments of the action."}
     for each in action.arguments:
         options = {"required": True} if each.required else {}
         fields |= body_fields({each.name: each}, **options)
-    bases = (ActBody, SettingsBody) if action.edits_settings else (ActBody,)
+    settings = SettingsBody if action.edits_settings else OptionChangesBody
+    bases = (ActBody, settings) if action.takes_options else (ActBody,)
     return _BODIES.setdefault(name, type(name, bases, fields))
 
 

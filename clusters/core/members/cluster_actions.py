@@ -12,6 +12,12 @@ from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_names
 from clusters.core.members.tls_actions import TLS_ACTIONS
 from clusters.core.provisioning.fields import FieldKind
+from clusters.core.reconfiguration.space import (
+    HISTORY_LOST,
+    MEMBER_PAUSES,
+    MEMBERS_RESTART,
+    SPACE_OPTIONS,
+)
 from clusters.core.text import say
 
 _DATA_KEPT = say("Any remaining data is kept for a day.")
@@ -469,6 +475,44 @@ CLUSTER_ACTIONS = (
             ),
             button=say("Restart all members"),
             icon="again",
+        ),
+    ),
+    ClusterAction(
+        command="fix_space",
+        kind="fix_space",
+        path="fix-space/",
+        url_name="cluster_fix_space",
+        option_names=SPACE_OPTIONS,
+        stated_warnings=(HISTORY_LOST, MEMBERS_RESTART, MEMBER_PAUSES),
+        may_need_confirm=True,
+        label=say("Fix the space shortage…"),
+        summary=say("Reclaim space, and set the quota and auto-compaction."),
+        details=say(
+            "It takes a snapshot first. The options are quota_backend_bytes, "
+            "auto_compaction_mode and auto_compaction_retention. Without any, it sets "
+            "the recommended ones."
+        ),
+        examples=(
+            "shop --dry-run",
+            "shop quota_backend_bytes=4GiB auto_compaction_retention=5m --wait",
+            "shop --keep-options --wait",
+        ),
+        arguments=(
+            Argument(
+                name="keep_options",
+                kind=FieldKind.FLAG,
+                label=say("Keep the current options"),
+                help=say("Only reclaim space: set no option and restart no member."),
+            ),
+            _SNAPSHOT,
+        ),
+        page=PageText(
+            title=say("Fix the space shortage of {name}"),
+            description=say(
+                "Compacts and defragments the database. Current values are kept."
+            ),
+            button=say("Fix the space shortage"),
+            icon="disk",
         ),
     ),
     ClusterAction(

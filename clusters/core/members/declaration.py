@@ -74,6 +74,8 @@ class ClusterAction:
     body_name: of its request body in the OpenAPI schema, which clients depend on.
     permission: what a user needs to run it. Every user may preview it.
     edits_settings: whether it takes etcd options and container settings.
+    option_names: the etcd options that it takes, if it takes only some.
+    stated_warnings: the codes that its page states, and that its button accepts.
     may_need_confirm: whether the user may have to type a name to confirm it.
     """
 
@@ -94,7 +96,13 @@ class ClusterAction:
     body_name: str = ""
     permission: Literal["change", "manage_users"] = "change"
     edits_settings: bool = False
+    option_names: tuple[str, ...] = ()
+    stated_warnings: tuple[str, ...] = ()
     may_need_confirm: bool = False
+
+    @property
+    def takes_options(self) -> bool:
+        return self.edits_settings or bool(self.option_names)
 
     @property
     def per_member(self) -> bool:

@@ -69,7 +69,9 @@ from clusters.core.plan.space import (
     plan_clear_alarms,
     plan_compact,
     plan_defragment,
+    plan_fix_space,
     plan_free_space,
+    with_space_options,
 )
 from clusters.core.plan.tls import (
     plan_ca_replacement,
@@ -207,6 +209,8 @@ class OperationRules:
     pauses_health_checks: bool = True
     # A kind is refused for external clusters unless it opts in here.
     on_external: ExternalUse = ExternalUse.NEVER
+    # What to do instead, if it is refused for them.
+    external_advice: Text = NOTHING
     # The kind of a variant.
     variant_of: str = ""
 
@@ -546,6 +550,29 @@ OPERATIONS: dict[str, OperationRules] = {
         progress_message=say("Defragmented members: {done} of {total}."),
         pauses_health_checks=False,
         on_external=ExternalUse.MAINTENANCE,
+    ),
+    "fix_space": OperationRules(
+        planner=plan_fix_space,
+        target=with_space_options,
+        deadline_minutes=240,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Fix the space shortage of {name}", name=name),
+        watch_label=say("Watch the space shortage being fixed"),
+        success=say("The database is compacted and defragmented, and accepts writes."),
+        has_data=True,
+        rollback=RollbackRules(
+            planner=plan_recreate_rollback,
+            target=recreate_rollback_target,
+            cancelled_advice=say(
+                "All members have their previous options. Compaction is not undone."
+            ),
+        ),
+        progress_message=say("Finished members: {done} of {total}."),
+        pauses_health_checks=False,
+        external_advice=say(
+            "Compact and defragment it with `free-space`, and change its options with "
+            "the tool that installed it."
+        ),
     ),
     "clean_up": OperationRules(
         planner=plan_clean_up,

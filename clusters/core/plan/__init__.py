@@ -37,6 +37,7 @@ class StepKind(StrEnum):
     MOVE_LEADER = "move_leader"
     HAND_OVER = "hand_over"
     STOP_MEMBER = "stop_member"
+    CHECK_SPACE = "check_space"
     COMPACT = "compact"
     DEFRAGMENT = "defragment"
     CLEAR_ALARMS = "clear_alarms"

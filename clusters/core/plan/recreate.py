@@ -43,7 +43,7 @@ def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     check = quorum_check(spec)
     images = (s for host in spec.hosts for s in image_steps(spec, host, observed))
     verify = [verify_writes(spec)] if spec.has_new_quota else []
-    return in_sequence((check, *images, *_round_steps(spec, observed), *verify))
+    return in_sequence((check, *images, *round_steps(spec, observed), *verify))
 
 
 def recreate_rollback_target(
@@ -85,7 +85,7 @@ def recreate_rollback_steps(
         yield from recreate_steps(spec, member, observed, cause)
 
 
-def _round_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def round_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     cause = say("applying the new settings")
     for number in range(len(spec.rounds)):
         for member in spec.about:

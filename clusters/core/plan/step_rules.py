@@ -81,6 +81,9 @@ STEPS: dict[str, StepRules] = {
     StepKind.CHECK_CHANGE: StepRules(
         say("Check {name} and the hosts"), _CHECKS, is_preparation=True
     ),
+    StepKind.CHECK_SPACE: StepRules(
+        say("Check {name} and its free disk space"), _CHECKS, is_preparation=True
+    ),
     StepKind.EXAMINE_CLUSTER: StepRules(
         say("Check the endpoints and credentials of {name}"),
         _CHECKS,

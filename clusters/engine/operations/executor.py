@@ -69,6 +69,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.MOVE_LEADER: leadership.MoveLeader(),
     StepKind.HAND_OVER: leadership.HandOverLeadership(),
     StepKind.STOP_MEMBER: stop.StopMember(),
+    StepKind.CHECK_SPACE: space.CheckSpace(),
     StepKind.COMPACT: space.Compact(),
     StepKind.DEFRAGMENT: space.Defragment(),
     StepKind.CLEAR_ALARMS: writes.ClearAlarms(),

@@ -1,21 +1,26 @@
 """Steps that reclaim database space: compaction and defragmentation."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.defragmentation import DISK_FACTOR
+from clusters.core.findings import Finding, FindingLevel
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
+from clusters.core.plan import member_step
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.change_checks import CheckChange
 from clusters.engine.steps.health import probe_with_retry
 from clusters.engine.steps.leadership import choose_successor
 from clusters.engine.steps.membership import fetch_membership
 from clusters.etcd.maintenance import Maintenance
+from clusters.models import ChangeRecorder
+from clusters.models.clock import database_now
 from clusters.models.operation import Operation, OperationKind, Via
 
 # For this long after a compaction, a member may still report its old size in use.
@@ -24,14 +29,45 @@ SETTLE_SECONDS = 3.0
 PROBE_SECONDS = 5.0
 # For this long, a transfer of leadership that fails is tried again.
 HAND_OVER_SECONDS = 15.0
+# For this long, a space fix waits for continuous backup before it compacts anyway.
+RECORDER_SECONDS = 30.0
+
+
+class CheckSpace(CheckChange):
+    """Check the quorum, and that each member's disk has room to defragment.
+
+    How much compaction will free is unknown, so all pages in use count.
+    """
+
+    def observe(self, job: Job) -> tuple[Finding, ...]:
+        # Without the new options, whose quota need only fit the compacted database.
+        found = list(super().observe(replace(job, spec=replace(job.spec, rounds=()))))
+        advice = say(
+            "Free disk space, then retry. Or take a snapshot and run etcdpanel "
+            "free-space {name}, which needs room only for the current keys.",
+            name=job.spec.name,
+        )
+        for member in job.spec.about:
+            own = replace(job, step=member_step(member, job.step.kind, job.step.cause))
+            if text := _describe_disk_shortage(own, Defragment().observe(own)):
+                found.append(
+                    Finding(
+                        code="disk_full",
+                        level=FindingLevel.BLOCK,
+                        text=text,
+                        advice=advice,
+                    )
+                )
+        return tuple(found)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CompactionTarget:
-    """A client for a serving member, and the highest revision of all members."""
+    """A client for a serving member, and the revision to compact to."""
 
     calls: Maintenance
     revision: int
+    is_recorder_behind: bool = False
 
 
 class Compact(StepHandler):
@@ -42,9 +78,12 @@ class Compact(StepHandler):
         serving = [m for m in job.spec.voters if reports[m.name].serves]
         if not serving:
             return None
+        revision = max(reports[member.name].revision for member in serving)
+        recorded = _find_recorded_revision(job, revision)
         return CompactionTarget(
             calls=job.etcd.maintenance(serving[0].name),
-            revision=max(reports[member.name].revision for member in serving),
+            revision=recorded or revision,
+            is_recorder_behind=recorded is None,
         )
 
     def evaluate(self, job: Job, observed: CompactionTarget | None) -> Outcome | None:
@@ -53,12 +92,30 @@ class Compact(StepHandler):
         if dropped := job.scratch.get("compacted"):
             text = say("compacted to revision {revision}", revision=dropped)
             return Done(message=text, result={"revision": int(dropped)})
+        if observed.is_recorder_behind and job.waited < RECORDER_SECONDS:
+            reason = say("continuous backup has not recorded the latest changes yet")
+            return NotYet(why=reason, retry_in=0.2)
         return None
 
     def apply(self, job: Job, observed: CompactionTarget | None) -> None:
         if observed is not None:
             observed.calls.compact(observed.revision)
             job.scratch["compacted"] = str(observed.revision)
+
+
+def _find_recorded_revision(job: Job, revision: int) -> int | None:
+    """Limit a space fix to what the change log has; None until that is up to date.
+
+    Compacting more would leave a gap in the log. Under writes the log always trails,
+    so it need only have been complete at some time since the step began.
+    """
+    fix = Operation.objects.filter(pk=job.operation, kind=OperationKind.FIX_SPACE)
+    recorders = ChangeRecorder.objects.filter(schedule__cluster__operations__in=fix)
+    recorder = recorders.exclude(log="").first()
+    if recorder is None or recorder.revision >= revision:
+        return revision
+    began = database_now(fix).timestamp() - job.waited
+    return recorder.revision if recorder.confirmed_at >= began else None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -150,11 +207,11 @@ def _check_other_members(job: Job) -> Outcome | None:
     return Failed(code="member_down", why=reason, advice=repair_first(job.spec))
 
 
-def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
+def _describe_disk_shortage(job: Job, observed: DatabaseState) -> Text | None:
     needed = int(observed.report.db_size_in_use * DISK_FACTOR)
     if observed.disk_free is None or observed.disk_free >= needed:
         return None
-    reason = say(
+    return say(
         "Defragmenting {name} needs {needed} {unit} of disk space for a copy of its "
         "database, but only {free} {unit} are free.",
         name=job.member.name,
@@ -162,6 +219,11 @@ def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
         free=format_in_unit(observed.disk_free, needed),
         unit=get_unit_name(needed),
     )
+
+
+def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
+    if not (reason := _describe_disk_shortage(job, observed)):
+        return None
     if job.waited < SETTLE_SECONDS:
         return NotYet(why=reason, retry_in=0.2)
     advice = say(

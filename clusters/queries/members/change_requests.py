@@ -9,7 +9,7 @@ from clusters.core.hosts.container_settings import ContainerChanges
 from clusters.core.members.validation import ObservedMembers
 from clusters.core.reconfiguration.options import OptionChanges
 from clusters.core.request import HostCandidate
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
 from clusters.models.operation import OperationKind
 
 
@@ -26,6 +26,7 @@ class ChangeRequest:
     `keeps` accepts manual changes to the member list instead of reverting them. If a
     member fails to start, all are rolled back, unless `pause_on_failure` leaves the
     decision to a user. `no_snapshot` skips the snapshot before an upgrade or a shrink.
+    A space fix without `options` sets the recommended ones, unless `keep_options`.
 
     A move takes `member`, or all members on the host `source`, to `hosts`; with
     neither, it spreads the members over them. `wait_for_clients` pauses it before each
@@ -47,6 +48,7 @@ class ChangeRequest:
     image: str = ""
     pause_on_failure: bool = False
     no_snapshot: bool = False
+    keep_options: bool = False
     source: str = ""
     wait_for_clients: bool = False
     finish: bool = False
@@ -80,3 +82,9 @@ class ChangeContext:
     @property
     def member(self) -> MemberSpec:
         return self.spec.member(self.change_request.member)
+
+    @property
+    def safety_snapshot(self) -> Mapping[str, Any]:
+        """Request a safety snapshot, unless declined or the cluster is a store."""
+        is_wanted = not (self.change_request.no_snapshot or self.spec.serves)
+        return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}

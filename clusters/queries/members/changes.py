@@ -38,7 +38,7 @@ from clusters.core.plan import Plan, format_plan
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.reconfiguration.options import apply_option_changes
 from clusters.core.request import HostCandidate
-from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls.stages import Stage
 from clusters.models import CheckupEvidence, Cluster, Observation
 from clusters.models.external_rules import require_permitted
@@ -62,6 +62,7 @@ from clusters.queries.members.external import (
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
+from clusters.queries.members.space import build_space_request, with_recommended_options
 from clusters.queries.members.tls_changes import build_stage_request, stage_fields
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
@@ -86,6 +87,7 @@ _PROCESS_KINDS = {OperationKind.START, OperationKind.STOP, OperationKind.RESTART
 _NEEDS_NO_QUORUM = {OperationKind.START, OperationKind.REPLACE_CA}
 _REQUEST_BUILDERS = {
     OperationKind.MOVE: build_move_request,
+    OperationKind.FIX_SPACE: build_space_request,
     **dict.fromkeys(TLS_KINDS, build_stage_request),
 }
 # With fewer members, a single failed disk can lose the data.
@@ -165,6 +167,7 @@ def member_change(
         change_request = replace(
             change_request, member=resolve_member_name(spec, change_request.member)
         )
+    change_request = with_recommended_options(name, change_request)
     candidates = candidates or host_candidates()
     facts = observed_facts(cluster)
     db_size = facts.get("db_size") or 0
@@ -382,7 +385,7 @@ def _build_request(
             **_EMPTY_REQUEST,
             "members": members,
             **target_fields,
-            **_safety_snapshot(context),
+            **context.safety_snapshot,
         }
     new, named = _select_members(context)
     if context.change_request.kind in _PROCESS_KINDS:
@@ -392,7 +395,7 @@ def _build_request(
             context.change_request.kind == OperationKind.RESIZE
             and context.change_request.size < _SAFE_SIZE
         )
-        fields = _safety_snapshot(context) if is_small else {}
+        fields = context.safety_snapshot if is_small else {}
     return new, {**_EMPTY_REQUEST, "members": named, **fields}
 
 
@@ -402,12 +405,6 @@ def _absent(context: ChangeContext, named: Collection[str]) -> Mapping[str, Any]
     if is_quorum_lost(context.spec, context.observed):
         absent.update(named)
     return {"absent": sorted(absent)} if absent else {}
-
-
-def _safety_snapshot(context: ChangeContext) -> Mapping[str, Any]:
-    """Request a safety snapshot, unless declined or the cluster is a store."""
-    is_wanted = not (context.change_request.no_snapshot or context.spec.serves)
-    return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}
 
 
 def _align_request(

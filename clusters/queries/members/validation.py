@@ -40,6 +40,7 @@ from clusters.core.tls.stages import Stage
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
+from clusters.queries.members.space import validate_space_fix
 from clusters.queries.members.tls_changes import validate_stage
 
 
@@ -218,4 +219,5 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.DEFRAGMENT: _validate_rolling,
     OperationKind.CLEAR_ALARMS: lambda _context: iter(()),
     OperationKind.FREE_SPACE: lambda _context: iter(()),
+    OperationKind.FIX_SPACE: validate_space_fix,
 }

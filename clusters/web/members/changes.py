@@ -29,8 +29,9 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.members.moves import OPERATION_RUNNING
+from clusters.queries.members.space import with_recommended_options
 from clusters.queries.texts import translate
-from clusters.web.option_forms import OptionsForm
+from clusters.web.option_forms import OptionsForm, SelectedOptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
 from clusters.web.responses import (
     INVALID,
@@ -98,6 +99,12 @@ def action_page(
         call = replace(
             call, options=options.changes, container=options.container_changes
         )
+    elif action.option_names:
+        proposed = with_recommended_options(name, call.change_request()).options
+        options = SelectedOptionsForm(
+            data, queries.cluster_options(name), action.option_names, proposed
+        )
+        call = replace(call, options={} if values["keep_options"] else options.changes)
     if is_preview:
         return _render_change(request, call, options)
     return _submit(request, call, options)
@@ -130,7 +137,10 @@ def _submit(
     try:
         operation = call.submit(
             get_actor(request, key=text_param(request.POST, "key")),
-            accept=request.POST.getlist("accept")[:_MAX_CODES],
+            accept=[
+                *request.POST.getlist("accept")[:_MAX_CODES],
+                *call.action.stated_warnings,
+            ],
             # On the page of a removal, pressing the button confirms the member.
             confirm=text_param(request.POST, "confirm") or call.member,
             generation=parse_number(request.POST.get("generation", "")) or None,
@@ -230,6 +240,7 @@ def _render_change(
         inputs = inputs if set(plan.places) - {plan.old_host} else []
     if call.values.get("finish") or call.values.get("undo"):
         inputs = []  # only a first stage takes a CA
+    stated = [p for p in problems if p.code in action.stated_warnings]
     context = {
         "change": plan,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
@@ -245,7 +256,13 @@ def _render_change(
         "running": queries.cluster_row(call.cluster).operation
         if any(problem.code == OPERATION_RUNNING for problem in problems)
         else None,
-        "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
+        "warnings": [
+            (p.code, translate(p.text))
+            for p in problems
+            if p.can_accept and p not in stated
+        ],
+        "consequences": [translate(problem.text) for problem in stated],
+        "is_brief": bool(action.option_names),
         "is_dangerous": action.kind == OperationKind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,

@@ -91,6 +91,15 @@ def free_space(world: World, _: str) -> None:
     world.change("free-space/", downtime_consent(world))
 
 
+def fix_space(world: World, options: str) -> None:
+    """Reclaim space after a safety snapshot, and raise or keep the quota."""
+    body: dict[str, object] = {"keep_options": True}
+    if options == "raise":
+        raised = {"quota_backend_bytes": world.quota + HEADROOM}
+        body = {"options": raised, **downtime_consent(world)}
+    world.change("fix-space/", body)
+
+
 def clear_alarms(world: World, _: str) -> None:
     world.change("clear-alarms/", may_fail=BLOCKED if world.is_full else ())
 

@@ -12,7 +12,7 @@ from django.db.models import Q, QuerySet
 from clusters.core.operations.kinds import select_kinds
 from clusters.models import Operation, StepRecord
 from clusters.models.compiled import compiled_once
-from clusters.models.operation import ACTIVE_STATES, OperationKind
+from clusters.models.operation import ACTIVE_STATES, DEFRAGMENTING_KINDS, OperationKind
 from clusters.queries.alerts.conditions.context import Context
 
 DISRUPTIVE_KINDS = select_kinds(lambda rules: rules.is_disruptive)
@@ -110,7 +110,7 @@ def _find_targets(
 def find_space_cures(context: Context) -> set[str]:
     """Return the names of the clusters whose quota or size is just being changed."""
     rows = Operation.objects.filter(
-        Q(kind__in=(OperationKind.FREE_SPACE, OperationKind.DEFRAGMENT))
+        Q(kind__in=DEFRAGMENTING_KINDS)
         | Q(kind=OperationKind.CONFIGURE, plan__spec__has_new_quota=True),
         Q(state__in=ACTIVE_STATES) | Q(finished_at__gt=context.now - _AFTER_END),
         paused_at=None,
