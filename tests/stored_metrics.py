@@ -30,6 +30,7 @@ TYPICAL: Mapping[Series, float] = {
     Series.RECEIVED: 20_480.0,
     Series.SENT: 51_200.0,
     Series.REQUEST_LATENCY: 0.012,
+    Series.LEASES: 75,
 }
 
 
@@ -84,6 +85,7 @@ def varied(chance: random.Random) -> dict[Series, float]:
     return values | {
         **{series: values[series] // 4096 * 4096 for series in paged},
         **{series: int(values[series]) for series in (Series.KEYS, Series.WATCHERS)},
+        Series.LEASES: int(values[Series.LEASES]),
         Series.QUOTA: TYPICAL[Series.QUOTA],
         Series.FAILED_PROPOSALS: chance.randrange(5),
         Series.LEADER_CHANGES: chance.randrange(2),

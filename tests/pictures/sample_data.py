@@ -135,6 +135,7 @@ def _add_metrics(cluster) -> None:
         return {**TYPICAL, Series.SIZE: size, **{s: wave * TYPICAL[s] for s in moving}}
 
     latest = {"keys": 46_370, "watchers": 120, "slow_watchers": 0, "request_p99": 0.012}
+    latest["leases"] = 75
     for member in cluster.members.all():
         store_history(cluster, member.name, now - 3600, now, values)
         store_recent(cluster, member.name, reads_per_second=15, **latest)

@@ -31,6 +31,7 @@ class SeriesAnswer(Answer):
     leader_changes = _values("The count within each step.")
     memory_bytes = _values()
     keys = _values()
+    leases = _values()
     watchers = _values()
     slow_watchers = _values("The watchers that lag behind the current revision.")
     reads_per_second = _values("Range requests to this member.")

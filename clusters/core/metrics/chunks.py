@@ -51,6 +51,7 @@ _COLUMNS: dict[Series | None, _Column] = {
     Series.RECEIVED: _SHORT,
     Series.SENT: _SHORT,
     Series.REQUEST_LATENCY: _HALF,
+    Series.LEASES: _SINGLE,
 }
 # No zlib stream begins with it, which is how a chunk of the first format is told apart.
 _VERSION = b"\x02"
@@ -107,8 +108,11 @@ def decode(
 
 
 def _unpack(data: bytes) -> Iterator[Sequence[float]]:
-    stream = BytesIO(zlib.decompress(data.removeprefix(_VERSION)))
+    columns = zlib.decompress(data.removeprefix(_VERSION))
+    stream = BytesIO(columns)
     for code, width in _COLUMNS.values():
+        if stream.tell() == len(columns):  # an earlier release had fewer
+            return
         size = struct.calcsize(code)
         packed = bytearray(SLOTS_PER_CHUNK * size)
         for byte in range(width):

@@ -19,6 +19,8 @@ _STARTED_AT = "process_start_time_seconds"
 _REQUESTS = "grpc_server_started_total"
 _ACTIVE_PEERS = "etcd_network_active_peers"
 _ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds_bucket"
+_GRANTED = "etcd_debugging_lease_granted_total"
+_REVOKED = "etcd_debugging_lease_revoked_total"  # includes the expired
 _GAUGES = {
     "etcd_mvcc_db_total_size_in_bytes": Series.SIZE,
     "etcd_mvcc_db_total_size_in_use_in_bytes": Series.IN_USE,
@@ -60,7 +62,7 @@ _PATTERNS = {
     name: re.compile(rf"\n{name}{_SAMPLE}")
     for name in (
         *(_MEMBER_ID, _STARTED_AT, _REQUESTS, _ACTIVE_PEERS, _ROUND_TRIP),
-        *(*_GAUGES, *_NUMBERS, *_COUNTERS, *_DISK),
+        *(*_GAUGES, *_NUMBERS, *_COUNTERS, *_DISK, _GRANTED, _REVOKED),
     )
 } | {
     name: re.compile(rf"\n{name}(?=\{{{labels}){_SAMPLE}")
@@ -70,8 +72,11 @@ _HEX = r'"([0-9a-f]{1,16})"'
 _SERVER = re.compile(rf"\bserver_id={_HEX}")
 _PEER = re.compile(rf"\b(?:To|Remote)={_HEX}")
 _BOUND = re.compile(r'\ble="([^"]*)"')
-# Most calls to these services are health checks, the panel's among them.
-_MONITORING = re.compile(r'grpc_service="etcdserverpb\.(?:Maintenance|Cluster)"')
+# Most calls to these services are health checks, the panel's among them. The scraper
+# itself lists leases.
+_MONITORING = re.compile(
+    r'grpc_service="etcdserverpb\.(?:Maintenance|Cluster)"|"LeaseLeases"'
+)
 
 # etcd keeps the series of removed peers until it restarts: 18 lines for each.
 _MAX_LINES = 5_000
@@ -86,6 +91,7 @@ class Reading(NamedTuple):
     """One page. Series that are missing or invalid are left out.
 
     `round_trips` is by peer ID. `inactive_peers` have no connection to this member.
+    `net_leases` are those that this process has granted, less those it has revoked.
     """
 
     member_id: int
@@ -96,6 +102,7 @@ class Reading(NamedTuple):
     round_trips: Mapping[int, Histogram]
     inactive_peers: frozenset[int]
     request_durations: Histogram | None
+    net_leases: int | None = None
 
 
 def parse_page(page: str) -> Reading | None:
@@ -112,6 +119,7 @@ def parse_page(page: str) -> Reading | None:
     gauges |= {s: _single(lines[name]) for name, s in _NUMBERS.items()}
     durations = (_summed_histogram(lines[name]) for name in _DURATIONS)
     active = _by_peer(lines[_ACTIVE_PEERS])
+    granted, revoked = _single(lines[_GRANTED]), _single(lines[_REVOKED])
     return Reading(
         member_id=int(ids[0][1], 16),
         started_at=_single(lines[_STARTED_AT]),
@@ -125,6 +133,9 @@ def parse_page(page: str) -> Reading | None:
         },
         inactive_peers=frozenset(p for p, own in active.items() if _single(own) == 0),
         request_durations=next(filter(None, durations), None),
+        net_leases=None
+        if granted is None or revoked is None
+        else int(granted - revoked),
     )
 
 

@@ -22,7 +22,8 @@ class MemberMetrics:
     to the member named `slowest_peer`. `leader_changes` covers the last 15 minutes.
     Both windows shrink with a scrape interval below the default. `slow_watchers` are
     those of the `watchers` that lag behind the current revision. `new_keys_per_second`
-    is the net change of `keys` in about the last minute.
+    is the net change of `keys` in about the last minute. `lease_gain` and
+    `new_leases_per_second` are set only while the leases grow steadily.
     """
 
     sampled_at: float
@@ -40,6 +41,9 @@ class MemberMetrics:
     reads_per_second: float | None = None
     keys: int | None = None
     new_keys_per_second: float | None = None
+    leases: int | None = None
+    lease_gain: int = 0
+    new_leases_per_second: float | None = None
     watchers: int | None = None
     slow_watchers: int | None = None
     leader_changes: tuple[LeaderChanges, ...] = ()

@@ -30,6 +30,7 @@ class Series(StrEnum):
     RECEIVED = "received_bytes_per_second"
     SENT = "sent_bytes_per_second"
     REQUEST_LATENCY = "request_p99_seconds"
+    LEASES = "leases"
 
 
 RATES = frozenset(

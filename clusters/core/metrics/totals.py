@@ -7,7 +7,7 @@ from clusters.core.metrics.series import LATENCIES, Series
 
 # Every member has all keys and applies every write. The median ignores a member that is
 # cut off or is catching up.
-_REPLICATED = frozenset({Series.KEYS, Series.WRITES})
+_REPLICATED = frozenset({Series.KEYS, Series.LEASES, Series.WRITES})
 _HIGHEST = LATENCIES | {Series.SIZE}
 
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple, Self
 
 from clusters.core.metrics.counters import Counters, Increase, histograms_of
 from clusters.core.metrics.histograms import Histogram, quantile
+from clusters.core.metrics.leases import LeaseCount, LeaseGrowth
 from clusters.core.metrics.parsing import Reading
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.recent import LeaderChanges, MemberMetrics
@@ -38,11 +39,24 @@ class MemberState:
     observed: Sequence[_Observed] = ()
     leader_changes: Sequence[LeaderChanges] = ()
     key_counts: Sequence[tuple[float, float]] = ()
+    leases: LeaseCount | None = None
+    lease_growth: LeaseGrowth | None = None
     failures: int = 0
     failed_at: float = 0.0
 
     def is_backing_off(self, now: float, schedule: Schedule) -> bool:
         return 0 <= now - self.failed_at < schedule.backoff(self.failures)
+
+    def needs_lease_listing(self, outcome: Reading | ScrapeProblem) -> bool:
+        if isinstance(outcome, ScrapeProblem) or outcome.net_leases is None:
+            return False
+        return self.leases_before(outcome).needs_listing(outcome.net_leases)
+
+    def leases_before(self, reading: Reading) -> LeaseCount:
+        """Return the last count, unless it is that of another process."""
+        last, process = self.counters, (reading.member_id, reading.started_at)
+        is_same = last and (last.member_id, last.started_at) == process
+        return self.leases if self.leases and is_same else LeaseCount()
 
     def as_json(self) -> dict[str, Any]:
         return {field.name: getattr(self, field.name) for field in fields(self)}
@@ -50,7 +64,10 @@ class MemberState:
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
         counters, changes = stored.get("counters"), stored.get("leader_changes", ())
+        leases, growth = stored.get("leases"), stored.get("lease_growth")
         typed = {
+            "leases": LeaseCount(*leases) if leases else None,
+            "lease_growth": LeaseGrowth(*growth) if growth else None,
             "counters": Counters(*counters) if counters else None,
             "leader_changes": [LeaderChanges(*one) for one in changes],
         }
@@ -67,6 +84,7 @@ class Attempt(NamedTuple):
     outcome: Reading | ScrapeProblem
     sizes: Mapping[Series, float]
     was_dialed: bool = True
+    listed_leases: int | None = None
 
 
 class Update(NamedTuple):
@@ -91,8 +109,12 @@ def track(
     increase = counters.since(earlier) if earlier and began < at else None
     since = _covered_since(state, at, schedule) if state.is_unbroken else at
     keys = reading.gauges.get(Series.KEYS)
+    state = _with_leases(state, reading, attempt)
     state = _advance(state, counters, began, increase, keys, schedule)
     gauges = {**attempt.sizes, **reading.gauges}
+    if state.leases and state.leases.total is not None:
+        gauges[Series.LEASES] = state.leases.total
+    growth = state.lease_growth
     latencies = _Latencies(state.observed, reading, peers)
     values = dict(gauges)
     if increase is not None:
@@ -110,8 +132,22 @@ def track(
         requests_per_second=values.get(Series.REQUESTS),
         reads_per_second=values.get(Series.READS),
         new_keys_per_second=_slope(state.key_counts),
+        lease_gain=growth.gain if growth and growth.steady_rate else 0,
+        new_leases_per_second=growth.steady_rate if growth else None,
     )
     return Update(state, Sample(at, since, at - began, values), recent)
+
+
+def _with_leases(state: MemberState, reading: Reading, attempt: Attempt) -> MemberState:
+    leases, growth = None, None
+    if (net := reading.net_leases) is not None:
+        leases = state.leases_before(reading).advance(net, attempt.listed_leases)
+    if leases and leases.total is not None:
+        advance = (
+            state.lease_growth.advance if state.lease_growth else LeaseGrowth.start
+        )
+        growth = advance(attempt.at, leases.total)
+    return replace(state, leases=leases, lease_growth=growth)
 
 
 def _slope(counts: Sequence[tuple[float, float]]) -> float | None:
@@ -158,6 +194,8 @@ def _advance(
         observed=observed,
         leader_changes=changes,
         key_counts=() if keys is None else [*counts, (at, keys)],
+        leases=state.leases,
+        lease_growth=state.lease_growth,
     )
 
 
@@ -193,6 +231,7 @@ def _gauges_only(
         quota=whole.get(Series.QUOTA),
         memory=whole.get(Series.MEMORY),
         keys=whole.get(Series.KEYS),
+        leases=whole.get(Series.LEASES),
         watchers=whole.get(Series.WATCHERS),
         slow_watchers=whole.get(Series.SLOW_WATCHERS),
         leader_changes=tuple(state.leader_changes),

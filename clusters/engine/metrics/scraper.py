@@ -17,7 +17,7 @@ from clusters.core.metrics.tracking import MemberState
 from clusters.engine import wiring
 from clusters.engine.health.claims import are_health_checks_behind
 from clusters.engine.health.pool import KeyedThreadPool, Limits
-from clusters.engine.metrics import claims, dialing, history, results
+from clusters.engine.metrics import claims, dialing, history, leases, results
 from clusters.engine.metrics.clock import ScrapeClock
 from clusters.engine.metrics.results import ScrapeResult
 from clusters.engine.metrics.targets import DueScrape, TargetLoader
@@ -126,6 +126,7 @@ class Scraper:
         try:
             states = self._states(due)
             attempts = dialing.request_all(due, states, schedule, now)
+            attempts = leases.with_listed_leases(due, states, attempts)
             result = results.apply(due, states, attempts, schedule)
             self._results.append(result)
         finally:

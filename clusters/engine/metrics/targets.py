@@ -10,6 +10,7 @@ from clusters.core.etcd.access import Credentials
 from clusters.core.external.survey import PROXY_ID
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.status import MemberStatus
+from clusters.core.metrics.leases import LeaseCount
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
 from clusters.core.spec import Role
@@ -44,11 +45,12 @@ class Target(NamedTuple):
 
 
 class DueScrape(NamedTuple):
-    """A claimed cluster."""
+    """A claimed cluster. An external one gets the login only if it has `etcd_id`."""
 
     row: MetricScrape
     etcd: Connection
     targets: list[Target]
+    etcd_id: int = 0
 
 
 class TargetLoader:
@@ -69,7 +71,7 @@ class TargetLoader:
         found, missing = [], {}
         for row in rows:
             generation, etcd = self._connections.get(row.pk, (0, None))
-            if etcd and generation == generations.get(row.pk) and not row.problems:
+            if etcd and generation == generations.get(row.pk) and not _has_failed(row):
                 found.append(DueScrape(row, etcd, targets[row.pk]))
             else:
                 missing[row.pk] = row
@@ -80,19 +82,28 @@ class TargetLoader:
                 if not due.spec.is_managed:
                     access = wiring.external_access(due.cluster.external.to_settings())
                     own = list(_external_targets(due))
-                    found.append(DueScrape(row, EtcdConnection(access), own))
+                    etcd_id = int(due.cluster.etcd_id or "0", 16)
+                    found.append(DueScrape(row, EtcdConnection(access), own, etcd_id))
                 elif due.start.generation == generations.get(row.pk):
                     found.append(DueScrape(row, self._connect(due), targets[row.pk]))
         return found
 
     def _connect(self, due: DueCluster) -> Connection:
+        credentials = Credentials()
+        with suppress(LoginLostError):  # only listing leases needs it
+            credentials = Credentials(login=due.cluster.login)
         etcd = wiring.connection_for(
-            due.spec, due.hosts, Credentials(), authorities=due.authorities
+            due.spec, due.hosts, credentials, authorities=due.authorities
         )
         # A host's outdated credentials would replace the client that checks share.
         if not any(map(has_credentials, due.hosts.values())):
             self._connections[due.cluster.pk] = (due.start.generation, etcd)
         return etcd
+
+
+def _has_failed(row: MetricScrape) -> bool:
+    counts = (LeaseCount(*one.get("leases") or ()) for one in row.states.values())
+    return bool(row.problems) or any(count.failures for count in counts)
 
 
 def _load_managed(

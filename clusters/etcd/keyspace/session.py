@@ -97,10 +97,10 @@ class KeySession(Closing):
         call = self._client.leasestub.LeaseLeases
         return [x.ID for x in self._call(call, etcdrpc.LeaseLeasesRequest()).leases]
 
-    def count_leases(self) -> int:
+    def count_leases(self, seconds: float = 0) -> int:
         """Return the number. etcd sends all IDs, but none becomes a Python object."""
         call = self._client.leasestub.LeaseLeases
-        return len(self._call(call, etcdrpc.LeaseLeasesRequest()).leases)
+        return len(self._call(call, etcdrpc.LeaseLeasesRequest(), seconds).leases)
 
     def lease(self, lease_id: int, *, with_keys: bool = False) -> Any:
         """Return etcd's response, whose `TTL` is -1 if the lease does not exist."""

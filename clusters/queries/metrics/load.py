@@ -20,6 +20,7 @@ _CHARTED = (
 # The fields of MemberMetrics
 _LATEST = {
     Series.KEYS: "keys",
+    Series.LEASES: "leases",
     Series.WATCHERS: "watchers",
     Series.SLOW_WATCHERS: "slow_watchers",
     Series.READS: "reads_per_second",

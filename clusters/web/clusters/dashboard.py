@@ -50,6 +50,7 @@ def tile_context(name: str, space: DatabaseSpace) -> dict[str, Any]:
     return {
         "load": {
             "key_count": Unit.NUMBER.format_value(latest[Series.KEYS]),
+            "leases": Unit.NUMBER.format_value(latest[Series.LEASES]),
             "watchers": Unit.NUMBER.format_value(latest[Series.WATCHERS]),
             "slow_watchers": Unit.NUMBER.format_value(latest[Series.SLOW_WATCHERS]),
             "reads": Unit.RATE.format_value(latest[Series.READS]),

@@ -83,6 +83,7 @@ class MetricCharts:
                 Unit.BYTE_RATE,
                 _("Client traffic"),
             ),
+            chart(Series.LEASES, number, _("Leases")),
             chart(Series.WATCHERS, number, _("Watchers")),
             chart(Series.SLOW_WATCHERS, number, _("Slow watchers"), lagging),
             chart(Series.FSYNC, Unit.SECONDS, _("WAL fsync latency, p99"), "", fsync),

@@ -30,10 +30,10 @@ def reread(points):
     return chunks.decode(chunks.encode(points, 0, FINEST), 0, FINEST)
 
 
-def test_every_series_fits_in_60_bytes_a_slot():
+def test_every_series_fits_in_64_bytes_a_slot():
     chance = random.Random(1)
     points = {30 * slot: Point(30, varied(chance)) for slot in range(48)}
-    assert len(zlib.decompress(chunks.encode(points, 0, FINEST)[1:])) == 2880
+    assert len(zlib.decompress(chunks.encode(points, 0, FINEST)[1:])) == 3072
     for slot, point in reread(points).items():
         for series in Series:
             error = 5e-4 if series in LATENCIES else 4e-5 if series in RATES else 0
@@ -80,3 +80,9 @@ def test_a_scrape_continues_from_the_state_of_an_earlier_release():
     assert RATES & sample.values.keys() == {Series.REQUESTS}  # no rate since the start
     assert (recent.requests_per_second, recent.watchers) == (20, 3)
     assert recent.fsync_p99 == pytest.approx(0.00398)
+
+
+def test_a_chunk_from_before_leases_were_counted_is_read():
+    data = chunks.encode({0: Point(30, {Series.KEYS: 5, Series.LEASES: 1})}, 0, FINEST)
+    earlier = data[:1] + zlib.compress(zlib.decompress(data[1:])[:2880])
+    assert chunks.decode(earlier, 0, FINEST) == {0: (30, {Series.KEYS: 5})}

@@ -208,3 +208,19 @@ def test_new_keys_are_those_of_the_last_minute_of_one_process(member):
     rates = [rate(30 * number, keys) for number, keys in enumerate(counts)]
     assert rates == [None, 10, 20, 15, 0, -10]
     assert rate(180, 9000, started_at=2000) is None
+
+
+def test_leases_are_listed_again_after_a_restart(member):
+    def count(at, granted, revoked, actual, **values):
+        reading = parse_page(
+            f"{metrics_page(**values)}etcd_debugging_lease_granted_total {granted}\n"
+            f"etcd_debugging_lease_revoked_total {revoked}\n"
+        )
+        listed = actual if member.state.needs_lease_listing(reading) else None
+        update = member._track(Attempt(at, reading, {}, listed_leases=listed))
+        return update.recent.leases, listed is not None
+
+    assert count(0, 0, 0, 50) == (50, True)
+    assert count(30, 9, 20, 39) == (39, False)
+    assert count(60, 0, 0, None, started_at=2000) == (None, False)
+    assert count(90, 1, 0, 40, started_at=2000) == (40, True)

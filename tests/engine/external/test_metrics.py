@@ -75,9 +75,36 @@ def test_each_version_gives_its_series_and_a_restart_no_spike(
         etcd.members[0].start()
         etcd.wait_healthy()
         assert scrape(cluster).members["node-1"].requests_per_second is None
+        scrape(cluster)  # counts the login for the listing of leases
         assert scrape(cluster).members["node-1"].requests_per_second == 0
         for series in (Series.LEADER_CHANGES, Series.FAILED_PROPOSALS):
             assert set(stored(cluster, "node-1", series)) == {0}
+
+
+@pytest.mark.real
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+@pytest.mark.parametrize("is_secured", [False, True], ids=["plain", "tls-and-auth"])
+def test_leases_are_counted_through_expiry_and_a_restart(tmp_path, line, is_secured):
+    with running_etcd(tmp_path, line=line, tls=is_secured) as etcd:
+        if is_secured:
+            etcd.enable_auth()
+        cluster = connect("a", etcd.settings)
+
+        def count():
+            return scrape(cluster).members["node-1"].leases
+
+        assert count() == 0
+        ids = [etcd.etcdctl("lease", "grant", "900").split()[1] for _ in range(3)]
+        assert count() == 3
+        etcd.etcdctl("lease", "grant", "2")
+        until(lambda: count() == 3)
+        etcd.members[0].kill()
+        etcd.members[0].start()
+        etcd.wait_healthy()
+        assert count() == 3
+        etcd.etcdctl("lease", "revoke", ids[0])
+        assert count() == 2
+        assert max(stored(cluster, "node-1", Series.LEASES)) >= 3
 
 
 @pytest.mark.real

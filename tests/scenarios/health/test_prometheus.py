@@ -55,7 +55,12 @@ DURATIONS = (
     '{cluster="shop", type=~"Range|Put|DeleteRange|Txn|ReadonlyTxn"}[1m]))'
 )
 # Nothing in the scenario fails or watches.
-MAY_BE_ZERO = {Series.FAILED_PROPOSALS, Series.WATCHERS, Series.SLOW_WATCHERS}
+MAY_BE_ZERO = {
+    Series.FAILED_PROPOSALS,
+    Series.WATCHERS,
+    Series.SLOW_WATCHERS,
+    Series.LEASES,
+}
 REQUESTS = (
     'grpc_server_started_total{cluster="shop", grpc_type="unary", '
     'grpc_service!~".*(Maintenance|Cluster)"}'
@@ -78,6 +83,7 @@ EQUIVALENTS = {
     Series.LEADER_CHANGES: (gain("etcd_server_leader_changes_seen_total"), 0),
     Series.KEYS: (peak(f"etcd_debugging_mvcc_keys_total{SHOP}"), 0.05),
     Series.WATCHERS: (peak(f"etcd_debugging_mvcc_watcher_total{SHOP}"), 0),
+    Series.LEASES: (peak(f"etcd_debugging_lease_granted_total{SHOP}"), 0),
     Series.SLOW_WATCHERS: (peak(f"etcd_debugging_mvcc_slow_watcher_total{SHOP}"), 0),
     Series.READS: (f"sum by (member) (rate({READS}[WINDOW]))", 0.3),
     Series.WRITES: (rate("etcd_debugging_mvcc_current_revision"), 0.2),

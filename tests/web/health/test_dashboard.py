@@ -46,10 +46,13 @@ def lines(tile):
 
 
 def test_the_tiles_describe_the_whole_cluster(visitor, cluster):
-    counts = {"keys": 46_370, "watchers": 120, "slow_watchers": 1}
+    counts = {"keys": 46_370, "leases": 75, "watchers": 120, "slow_watchers": 1}
     scrape(cluster, reads_per_second=15, request_p99=0.012, **counts)
     root = visitor.get(PATH).root
-    assert root.id("key-count").text == "Keys 46,370 Watchers 360 · Slow watchers 3"
+    assert (
+        root.id("key-count").text
+        == "Keys 46,370 Leases 75 Watchers 360 · Slow watchers 3"
+    )
     assert "45/s Reads 50/s Writes" in root.id("rates").text
     assert "12 ms Request latency, p99" in root.id("latency").text
     assert [lines(root.id(tile)) for tile in ("database", "rates", "latency")] == [
