@@ -32,7 +32,7 @@ def test_a_phone_shows_three_tabs_and_more_without_a_script(tab_with, cluster):
     page = tab_with(viewport=PHONE, java_script_enabled=False).open("/clusters/demo/")
     tabs = page.locator("#cluster-tabs")
     shown = tabs.locator("a:visible, summary:visible")
-    expect(shown).to_have_text(["Overview", "Members", "Backups", "More"])
+    expect(shown).to_have_text(["Overview", "Members", "Keys", "Backups", "More"])
     tabs.get_by_text("More").click()
     tabs.get_by_role("link", name="Settings").click()
     expect(page.get_by_role("heading", name="Configuration")).to_be_visible()

@@ -84,6 +84,7 @@ class MassDelete:
     start: datetime
     end: datetime
     deletes: int
+    is_undone: bool = False
 
 
 def to_datetime(timestamp: float) -> datetime:
@@ -130,9 +131,9 @@ def _to_view(one: Range) -> RangeView:
 def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
     """Count the puts and deletes between two Unix times."""
     rows = ChangeSegment.usable(cluster_uuid).exclude(activity=None)
-    rows = rows.filter(until__range=(since, until + PERIOD_SECONDS))
     width = BUCKET_SECONDS * max(math.ceil((until - since) / BUCKET_SECONDS / _BARS), 1)
-    start = int(since // BUCKET_SECONDS * BUCKET_SECONDS)
+    start = int(since // width * width)  # so that the bars do not shift as time passes
+    rows = rows.filter(until__range=(start, until + PERIOD_SECONDS))
     bars = [
         Bar(since=at, until=at + width) for at in range(start, math.ceil(until), width)
     ]

@@ -17,9 +17,11 @@ from clusters.core.backups.change_log import GapReason
 from clusters.core.clock import format_time
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.keyspace.parameters import parse_prefix
+from clusters.queries.backups.mass_deletes import refine_mass_delete
 from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import (
     MASS_DELETES,
+    Bar,
     MassDelete,
     change_timeline,
     find_mass_deletes,
@@ -48,7 +50,8 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
         until - _MIN_SECONDS,
     )
     since = max(since, until - _MAX_SECONDS)
-    bars = change_timeline(queries.cluster_uuid(name), since, until)
+    cluster = queries.cluster_uuid(name)
+    bars = change_timeline(cluster, since, until)
     puts = max((1, *(bar.puts for bar in bars)))
     deletes = max((MASS_DELETES, *(bar.deletes for bar in bars)))
     restores = [gap for gap in window.gaps if gap.reason == GapReason.RESTORED]
@@ -80,16 +83,21 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
             for x, at in places
             if 0 <= x <= len(bars)
         ],
-        "mass_deletes": find_mass_deletes(bars)[:3],
+        "mass_deletes": _largest_deletes(cluster, bars),
     }
 
 
 def recent_mass_deletes(cluster_uuid: str) -> list[MassDelete]:
-    """Return the largest mass delete of the last hour, if there was one."""
+    """Return the largest mass delete of the last hour; undone ones come last."""
     now = timezone.now().timestamp()
-    return find_mass_deletes(change_timeline(cluster_uuid, now - _RECENT_SECONDS, now))[
-        :1
-    ]
+    bars = change_timeline(cluster_uuid, now - _RECENT_SECONDS, now)
+    found = _largest_deletes(cluster_uuid, bars)
+    return sorted(found, key=lambda one: one.is_undone)[:1]
+
+
+def _largest_deletes(cluster_uuid: str, bars: list[Bar]) -> list[MassDelete]:
+    largest = find_mass_deletes(bars)[:3]
+    return [refine_mass_delete(cluster_uuid, one) for one in largest]
 
 
 @never_cache

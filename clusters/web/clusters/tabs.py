@@ -214,7 +214,6 @@ _KEYS, *SUBPAGES = (
         "keys",
         _("Keys"),
         page.navigation,
-        is_secondary=True,
         page=page.template,
         is_offered=keys.is_offered,
         authorize=page.authorize,

@@ -15,6 +15,7 @@ from clusters.core.errors import ConflictError, SpecError
 from clusters.core.migration.results import Stage
 from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED
 from clusters.models import Cluster, ClusterMigration
+from clusters.models.operation import OperationState
 from clusters.models.restores import find_last_cut_over, find_last_restore
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
@@ -107,7 +108,8 @@ def _stored_context(request: HttpRequest, name: str, row: ClusterMigration) -> C
     view, last = read_migration(get_actor(request), name), row.operation
     has_tried = last is not None and last.is_cut_over
     step = CUT_OVER if has_tried or view.stage == Stage.REHEARSED else REHEARSE
-    if view.rehearsal and view.rehearsal.is_outdated:
+    is_unfinished = last and not has_tried and last.state != OperationState.SUCCEEDED
+    if is_unfinished or (view.rehearsal and view.rehearsal.is_outdated):
         step = REHEARSE
     seconds = view.rehearsal.pause_seconds if view.rehearsal else 0
     return {

@@ -7,6 +7,7 @@ from django.shortcuts import redirect, render
 from django.utils.translation import gettext as _
 from django.views.decorators.http import require_POST, require_safe
 
+from clusters import queries
 from clusters.actions.migration import late_writes, requests
 from clusters.core.errors import ConflictError, SpecError, field_error
 from clusters.core.quantities import parse_integer
@@ -29,6 +30,8 @@ from clusters.web.responses import (
 @handle_panel_errors
 def show(request: HttpRequest, name: str) -> HttpResponse:
     """Show the steps. Until a migration is stored, `?to=` names its target."""
+    if is_partial_request(request) and "operation" in request.GET:
+        return _render_progress(request, name)
     if is_partial_request(request):
         row = find_migration(name)
         source = row.source if row else find_cluster(name)
@@ -42,17 +45,17 @@ def show(request: HttpRequest, name: str) -> HttpResponse:
 def rehearse(request: HttpRequest, name: str) -> HttpResponse:
     target = text_param(request.POST, "to")
     try:
-        operation = requests.rehearse_migration(get_actor(request), name, target)
+        requests.rehearse_migration(get_actor(request), name, target)
     except (SpecError, ConflictError) as error:
         return render_steps(request, name, REHEARSE, error)
-    return redirect("operation", operation_id=operation.pk)
+    return redirect("cluster_migration", name=name)
 
 
 @require_POST
 @requires(requests.migrate_cluster)
 def cut_over(request: HttpRequest, name: str) -> HttpResponse:
     try:
-        operation = requests.migrate_cluster(
+        requests.migrate_cluster(
             get_actor(request),
             name,
             text_param(request.POST, "to"),
@@ -62,7 +65,7 @@ def cut_over(request: HttpRequest, name: str) -> HttpResponse:
         )
     except (SpecError, ConflictError) as error:
         return render_steps(request, name, CUT_OVER, error)
-    return redirect("operation", operation_id=operation.pk)
+    return redirect("cluster_migration", name=name)
 
 
 @require_POST
@@ -100,6 +103,15 @@ def end(request: HttpRequest, name: str) -> HttpResponse:
         request, _("The migration has ended. Neither cluster was changed.")
     )
     return redirect("cluster", name=name)
+
+
+def _render_progress(request: HttpRequest, name: str) -> HttpResponse:
+    """Once the operation is over, redirect, which makes the page reload itself."""
+    row = find_migration(name)
+    if not (row and row.operation) or row.operation.is_over:
+        return redirect("cluster", name=name)
+    context = {"name": name, "operation": queries.operation_progress(row.operation.pk)}
+    return render(request, "migration/_operation.html", context)
 
 
 def _read_ports(text: str) -> tuple[int, ...]:

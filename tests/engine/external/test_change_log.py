@@ -186,6 +186,30 @@ def test_a_mass_delete_is_found_and_undone_after_a_compaction(log, keys, admin_c
     assert len(keys.values()) == 302
 
 
+def test_a_mass_delete_has_its_exact_time_and_is_marked_when_undone(
+    log, keys, admin_client
+):
+    def shown():
+        paths = ("/clusters/prod/", "/clusters/prod/backups/")
+        pages = (admin_client.get(path).content.decode() for path in paths)
+        (line,) = {re.search(r">60 deletes.*?</p>", page)[0] for page in pages}
+        return line
+
+    with log.recording():
+        log.take_base()
+        keys.put({f"{folder}/{n}": b"" for folder in "ab" for n in range(30)})
+        keys.delete_all()
+        log.reach(after := put(keys, config="last"))
+    wanted = recorded_changes.ChangeFilter(only_deletes=True)
+    (delete,), _ = recorded_changes.list_changes(str(log.row.pk), wanted)
+    assert f"{delete.at:%H:%M:%S} UTC" in shown()
+    keys.snapshot = log.write(revision=after - 2)
+    keys.restore(prefix=keys.prefix + "a/")
+    assert "undone" not in shown()
+    keys.restore()
+    assert "undone" in shown()
+
+
 def test_a_deleted_key_is_found_in_the_history_without_a_recorder(keys, admin_client):
     put(keys, config="first")
     last = put(keys, config="pool: 99")

@@ -167,7 +167,7 @@ def test_the_form_passes_its_values_to_the_cut_over(visitor, row):
     started = SimpleNamespace(pk=uuid.uuid4())
     with patch.object(requests, "migrate_cluster", return_value=started) as action:
         page = visitor.post(f"{PAGE}cut-over/", sent, to="shop")
-    assert page.redirect_url == f"/operations/{started.pk}/"
+    assert page.redirect_url == PAGE
     assert action.call_args.args[1:] == ("old", "shop")
     assert action.call_args.kwargs == {
         "confirm": "shop",
@@ -189,9 +189,13 @@ def test_wrong_ports_are_explained_and_start_nothing(visitor, row, ports):
 
 def test_a_rehearsal_starts_from_the_page(visitor, source, target):
     page = visitor.post(f"{PAGE}rehearse/", to="shop")
-    assert page.redirect_url == f"/operations/{Operation.objects.get().pk}/"
+    assert page.redirect_url == PAGE
     assert open_steps(page := visitor.get(PAGE)) == [2]
-    assert page.root.id("step-2").all(id="last-operation")
+    live = page.root.id("step-2").one(id="last-operation")["data-live"]
+    assert visitor.get(live).root.id("last-operation").all("progress")
+    Operation.objects.update(state="failed", finished_at=timezone.now())
+    assert visitor.get(live).redirect_url
+    assert not visitor.get(PAGE).root.id("last-operation").has("data-live")
 
 
 def test_afterwards_has_the_proof_and_the_cost_of_going_back(visitor, row, target):

@@ -49,6 +49,9 @@ export function enableKeyboard(onMove) {
     return Boolean(link?.offsetParent);
   }
 
+  document.getElementById("skip-to-keys")?.addEventListener("click", (event) => {
+    if (move(event.target, 1)) event.preventDefault();
+  });
   document.addEventListener("keydown", (event) => {
     const { key, target } = event;
     if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;

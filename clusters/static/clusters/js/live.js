@@ -1,4 +1,4 @@
-// Polls for updates while the page is visible.
+// Polls for updates while the page is visible. `data-live` may name the URL to poll.
 
 import { fetchFragment, fragmentUrl } from "./connection.js";
 import { apply } from "./fragments.js";
@@ -23,7 +23,7 @@ export function pollForUpdates() {
   const poll = async () => {
     clearTimeout(timer);
     if (document.hidden) return;
-    const html = await fetchFragment(fragmentUrl());
+    const html = await fetchFragment(root.dataset.live || fragmentUrl());
     failures = html === null ? failures + 1 : 0;
     if (html !== null) {
       apply(html);

@@ -52,6 +52,15 @@ function convertMarkedTimes(root) {
   }
 }
 
+// A tick has its day only if that is not the first tick's. The caption has the year and the zone.
+function shortenTicks(axis) {
+  let firstDay = null;
+  for (const tick of axis.querySelectorAll("time")) {
+    const [day, time] = localClock(new Date(tick.dateTime), 16).slice(5).split("T");
+    tick.textContent = day === (firstDay ??= day) ? time : `${day} ${time}`;
+  }
+}
+
 // Converts HTML from the server. Call it once for each document, before any morph.
 export function showLocalTimes(root) {
   convertMarkedTimes(root);
@@ -60,6 +69,7 @@ export function showLocalTimes(root) {
       if (node.nodeType === Node.TEXT_NODE) node.data = withLocalTimes(node.data);
     }
   }
+  root.querySelectorAll("[data-time-axis]").forEach(shortenTicks);
   for (const time of root.querySelectorAll("time[data-log-time]")) {
     time.textContent = localLogTime(time.dateTime);
   }

@@ -1,0 +1,131 @@
+"""The exact time of a mass delete, and whether a restore has undone it."""
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+from functools import lru_cache
+from itertools import groupby
+from os.path import commonprefix
+from typing import NamedTuple
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.backups.change_log import PERIOD_SECONDS, Segment
+from clusters.core.backups.key_restore import KeyOutcome, KeySelection
+from clusters.core.errors import PanelError
+from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.plan import StepKind
+from clusters.models import ChangeSegment, Cluster, Snapshot, StepRecord
+from clusters.models.restores import find_last_restore
+from clusters.models.step import StepState
+from clusters.queries.backups.recorded_changes import get_snapshot_root
+from clusters.queries.backups.restore_window import MassDelete, to_datetime
+
+# A page waits for the files. Beyond these limits, the index's 10-second counts are used.
+_MAX_CHANGES, _MAX_BYTES, _MAX_FILES = 200_000, 32 * 1024**2, 200
+# A busy second has this share of the busiest one's deletes.
+_BUSY_SHARE = 0.2
+# If the busy seconds have this share of the deletes, the others are unrelated.
+_BURST_SHARE = 0.9
+
+
+class _Second(NamedTuple):
+    """The deletes of one second, with their first revision and common prefix."""
+
+    at: int
+    deletes: int
+    revision: int = 0
+    prefix: bytes = b""
+
+
+def refine_mass_delete(cluster_uuid: str, found: MassDelete) -> MassDelete:
+    """Narrow a delete that was found in a timeline's bars down to its own seconds."""
+    since, until = found.start.timestamp(), found.end.timestamp()
+    seconds = sorted(
+        one for one in _load(cluster_uuid, since, until) if since <= one.at < until
+    )
+    if not seconds:
+        return found
+    counts: Counter[int] = Counter()
+    for one in seconds:
+        counts[one.at] += one.deletes
+    threshold = _BUSY_SHARE * max(counts.values())
+    busy = [at for at, count in counts.items() if count >= threshold]
+    burst = [one for one in seconds if busy[0] - 1 <= one.at <= busy[-1] + 1]
+    start = to_datetime(burst[0].at)
+    deletes = sum(one.deletes for one in burst)
+    if deletes < _BURST_SHARE * counts.total():
+        deletes = counts.total()
+    prefix = _common_prefix([one.prefix for one in burst])
+    is_undone = _count_restored(cluster_uuid, start, prefix) >= deletes or _is_rewound(
+        cluster_uuid, start, burst[0].revision
+    )
+    return replace(found, start=start, deletes=deletes, is_undone=is_undone)
+
+
+def _load(cluster_uuid: str, since: float, until: float) -> Iterator[_Second]:
+    near = ChangeSegment.usable(cluster_uuid).filter(
+        until__range=(since, until + PERIOD_SECONDS)
+    )
+    activity = {
+        row: row.activity
+        for row in near
+        if row.activity and any(n and since <= at < until for at, _, n in row.activity)
+    }
+    is_quick = (
+        len(activity) <= _MAX_FILES
+        and sum(row.size for row in activity) <= _MAX_BYTES
+        and sum(p + d for each in activity.values() for _, p, d in each) <= _MAX_CHANGES
+    )
+    for row, counts in activity.items():
+        exact: tuple[_Second, ...] = ()
+        if is_quick and row.is_here:
+            with suppress(PanelError, OSError):  # merged meanwhile, or damaged
+                exact = _read(cluster_uuid, row.segment)
+        yield from exact or (_Second(at, n) for at, _, n in counts if n)
+
+
+@lru_cache(maxsize=3 * _MAX_FILES)  # a segment never changes, and pages poll
+def _read(cluster_uuid: str, segment: Segment) -> tuple[_Second, ...]:
+    events = ChangeLogFolder(get_snapshot_root(), cluster_uuid).read_events([segment])
+    deletes = ((int(at), e.kv.mod_revision, e.kv.key) for at, _, e in events if e.type)
+    seconds = []
+    for at, group in groupby(deletes, lambda one: one[0]):
+        _, revisions, keys = zip(*group, strict=True)
+        seconds.append(_Second(at, len(keys), revisions[0], _common_prefix([*keys])))
+    return tuple(seconds)
+
+
+def _common_prefix(keys: list[bytes]) -> bytes:
+    return commonprefix(keys) or b""  # noqa: RUF071 (keys)
+
+
+def _count_restored(cluster_uuid: str, since: datetime, prefix: bytes) -> int:
+    """Count the keys that later restores wrote, if their selection overlaps `prefix`."""
+    steps = StepRecord.objects.filter(
+        operation__cluster=cluster_uuid,
+        operation__created_at__gte=since,
+        kind=StepKind.RESTORE_KEYS,
+        state=StepState.SUCCEEDED,
+    )
+    count = 0
+    for request, result in steps.values_list("operation__request", "result"):
+        selection = KeySelection.from_json(request["selection"])
+        names = selection.keys or (selection.prefix,)
+        chosen = _common_prefix([*map(key_from_text, names)])
+        if chosen.startswith(prefix) or prefix.startswith(chosen):
+            count += result.get(KeyOutcome.RESTORED, 0)
+    return count
+
+
+def _is_rewound(cluster_uuid: str, since: datetime, revision: int) -> bool:
+    """Return whether a later restore in place went back to before a revision."""
+    operation, is_undone = find_last_restore(Cluster(pk=cluster_uuid))
+    if operation is None or is_undone or operation.created_at < since:
+        return False
+    commits = operation.steps.filter(kind=StepKind.COMMIT_DATA)
+    result = commits.values_list("result", flat=True)[0]
+    own = Snapshot.objects.filter(cluster_uuid=cluster_uuid, key=result.get("snapshot"))
+    restored = result.get("revision") or own.values_list("revision", flat=True).first()
+    return not operation.is_cut_over and restored is not None and restored < revision
