@@ -18,6 +18,7 @@ def test_an_alert_appears_is_silenced_and_resolves(tab, docker):
 
     store_alert("no_quorum")
     expect(count).to_have_text("1 firing")
+    page.locator("#alert-list summary").click()
     page.get_by_role("link", name="Silence… No quorum").click()
     page.get_by_label("Comment").fill("moving racks")
     page.get_by_role("button", name="Create silence").click()

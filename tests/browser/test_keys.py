@@ -104,6 +104,40 @@ def test_a_prefix_deleted_by_mistake_is_restored_while_a_client_writes(shop):
     expect(shop.open(prefix="/app/config/").locator("tbody th")).to_have_count(2)
 
 
+def test_the_restore_page_previews_each_choice_by_itself(shop):
+    for key in ("/first/a", "/second/a", "/second/b"):
+        shop.etcd.put(key, "kept")
+    shop.etcd.delete_prefix("/first/")
+    shop.etcd.delete_prefix("/second/")
+    page = shop.tab.open(f"/clusters/{shop.name}/restore/")
+    page.wait_for_load_state()
+
+    page.get_by_label("Some keys").check()
+    for prefix, keys in (("/first/", "1 key"), ("/second/", "2 keys")):
+        page.get_by_label("Prefix").fill(prefix)
+        expect(page.get_by_text(f"the last delete, of {keys}.")).to_be_visible()
+    expect(page.get_by_label("Prefix")).to_be_focused()
+    click(page, "Restore the keys", "button")
+
+    wait_for_success(page, "Restore keys")
+    assert (len(shop.values("/first/")), len(shop.values("/second/"))) == (0, 2)
+
+
+def test_the_keyboard_reaches_the_first_key_and_the_actions(shop):
+    shop.etcd.put("/keyboard/a", "")
+    page = shop.open(prefix="/keyboard/")
+    page.wait_for_load_state()
+    for key in ("Tab", "Tab", "Enter"):
+        page.keyboard.press(key)
+    expect(page.locator("[data-key-link]")).to_be_focused()
+
+    page.locator("#actions-menu summary").focus()
+    items = page.locator("#actions-menu :is(a, button):visible")
+    for key, index in (("Down", 0), ("Down", 1), ("Up", 0), ("Up", -1)):
+        page.keyboard.press(f"Arrow{key}")
+        expect(items.nth(index)).to_be_focused()
+
+
 def test_the_editor_alters_no_byte(shop):
     large = ("é" * 7499 + "x\n").encode() * 100
     for value in (b"\n\n a\t\n", b"\r\na\r\n", b"a\rb\n", b"\0\xff", large):

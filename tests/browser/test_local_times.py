@@ -1,15 +1,16 @@
 """Pages show and read times in the browser's time zone."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
 from playwright.sync_api import expect
 
 from clusters.core.text import say
-from clusters.models import Event, StateTransition
+from clusters.models import Alert, Event, Silence, StateTransition
 from clusters.models.audit import AuditEntry
 from tests.browser.fake_operation import FakeOperation
+from tests.stored_alerts import store_alert
 from tests.web.test_cluster_tabs import cluster
 
 __all__ = ["cluster"]
@@ -67,6 +68,42 @@ def test_the_audit_log_filters_by_time_of_day(tab_with, ann, has_script, start, 
     expect(page.locator(".audit tbody tr")).to_have_count(1)
     expect(page.locator(".audit tbody")).to_contain_text("/minute/20")
     expect(page.get_by_label(f"Start ({zone})")).to_have_value(start)
+
+
+def test_an_alert_is_local_on_pages_and_in_utc_over_rest(tab_with, cluster):
+    at = "2026-01-31 20:00"
+    tab = tab_with(timezone_id="Europe/Berlin")
+    page = tab.open("/alerts/")
+    store_alert()
+    cause = say("{key} at {when} UTC.", key=f"/{at} UTC", when=at)
+    Alert.objects.update(cause=cause.as_json())
+
+    local = f"/{at} UTC at 2026-01-31 21:00 UTC+1."
+    expect(page.locator("#alert-list")).to_contain_text(local)
+    assert str(cause) in page.request.get(f"{tab.web.url}/api/v1/alerts/").text()
+
+
+@pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
+def test_the_admin_site_is_local(tab_with, ann, locale):
+    ann.is_staff = ann.is_superuser = True
+    ann.date_joined = datetime(2026, 1, 31, 20, tzinfo=UTC)
+    ann.save()
+    tab = tab_with(timezone_id="Asia/Shanghai", locale=locale)
+    tab.page.goto(f"{tab.web.url}/admin/auth/user/{ann.pk}/change/")
+    joined = tab.page.locator(".field-date_joined")
+    expect(joined).to_contain_text("2026-02-01 04:00:00 UTC+8")
+
+
+def test_a_silence_ends_at_a_local_time(tab_with):
+    day = datetime.now(UTC).date() + timedelta(days=3)
+    page = tab_with(timezone_id="Asia/Shanghai").open("/alerts/silences/new/")
+    page.get_by_text("Start and end time").click()
+    page.get_by_label("End (UTC+8)").fill(f"{day}T18:00")
+    page.get_by_role("button", name="Create silence").click()
+    page.get_by_role("button", name="Silence all alerts").click()
+
+    expect(page.get_by_text(f"ends at {day} 18:00 UTC+8.")).to_be_visible()
+    assert Silence.objects.get().ends_at.hour == 10
 
 
 def test_the_log_of_an_operation_is_local(tab_with, docker):

@@ -1,14 +1,18 @@
 """The Alerts section, the count in the header, and a cluster's alerts."""
 
 from datetime import timedelta
+from unittest.mock import patch
 
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from clusters.core.advice.finding import Finding, Remedy, RemedyKind
+from clusters.core.text import quote
 from clusters.management.alerts import notice_lines
 from clusters.models import AlertRuleOverride, Channel, Restriction, Silence
+from clusters.queries import cluster_rows
 from clusters.queries.alerts import notices
 from clusters.queries.alerts.rules import effective_rules
 from tests import builders
@@ -65,9 +69,9 @@ def test_current_alerts_are_listed_worst_first(visitor, mixed):
     assert subjects(page) == states
     assert [row.one(cls="badge").text for row in rows(page)] == states
     first = rows(page)[0]
-    assert (
-        "began 4 min ago etcd2 does not answer. Next step: Start etcd2." in first.text
-    )
+    assert "began 4 min ago etcd2 does not answer. Details" in first.text
+    assert "Next step: Start etcd2. Silence…" in first.one("details").text
+    assert first.one(cls="row-actions").one("a")["href"] == "/clusters/critical/"
     assert first.all("a")[0]["href"] == "/clusters/critical/"
     for state in states:
         assert subjects(visitor.get("/alerts/", show=state)) == [state]
@@ -172,7 +176,7 @@ def test_the_history_is_paged(visitor):
 def test_the_silence_button_fills_in_the_form(visitor, shop, docker, subject):
     host = docker if subject == "docker" else None
     store_alert("slow_disk", subject=subject, host=host)
-    link = rows(visitor.get("/alerts/"))[0].one("a", cls="button")["href"]
+    link = rows(visitor.get("/alerts/"))[0].one("details").one(cls="button")["href"]
     done = visitor.post(NEW_SILENCE, form_data(visitor.get(link)))
     assert done.redirect_url == "/alerts/silences/"
     silence = Silence.objects.get()
@@ -249,9 +253,42 @@ def test_a_cluster_shows_its_alerts_without_repeating_the_banner(visitor, shop):
     store_alert("slow_disk", cause="The disk of etcd1 is slow.", minutes=2)
     store_alert("slow_peer_link", state="pending")
     store_alert("no_quorum", "shop-2")
-    down, slow = rows(visitor.get("/clusters/shop/"), "firing-alerts")
+    page = visitor.get("/clusters/shop/")
+    (down,), (slow,) = rows(page, "explained-alerts"), rows(page, "firing-alerts")
+    assert down.one(cls="button")["href"].startswith(NEW_SILENCE)
     assert down.one("th").text == "Member down"
-    assert "The disk of etcd1 is slow. Next step:" in slow.text
+    assert "The disk of etcd1 is slow. Details" in slow.text
+
+
+def test_an_alert_that_has_ended_is_only_on_the_alerts_page(visitor, shop):
+    store_alert("slow_disk", is_recovering=True)
+    paths = ("/", "/clusters/shop/", "/alerts/")
+    assert [p for p in paths if "Slow disk" in visitor.get(p).html] == ["/alerts/"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "detail", "code", "is_same"),
+    [
+        ("quota_nearly_full", "", "filling_fast", True),
+        ("quota_filling_fast", "", "quota_near", True),
+        ("writes_refused", "/no_space", "quota_exceeded", True),
+        ("writes_refused", "/corrupt", "quota_near", False),
+        ("needs_attention", "/renewal_failed", "renewal_failed", True),
+        ("certificate_expiring", "/clients", "ca_expiring", False),
+    ],
+)
+def test_an_alert_is_matched_to_a_finding_by_its_code(
+    visitor, shop, rule, detail, code, is_same
+):
+    remedy = Remedy(text=quote("Do it."), kind=RemedyKind.FREE_SPACE)
+    found = Finding(code=code, text=quote("Bad."), label=quote("x"), remedies=(remedy,))
+    store_alert(rule, key=f"{shop.pk}{detail}", cause="Other." if is_same else "Bad.")
+    with patch.object(cluster_rows, "cluster_findings", return_value={"shop": [found]}):
+        overview, alerts = visitor.get("/clusters/shop/"), visitor.get("/alerts/")
+    assert rows(overview, "explained-alerts" if is_same else "firing-alerts")
+    button = rows(alerts)[0].one(cls="row-actions").one("a")
+    offered = overview.root.one(cls="finding").one("a", cls="button")
+    assert (button["href"] == offered["href"]) == is_same
 
 
 def test_the_activity_tab_omits_the_alerts_of_a_former_cluster(visitor, shop):

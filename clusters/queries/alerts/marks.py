@@ -18,9 +18,12 @@ class AlertMark:
 
 
 def alert_marks(names: Collection[str]) -> dict[str, AlertMark]:
-    """Return the unsilenced firing alerts by cluster, in one query."""
+    """Return the unsilenced alerts that have not ended, by cluster, in one query."""
     rows = Alert.objects.filter(
-        state=AlertState.FIRING, is_silenced=False, clusters__name__in=names
+        state=AlertState.FIRING,
+        is_silenced=False,
+        is_recovering=False,
+        clusters__name__in=names,
     ).order_by("-started_at", "-pk")
     found: dict[str, list[tuple[bool, str]]] = {}
     for name, rule, severity in rows.values_list("clusters__name", "rule", "severity"):

@@ -16,13 +16,13 @@ from clusters.core.backups.key_restore import KeyOutcome, KeySelection
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.plan import StepKind
-from clusters.models import ChangeSegment, Cluster, Snapshot, StepRecord
+from clusters.models import ChangeSegment, Cluster, StepRecord
 from clusters.models.restores import find_last_restore
 from clusters.models.step import StepState
 from clusters.queries.backups.recorded_changes import get_snapshot_root
 from clusters.queries.backups.restore_window import MassDelete, to_datetime
 
-# A page waits for the files. Beyond these limits, the index's 10-second counts are used.
+# A page waits for the files. Beyond these limits, the index's counts are used.
 _MAX_CHANGES, _MAX_BYTES, _MAX_FILES = 200_000, 32 * 1024**2, 200
 # A busy second has this share of the busiest one's deletes.
 _BUSY_SHARE = 0.2
@@ -102,7 +102,7 @@ def _common_prefix(keys: list[bytes]) -> bytes:
 
 
 def _count_restored(cluster_uuid: str, since: datetime, prefix: bytes) -> int:
-    """Count the keys that later restores wrote, if their selection overlaps `prefix`."""
+    """Count the keys of later restores whose selection overlaps `prefix`."""
     steps = StepRecord.objects.filter(
         operation__cluster=cluster_uuid,
         operation__created_at__gte=since,
@@ -126,6 +126,5 @@ def _is_rewound(cluster_uuid: str, since: datetime, revision: int) -> bool:
         return False
     commits = operation.steps.filter(kind=StepKind.COMMIT_DATA)
     result = commits.values_list("result", flat=True)[0]
-    own = Snapshot.objects.filter(cluster_uuid=cluster_uuid, key=result.get("snapshot"))
-    restored = result.get("revision") or own.values_list("revision", flat=True).first()
-    return not operation.is_cut_over and restored is not None and restored < revision
+    is_own = str(result.get("snapshot")).startswith(f"{cluster_uuid}/")
+    return is_own and 0 < int(result.get("revision", 0)) < revision

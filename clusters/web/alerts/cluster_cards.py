@@ -3,13 +3,14 @@
 from typing import Any
 
 from clusters.core.alerts.rules import RuleName
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.recommendations.action import ActionKind
 from clusters.models.alert import AlertState
 from clusters.queries import ClusterPage
+from clusters.queries.alerts.cards import AlertCard, alert_cards
 from clusters.queries.alerts.listing import (
     AlertFilter,
-    AlertRow,
     alerts_by_urgency,
     past_alerts,
 )
@@ -18,7 +19,6 @@ _PAST_ALERTS = 20
 # The banner of an unhealthy cluster gives the cause and the next step of these.
 _HEALTH_RULES = {
     RuleName.NO_QUORUM,
-    RuleName.WRITES_REFUSED,
     RuleName.CLUSTER_UNREACHABLE,
     RuleName.MEMBER_DOWN,
     RuleName.HOST_DOWN,
@@ -26,13 +26,14 @@ _HEALTH_RULES = {
 
 
 def firing_context(cluster: ClusterPage) -> dict[str, Any]:
-    """Return the firing alerts, and the IDs of those that the page already explains."""
+    """Return the alerts that last, and separately those that the page explains."""
     alerts = alerts_by_urgency(
         AlertFilter(state=AlertState.FIRING, cluster=cluster.name)
     )
+    cards = alert_cards([one for one in alerts if not one.is_recovering], cluster)
     return {
-        "firing_alerts": alerts,
-        "explained_alerts": {a.id for a in alerts if _is_explained(a, cluster)},
+        "firing_alerts": [one for one in cards if not _is_explained(one, cluster)],
+        "explained_alerts": [one for one in cards if _is_explained(one, cluster)],
     }
 
 
@@ -40,15 +41,19 @@ def history_context(cluster: ClusterPage) -> dict[str, Any]:
     return {"past_alerts": past_alerts(cluster.name, _PAST_ALERTS)}
 
 
-def _is_explained(alert: AlertRow, cluster: ClusterPage) -> bool:
+def _is_explained(alert: AlertCard, cluster: ClusterPage) -> bool:
     verdict, step = cluster.verdict, cluster.next_act
-    shown = [note.what for note in verdict.notes]
-    shown += [warning.what for warning in cluster.warnings]
+    codes = {note.code for note in verdict.notes}
+    codes |= {finding.code for finding in cluster.findings}
+    operations = {finding.operation for finding in cluster.findings}
+    if cluster.outdated:
+        codes.add(IssueCode.DEFINITION_OUTDATED)
     if step is not None and step.offer == ActionKind.WATCH:  # the operation's banner
-        if alert.rule == RuleName.OPERATION_PAUSED:
-            return True
+        operations.add(step.operation)
     elif verdict.state != ClusterState.HEALTHY:
         if alert.rule in _HEALTH_RULES:
             return True
-        shown.append(verdict.what)
-    return any(text in alert.cause or alert.cause in text for text in shown if text)
+        codes.add(verdict.code)
+        operations.add(step.operation if step else "")
+    paths = {f"/operations/{one}/" for one in operations}
+    return alert.path in paths or not codes.isdisjoint(alert.codes)

@@ -9,6 +9,7 @@ from django.views.decorators.http import require_safe
 
 from clusters.core.alerts.rules import RULES, Severity
 from clusters.models.alert import AlertState
+from clusters.queries.alerts.cards import alert_cards
 from clusters.queries.alerts.listing import (
     PAGE_SIZE,
     AlertFilter,
@@ -44,10 +45,9 @@ def current(request: HttpRequest) -> HttpResponse:
     # Alerts resolve while a page is open, so its number may be past the end.
     pages = max(1, ceil(getattr(counts, group or "total") / PAGE_SIZE))
     page = min(max(1, parse_number(request.GET.get("page", ""))), pages)
+    rows = alerts_by_urgency(selection, offset=(page - 1) * PAGE_SIZE, limit=PAGE_SIZE)
     context = {
-        "alerts": alerts_by_urgency(
-            selection, offset=(page - 1) * PAGE_SIZE, limit=PAGE_SIZE
-        ),
+        "alerts": alert_cards(rows),
         "selection": selection,
         "is_filtered": selection != AlertFilter(),
         "rules": rule_titles(),

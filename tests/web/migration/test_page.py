@@ -190,7 +190,8 @@ def test_wrong_ports_are_explained_and_start_nothing(visitor, row, ports):
 def test_a_rehearsal_starts_from_the_page(visitor, source, target):
     page = visitor.post(f"{PAGE}rehearse/", to="shop")
     assert page.redirect_url == PAGE
-    assert open_steps(page := visitor.get(PAGE)) == [2]
+    page = visitor.get(PAGE)
+    assert open_steps(page) == [2]
     live = page.root.id("step-2").one(id="last-operation")["data-live"]
     assert visitor.get(live).root.id("last-operation").all("progress")
     Operation.objects.update(state="failed", finished_at=timezone.now())
