@@ -3,6 +3,7 @@
 import json
 import time
 
+from clusters.core.health.growth import Growth, update_growth
 from clusters.core.health.trend import TrendPoint, extend_trend, read_trend
 
 MB = 1_000_000
@@ -14,10 +15,14 @@ def checks(size_at, seconds, *, quota=190 * MB, every=5, end=None):
     for second in range(0, seconds + 1, every):
         size = int(size_at(second))
         point = TrendPoint(began + second, size, 1 + 50 * second)
+        trend = extend_trend(read_trend(facts), point)
+        growth = update_growth(Growth.from_facts(facts), trend)
         facts = {
+            "probed_at": point.at,
+            "growth": json.loads(json.dumps(growth.as_json())),
             "db_size": size,
             "space": {"size": size, "in_use": size, "quota": quota},
-            "trend": json.loads(json.dumps(extend_trend(read_trend(facts), point))),
+            "trend": json.loads(json.dumps(trend)),
         }
         yield second, facts
 

@@ -1,25 +1,23 @@
 """Stored analyses. `actions.analysis` checks who may read them."""
 
 import uuid
-from collections.abc import Collection
 from dataclasses import dataclass, fields, is_dataclass, replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import Any
 
 from django.db.models import Exists, OuterRef, QuerySet
-from django.db.models.functions import Now
 
-from clusters.core.analysis.finding import CAUSE_UNKNOWN
-from clusters.core.analysis.results import AnalysisResult, Finding, Gap
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.analysis.cures import with_cures
+from clusters.core.analysis.results import AnalysisResult, Gap
 from clusters.core.errors import NotFoundError
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.text import NOTHING, Text, say
-from clusters.models import Analysis, Cluster, Operation
-from clusters.models.analysis import LATEST, NEW, AnalysisState
-from clusters.models.operation import READ_ONLY_KINDS
+from clusters.core.text import Text, say
+from clusters.models import Analysis, Cluster
+from clusters.models.analysis import AnalysisState
+from clusters.queries.advice.space import current_space_facts
 from clusters.queries.texts import translate
 
-FINDING_LIFETIME = timedelta(minutes=10)
 _UNIX_TIMES = ("taken_at", "ended_at")
 _FAILURE = say(
     "No worker finished the analysis. Check that the cluster's worker runs, and "
@@ -61,24 +59,8 @@ class AnalysisView:
         """Return the result's fields beside its own, with translated messages."""
         values: dict[str, Any] = _to_json(self)
         result = values.pop("result")
+        del result["evidence"]
         return {**values, "previous": self.previous and self.previous.id, **result}
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class RecentFinding:
-    """A finding that a Viewer may read, possibly of an analysis that still runs."""
-
-    analysis: uuid.UUID
-    at: datetime
-    finding: Finding
-    compactable_bytes: int | None
-
-    @property
-    def space_cause(self) -> Text:
-        """Return what takes space, if that is known and the analysis has a cure."""
-        finding = self.finding
-        is_known = finding.cures and finding.code != CAUSE_UNKNOWN
-        return finding.cause if is_known else NOTHING
 
 
 def analysis_view(
@@ -91,14 +73,16 @@ def analysis_view(
     row = chosen.order_by("-is_pending", "-created_at").first()
     if row is None:
         raise NotFoundError(say("There is no such analysis."), code="no_such_analysis")
-    return _view(row, rows, is_operator=is_operator)
+    return _view(row, rows, current_space_facts(cluster), is_operator=is_operator)
 
 
-def _view(row: Analysis, rows: QuerySet[Any], *, is_operator: bool) -> AnalysisView:
+def _view(
+    row: Analysis, rows: QuerySet[Any], facts: SpaceFacts, *, is_operator: bool
+) -> AnalysisView:
     has_succeeded = row.state == AnalysisState.SUCCEEDED
     has_failed = not (has_succeeded or vars(row)["is_pending"])
     last = None if has_succeeded else rows.filter(state=AnalysisState.SUCCEEDED).first()
-    result = from_wire(AnalysisResult, row.result)
+    result = with_cures(from_wire(AnalysisResult, row.result), facts)
     if row.result and row.cluster.is_managed and not is_operator:
         gaps = (gap for gap in result.gaps if gap.part != _HIDDEN.part)
         result = replace(result, slow_requests=(), gaps=(*gaps, _HIDDEN))
@@ -114,7 +98,7 @@ def _view(row: Analysis, rows: QuerySet[Any], *, is_operator: bool) -> AnalysisV
         created_at=row.created_at,
         updated_at=row.updated_at,
         result=result,
-        previous=last and _view(last, rows, is_operator=is_operator),
+        previous=last and _view(last, rows, facts, is_operator=is_operator),
     )
 
 
@@ -126,41 +110,3 @@ def _to_json(value: Any, name: str = "") -> Any:
     if is_dataclass(value):
         return {f.name: _to_json(getattr(value, f.name), f.name) for f in fields(value)}
     return datetime.fromtimestamp(value, UTC) if name in _UNIX_TIMES else value
-
-
-def _is_outdated() -> Exists:
-    """Select analyses after which the cluster was changed, as by one of their cures."""
-    later = Operation.objects.filter(
-        cluster=OuterRef("cluster"), finished_at__gt=OuterRef("updated_at")
-    )
-    return Exists(later.exclude(kind__in=READ_ONLY_KINDS))
-
-
-def is_outdated(analysis_id: uuid.UUID) -> bool:
-    return Analysis.objects.filter(_is_outdated(), pk=analysis_id).exists()
-
-
-def recent_findings(
-    cluster_ids: Collection[uuid.UUID],
-) -> dict[uuid.UUID, RecentFinding]:
-    """Return each cluster's newest finding, in one query. Discovery stores have none.
-
-    A finished analysis takes precedence over a running one, which lacks the history.
-    """
-    rows = Analysis.objects.filter(
-        ~_is_outdated(),
-        cluster__in=cluster_ids,
-        cluster__serves="",
-        snapshot__in=(NEW, LATEST),
-        prefix="",  # otherwise the writer may be outside it
-        updated_at__gt=Now() - FINDING_LIFETIME,
-        result__finding__has_key="code",
-    )
-    columns = ("pk", "updated_at", "result__finding", "result__compactable_bytes")
-    values = rows.order_by("progress", "updated_at").values_list("cluster", *columns)
-    return {
-        cluster: RecentFinding(
-            analysis=pk, at=at, finding=from_wire(Finding, found), compactable_bytes=old
-        )
-        for cluster, pk, at, found, old in values
-    }

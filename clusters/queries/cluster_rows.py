@@ -2,14 +2,16 @@
 
 import uuid
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
 from django.db.models import Prefetch, QuerySet
 
+from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.errors import NotFoundError
 from clusters.core.etcd.releases import Version, get_advisories
+from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
@@ -87,6 +89,22 @@ class ClusterRow:
     unchecked: int = 0
     operation_variant: str | None = None
     findings: tuple[FindingView, ...] = ()
+
+    @property
+    def shortage(self) -> FindingView | None:
+        return next((f for f in self.findings if f.code in SHORTAGE_LABELS), None)
+
+    @property
+    def leading_finding(self) -> FindingView | None:
+        """Return the finding that the next step resolves, which the banner shows."""
+        code = self.next_act.finding if self.next_act else ""
+        return next((one for one in self.findings if one.code == code), None)
+
+    @property
+    def other_findings(self) -> list[FindingView]:
+        """Return those that neither the banner nor the health summary shows."""
+        others = (one for one in self.findings if one is not self.leading_finding)
+        return [one for one in others if one.code not in SPACE_CODES]
 
     @property
     def can_upgrade(self) -> bool:
@@ -193,14 +211,28 @@ def row_fields(
 ) -> list[dict[str, Any]]:
     """Return the ClusterRow fields for each cluster, including its findings."""
     found = cluster_findings(clusters, running)
-    return [
-        base_row_fields(c, running.get(c.name))
-        | {
-            "findings": tuple(finding_view(c.name, one) for one in found[c.name]),
-            "warnings": tuple(map(warning_view, found[c.name])),
-        }
-        for c in clusters
-    ]
+    rows = [base_row_fields(c, running.get(c.name)) for c in clusters]
+    for row in rows:
+        own = found[row["name"]]
+        row["findings"] = tuple(finding_view(row["name"], one) for one in own)
+        row["warnings"] = tuple(
+            warning_view(f) for f in own if f.code not in SPACE_CODES
+        )
+        for finding in (one for one in row["findings"] if one.code in SPACE_CODES):
+            row["verdict"] = _with_finding(row["verdict"], finding)
+    return rows
+
+
+def _with_finding(summary: HealthSummaryView, found: FindingView) -> HealthSummaryView:
+    """Give a health issue the sentence and the advice of its finding."""
+    what, do = found.text, found.remedies[0].text
+    notes = tuple(
+        replace(note, what=what, do=do) if note.code == found.code else note
+        for note in summary.notes
+    )
+    if summary.code != found.code or notes != summary.notes:
+        return replace(summary, notes=notes)
+    return replace(summary, what=what, do=f"{summary.do} {do}".strip())
 
 
 def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, Any]:

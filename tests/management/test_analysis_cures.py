@@ -4,11 +4,9 @@ import shlex
 
 import pytest
 
-from clusters.core.analysis.finding import find_cause
-from clusters.core.reconfiguration.options import apply_option_changes, quota_problems
 from clusters.models import Operation
 from tests import builders
-from tests.core.analysis.builders import GB, MB, result, stored, written
+from tests.core.analysis.builders import GB, MB, analyze, result, stored, written
 from tests.core.analysis.test_finding import CASES
 
 RESULTS = {
@@ -25,9 +23,7 @@ del RESULTS["one lease that fills the database"]  # its quota is below the panel
 def test_every_advised_command_starts_its_operation(manage, members):
     cluster = builders.record_observations(builders.cluster_row(members=members))
     spec = cluster.to_spec()
-    findings = (
-        find_cause(r, spec, may_maintain=False).finding for r in RESULTS.values()
-    )
+    findings = (analyze(r, spec).finding for r in RESULTS.values())
     cures = {
         cure.command: cure for each in findings for cure in each.cures if cure.command
     }
@@ -46,22 +42,4 @@ def test_every_advised_command_starts_its_operation(manage, members):
         kinds.add(operation.kind)
         operation.delete()
 
-    assert kinds == {"configure", "free_space", "defragment"}
-
-
-@pytest.mark.parametrize("name", RESULTS)
-def test_no_options_are_advised_while_the_size_would_exceed_their_quota(name):
-    measured = RESULTS[name]
-    cures = find_cause(measured, builders.spec(), may_maintain=False).finding.cures
-    options = {"quota_backend_bytes": measured.quota or -1}
-    size = measured.quota or 0  # it may be full by the time of the first step
-    problems = []
-
-    for cure in cures:
-        if "free-space" in cure.command:
-            size = 0
-        elif cure.settings:
-            changes = {s.name: int(s.value) for s in cure.settings if s.value.isdigit()}
-            problems += quota_problems(apply_option_changes(options, changes), size)
-
-    assert problems == []
+    assert kinds == {"configure", "fix_space", "defragment"}

@@ -26,7 +26,7 @@ from clusters.core.analysis.results import (
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.text import say
 from clusters.models import Analysis, Cluster, Operation, Restriction
-from clusters.queries.analysis import recent_findings
+from clusters.queries.advice.analyses import recent_findings
 from clusters.web.keyspace import listings
 from tests import builders
 

@@ -7,7 +7,7 @@ from uuid import UUID
 from django.db.models import F, Max
 
 from clusters.actions.analysis import AUTOMATIC_INTERVAL, request_automatic_analysis
-from clusters.core.alerts.conditions import AlertKey, Condition, join_sentences
+from clusters.core.alerts.conditions import AlertKey, Condition
 from clusters.core.alerts.rules import RuleName
 from clusters.core.analysis.finding import (
     CAUSE_UNKNOWN,
@@ -16,20 +16,15 @@ from clusters.core.analysis.finding import (
     SLOW_WATCHERS,
 )
 from clusters.core.analysis.results import Finding
-from clusters.core.checkup.results import format_bytes
-from clusters.core.text import Text, say
+from clusters.core.text import say
 from clusters.models import Alert, Analysis, Cluster
+from clusters.queries.advice.analyses import RecentFinding, recent_findings
 from clusters.queries.alerts.conditions.context import Context
-from clusters.queries.analysis import RecentFinding, recent_findings
 
 # Unfinished automatic analyses in the whole panel; each reads a snapshot.
 MAX_AT_ONCE = 4
 # The pause between two of them is a share of the alert's age, within these limits.
 _PAUSE_SHARE, _MAX_PAUSE = 0.25, timedelta(hours=6)
-_SPACE_RULES = (
-    *(RuleName.QUOTA_NEARLY_FULL, RuleName.QUOTA_FILLING_FAST),
-    RuleName.WRITES_REFUSED,
-)
 
 
 def load_findings(conditions: Collection[Condition]) -> dict[str, RecentFinding]:
@@ -48,14 +43,6 @@ def add_finding(
     for pk, name in sorted(condition.clusters.items()):
         if (found := known.get(pk)) is None:
             continue
-        if found.compactable_bytes and condition.rule in _SPACE_RULES:
-            old = say(
-                "Compaction would free {size}, by the last analyzed snapshot.",
-                size=format_bytes(found.compactable_bytes),
-            )
-            alert.cause = join_sentences(condition.cause, old).as_json()
-        if found.space_cause and condition.rule in _SPACE_RULES:
-            alert.next_step = _refer_to_cures(condition, name).as_json()
         if _explains(found.finding, condition.rule):
             alert.finding = say(
                 "Analysis of {name} at {time}: {finding}",
@@ -65,16 +52,6 @@ def add_finding(
             ).as_json()
             if found.finding.code != NOTHING_STANDS_OUT:
                 return  # of several clusters on a slow disk, one with a cause
-
-
-def _refer_to_cures(condition: Condition, name: str) -> Text:
-    """Replace the advice to compact once, unless writes are refused."""
-    cures = say(
-        "For a lasting cure, follow the steps under Keys → Space, or run: {command}.",
-        command=f"etcdpanel analyze-cluster {name}",
-    )
-    is_outage = condition.rule == RuleName.WRITES_REFUSED
-    return join_sentences(condition.next_step, cures) if is_outage else cures
 
 
 def _explains(finding: Finding, rule: RuleName) -> bool:

@@ -77,7 +77,7 @@ class AnalysisFindingAnswer(Answer):
 
 
 @derived_from(AnalysisView, exclude=["result"])
-@derived_from(results.AnalysisResult)
+@derived_from(results.AnalysisResult, exclude=["evidence"])
 class AnalysisAnswer(Answer):
     """An analysis, with its result so far. A number is null if it is unknown."""
 

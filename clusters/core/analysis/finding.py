@@ -5,10 +5,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
+from clusters.core.advice.forecast import MIN_NEW_SHARE
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.advice.space_remedies import AFTER_DELETES, is_filled_by_keys
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.analysis.cures import Advisor
-from clusters.core.analysis.forecast import (
-    HOUR,
+from clusters.core.analysis.measurements import (
     Load,
     get_load,
     new_key_rate,
@@ -32,7 +33,7 @@ from clusters.core.analysis.wording import (
 )
 from clusters.core.checkup.results import format_bytes
 from clusters.core.checkup.storage import MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA
-from clusters.core.spec import ClusterSpec
+from clusters.core.health.growth import HOUR
 from clusters.core.text import NOTHING, Text, say, say_count
 
 OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free_pages"
@@ -43,25 +44,19 @@ NOTHING_STANDS_OUT = "nothing_stands_out"
 _FROM_WRITES = (FREQUENT_WRITES, NEW_KEYS)
 _SAME_CAUSE = {(FREQUENT_WRITES, OLD_REVISIONS), (NEW_KEYS, CURRENT_KEYS)}
 
-_IMMINENT = 6 * HOUR
 _MANY_KEYS, _MANY_WRITES, _MANY_WATCHERS, _MANY_SLOW_WATCHERS = 100_000, 5, 300, 5
 _MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 24 * HOUR
 # Each kube-apiserver watches every resource, and grants leases for events.
 _KUBERNETES_FACTOR = 10
-# With this share of new keys in the writes, compaction alone is no lasting cure.
-_MIN_NEW_KEY_SHARE = 0.05
 _MIN_LEASED_SHARE = 0.1
 # Rare writes are named too if they add this share of the quota in an hour.
 _LARGE_HOURLY_SHARE = 0.25
-_AFTER_DELETES = say(
-    "Deleting takes space too: do it in batches, and compact and defragment after each."
-)
 _REVOKE_LEASES = join_sentences(
     say(
         "The client that grants the leases must revoke them or use a short TTL. "
         "Revoking a lease deletes its keys."
     ),
-    _AFTER_DELETES,
+    AFTER_DELETES,
 )
 _NO_ROW = HistoryRow(kind=RowKind.OTHER_KEYS, bytes=0)
 
@@ -76,22 +71,14 @@ class _Cause:
     bytes: float = 0
 
 
-def find_cause(
-    result: AnalysisResult,
-    spec: ClusterSpec,
-    *,
-    may_maintain: bool,
-    has_kubernetes: bool = False,
-) -> AnalysisResult:
-    """Set the finding and the forecast. Viewers see both, so slow requests are unused.
+def find_cause(result: AnalysisResult, facts: SpaceFacts) -> AnalysisResult:
+    """Set the finding and the evidence. Viewers see both, so slow requests are unused.
 
     The priority is: a shortage of space, leases, stored data, watchers, and harmless
-    writes. Watchers are also added to any finding that precedes them. `has_kubernetes`
-    means that the check-up has found it, perhaps under a prefix that no row shows.
+    writes. Watchers are also added to any finding that precedes them.
     """
-    load = get_load(result, spec, has_kubernetes=has_kubernetes)
-    seconds = load.seconds_until_full
-    is_urgent = load.is_nearly_full or (seconds or math.inf) < _IMMINENT
+    load = get_load(result, facts)
+    is_urgent, evidence = load.is_short, load.facts.analysis
     cause, leases = _find_space_cause(result, load), _find_leases(result, load)
     if leases and (not is_urgent or _is_leased(cause, leases)):
         cause = leases
@@ -99,29 +86,29 @@ def find_cause(
     if cause and watchers and not is_urgent and cause.code in _FROM_WRITES:
         finding = replace(watchers, cause=cause.message)
     elif cause:
-        advisor = Advisor(load=load, spec=spec, may_maintain=may_maintain)
-        finding = _conclude(result, cause, leases, advisor)
+        finding = _conclude(result, cause, leases, load)
         if watchers:
             message = join_sentences(finding.message, watchers.message)
             cures = (*finding.cures, *watchers.cures)
             finding = replace(finding, message=message, cures=cures)
-    # More than is in use shows that a compaction has followed the snapshot.
-    is_known = load.has_snapshot and load.old_bytes <= (load.in_use or math.inf)
+    old = sum(row.old_bytes for row in load.history)
+    is_known = load.has_snapshot and old == evidence.old_bytes
     return replace(
         result,
         finding=finding or _calm(result, load),
-        seconds_until_full=seconds,
+        evidence=evidence,
         compactable_bytes=result.compactable_bytes if is_known else None,
     )
 
 
 def _conclude(
-    result: AnalysisResult, cause: _Cause, leases: _Cause | None, advisor: Advisor
+    result: AnalysisResult, cause: _Cause, leases: _Cause | None, load: Load
 ) -> Finding:
     """Add leases that may hold a notable share: no other cure removes their keys."""
-    load, text, cures = advisor.load, cause.message, [*_get_cures(cause, advisor)]
+    text, advice = cause.message, _get_client_advice(cause, load)
+    cures = [Cure(kind=CureKind.CLIENT, message=message) for message in advice]
     may_be_leased = cause.code == NEW_KEYS and not load.has_snapshot
-    least = -1 if may_be_leased else _MIN_LEASED_SHARE * load.size
+    least = -1 if may_be_leased else _MIN_LEASED_SHARE * load.facts.size
     if leases and leases is not cause and leases.bytes > least:
         text = join_sentences(text, leases.message)
         cures.append(Cure(kind=CureKind.CLIENT, message=_REVOKE_LEASES))
@@ -129,7 +116,7 @@ def _conclude(
         text = say("No member answered. In the last snapshot: {cause}", cause=text)
     return Finding(
         code=cause.code,
-        message=join_sentences(text, _describe_outlook(load, advisor.spec)),
+        message=text,
         cause=text,
         prefix=cause.row.prefix,
         cures=tuple(cures),
@@ -142,10 +129,12 @@ def _find_space_cause(result: AnalysisResult, load: Load) -> _Cause | None:
     is_same = written and (written.code, stored.code) in _SAME_CAUSE
     if written and is_same and written.row.prefix == stored.row.prefix:
         return stored
-    least = min(MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * (load.quota or math.inf))
+    least = min(
+        MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * (load.facts.quota or math.inf)
+    )
     has_many_keys = sum(row.keys for row in load.history) >= _MANY_KEYS
     is_large = stored.bytes >= least or (has_many_keys and stored.code == CURRENT_KEYS)
-    if not (load.is_nearly_full or is_large):
+    if not (load.facts.is_nearly_full or is_large):
         return written
     return written if written and written.bytes > stored.bytes else stored
 
@@ -154,11 +143,13 @@ def _find_stored(result: AnalysisResult, load: Load) -> _Cause:
     """Return the largest of old revisions, current keys and free pages."""
     text = say("Only a new snapshot can show what the database holds.")
     causes = [_Cause(CAUSE_UNKNOWN, text)]
-    if (free := load.size - load.in_use) > load.in_use or (free > 0 and load.history):
+    if (free := load.facts.size - load.facts.in_use) > load.facts.in_use or (
+        free > 0 and load.history
+    ):
         text = say(
             "{share} of the database is free pages, which etcd reuses but never "
             "releases by itself.",
-            share=_percent(free / load.size),
+            share=_percent(free / load.facts.size),
         )
         causes.append(_Cause(FREE_PAGES, text, bytes=free))
     if load.history and result.snapshot:
@@ -201,7 +192,7 @@ def _describe_old(load: Load, size: int) -> _Cause:
             subject=subject,
             rate=format_rate(writer.writes_per_second),
         )
-    return _Cause(OLD_REVISIONS, text, top, load.old_bytes)
+    return _Cause(OLD_REVISIONS, text, top, sum(r.old_bytes for r in load.history))
 
 
 def _describe_current(load: Load, size: int) -> _Cause:
@@ -223,10 +214,12 @@ def _find_written(load: Load) -> _Cause | None:
 
     If it fills despite compaction, that is the writer of the most new keys.
     """
-    is_filling = load.seconds_until_full is not None
-    only_new = is_filling and load.is_history_bounded and load.new_key_rate
+    is_filling = load.forecast.seconds < math.inf or load.facts.is_full
+    only_new = load.facts.analysis.new_key_rate and is_filled_by_keys(
+        load.facts, load.forecast
+    )
     weigh = new_key_rate if only_new else stored_rate
-    large = _LARGE_HOURLY_SHARE * (load.quota or math.inf) / HOUR
+    large = _LARGE_HOURLY_SHARE * (load.facts.quota or math.inf) / HOUR
     rows = (
         row
         for row in with_folders(load.writes, weigh)
@@ -259,7 +252,9 @@ def _find_leases(result: AnalysisResult, load: Load) -> _Cause | None:
     snapshot = result.snapshot if load.has_snapshot else None
     count = snapshot.leases if snapshot else 0
     count = count if result.leases is None else result.leases
-    is_many = count >= _MANY_LEASES * (_KUBERNETES_FACTOR if load.is_kubernetes else 1)
+    is_many = count >= _MANY_LEASES * (
+        _KUBERNETES_FACTOR if load.facts.is_kubernetes else 1
+    )
     leases = say_count(count, "{count} lease", "{count} leases", count=f"{count:,}")
     top = max(load.history, key=attrgetter("leased_keys"), default=_NO_ROW)
     # The snapshot tells about these leases only if it has about as many.
@@ -293,7 +288,9 @@ def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
 def _find_watchers(result: AnalysisResult, load: Load) -> Finding | None:
     watchers, slow = result.watchers or 0, result.slow_watchers or 0
     code, text, advice = SLOW_WATCHERS, NOTHING, NOTHING
-    if watchers >= _MANY_WATCHERS * (_KUBERNETES_FACTOR if load.is_kubernetes else 1):
+    if watchers >= _MANY_WATCHERS * (
+        _KUBERNETES_FACTOR if load.facts.is_kubernetes else 1
+    ):
         text = say("The cluster has {count} watchers.", count=f"{watchers:,}")
         advice = say(
             "If your clients do not need that many, find the one that never cancels "
@@ -332,54 +329,23 @@ def _calm(result: AnalysisResult, load: Load) -> Finding:
     return Finding(code=NOTHING_STANDS_OUT, message=text, prefix=top.prefix)
 
 
-def _describe_outlook(load: Load, spec: ClusterSpec) -> Text:
-    seconds = load.seconds_until_full
-    if seconds == 0:
-        return say("The database is full.")
-    if seconds is None and load.is_nearly_full and load.quota:
-        share = f"{100 * load.size // load.quota} %"
-        return say("The database is at {share} of its quota.", share=share)
-    if seconds is None:
-        is_bounded = load.rate and load.quota and load.history_seconds < math.inf
-        bounded = say("Compaction should keep the database below its quota.")
-        return bounded if is_bounded and not load.new_key_rate else NOTHING
-    left = describe_duration(seconds)
-    if spec.is_managed or load.is_kubernetes or 2 * load.new_key_rate > load.rate:
-        return say("The database is full in {duration}.", duration=left)
-    # The panel does not know the flags of an external cluster.
-    return say("Without compaction, the database is full in {duration}.", duration=left)
-
-
-def _get_cures(cause: _Cause, advisor: Advisor) -> Iterator[Cure]:
-    """Yield what the panel can do about each kind of growth, then what clients must."""
-    load, seconds = advisor.load, advisor.load.seconds_until_full
-    is_short = load.is_nearly_full or seconds is not None
-    if cause.code in {OLD_REVISIONS, FREQUENT_WRITES}:
-        if is_short or load.history_seconds == math.inf:
-            yield from advisor.limit_history(cause.row)
-    elif seconds and 2 * load.new_key_rate < load.rate:
-        yield from advisor.limit_history(max(load.writes, key=stored_rate))
-    elif cause.code == FREE_PAGES:
-        yield advisor.defragment()
-    elif is_short:
-        yield from advisor.make_room()
-    for text in _get_client_advice(cause, load):
-        yield Cure(kind=CureKind.CLIENT, message=text)
-
-
 def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
     if cause.code == MANY_LEASES:
         yield _REVOKE_LEASES
         return
-    if cause.code in {OLD_REVISIONS, FREQUENT_WRITES} and load.is_kubernetes:
+    if cause.code in {OLD_REVISIONS, FREQUENT_WRITES} and load.facts.is_kubernetes:
         yield say(
             "Find the client or controller that writes {subject}. etcd needs no "
             "auto-compaction: kube-apiserver compacts every 5 minutes, unless its "
             "--etcd-compaction-interval differs.",
             subject=name_row(cause.row),
         )
-    row = cause.row if cause.code in {CURRENT_KEYS, NEW_KEYS} else None
-    if load.seconds_until_full and load.new_key_rate > _MIN_NEW_KEY_SHARE * load.rate:
+    # The new keys in one sample may be a burst, which needs no cure.
+    is_steady = load.is_short or load.facts.growth.is_steady
+    has_keys = cause.code == CURRENT_KEYS or (cause.code == NEW_KEYS and is_steady)
+    row = cause.row if has_keys else None
+    sample = load.facts.analysis
+    if load.is_short and sample.new_key_rate > MIN_NEW_SHARE * sample.rate:
         row = row or max(with_folders(load.writes, new_key_rate), key=new_key_rate)
     if row:
         text = say(
@@ -387,4 +353,4 @@ def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
             "{subject} must delete those that it no longer needs, or store less.",
             subject=name_row(row),
         )
-        yield join_sentences(text, _AFTER_DELETES)
+        yield join_sentences(text, AFTER_DELETES)

@@ -155,14 +155,30 @@ class Finding:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class SpaceEvidence:
+    """What an analysis adds to the facts about space, in bytes and bytes per second.
+
+    `current_bytes` is an upper bound of the size after a compaction.
+    """
+
+    current_bytes: int | None = None
+    old_bytes: int = 0
+    rate: float = 0
+    new_key_rate: float = 0
+    new_key_size: float = 0
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class AnalysisResult:
     """What fills and loads a cluster. A number is None if it is unknown.
 
     `history` adds up to the snapshot's size. `size` and `in_use` are the database's at
     the end of the analysis, and `compactable_bytes` the old revisions in the snapshot.
+    The forecast and the panel's own cures are added when the result is read.
     """
 
     finding: Finding | None = None
+    evidence: SpaceEvidence | None = None
     size: int | None = None
     in_use: int | None = None
     quota: int | None = None

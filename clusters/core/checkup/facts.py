@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.hosts.failure_domains import DomainLoss
 from clusters.core.text import NOTHING, Text
@@ -54,8 +55,7 @@ class ClusterFacts:
     `endpoints` are those that the panel dials for an external cluster. `client_urls`
     and `peer_urls` are the URLs that its members advertise, or those to which a managed
     cluster is bound.
-    `compacts` means that the definition or a schedule of the panel compacts the
-    cluster. `issued_certificates` describes those that the panel issued to clients and
+    `issued_certificates` describes those that the panel issued to clients and
     that expire soon. `is_changing` means that an operation is changing the members.
     `placement` is None if the members cannot be spread, or no spread could help.
     """
@@ -66,12 +66,11 @@ class ClusterFacts:
     created_at: float
     size: int
     version: str
+    space: SpaceFacts
     is_managed: bool = True
     is_store: bool = False
     is_behind_proxy: bool = False
     is_changing: bool = False
-    allows_maintenance: bool = False
-    compacts: bool = False
     members: tuple[MemberFacts, ...] = ()
     endpoints: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()

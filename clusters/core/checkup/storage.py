@@ -1,5 +1,6 @@
-"""Rules about the database: compaction, fragmentation and the quota."""
+"""The check-up's view of space: a shortage, and the two risks that lead to one."""
 
+import math
 import shlex
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,10 +8,12 @@ from dataclasses import replace
 from clusters.core.advice.finding import (
     Finding,
     Remedy,
-    RemedyKind,
     Severity,
-    panel_remedy,
 )
+from clusters.core.advice.forecast import forecast_space
+from clusters.core.advice.space import judge_space
+from clusters.core.advice.space_remedies import defragment, limit_history
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.checkup.results import (
@@ -22,10 +25,8 @@ from clusters.core.checkup.results import (
     format_bytes,
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
-from clusters.core.etcd.defragmentation import describe_risk
-from clusters.core.health.analysis_advice import suggest_analysis
 from clusters.core.health.space import DEFAULT_QUOTA
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 
 # Fewer old revisions are not worth an item.
 MIN_REVISIONS = 1_000
@@ -34,15 +35,11 @@ MANY_REVISIONS = 100_000
 STALLED_AFTER = DAY
 MIN_RECLAIMABLE = 100 * 1024**2
 MIN_RECLAIMABLE_OF_QUOTA = 0.1
-# Below the 80% at which the health check reports a nearly full database.
-QUOTA_WARNING = 0.7
-QUOTA_CRITICAL = 0.95
 
 
 def check_compaction(facts: ClusterFacts) -> Results:
     """Judge by the compact revision, since a client such as Kubernetes may compact."""
-    retention = facts.evidence.flags.get("auto-compaction-retention", "0")
-    if facts.compacts or auto_compacts({"auto_compaction_retention": retention}):
+    if auto_compacts(facts.space.options) or facts.space.schedule < math.inf:
         return
     history = facts.evidence.history
     if history is None:
@@ -72,7 +69,7 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
         reason = say("This release does not report the size in use.")
         yield Unchecked(reason if has_answered else NO_ANSWER)
         return
-    quota = max(facts.evidence.quota or 0, 0) or DEFAULT_QUOTA
+    quota = facts.space.quota or DEFAULT_QUOTA
     least = min(MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * quota)
     found = [m for m in measured if _free(m) >= max(least, m.db_size_in_use)]
     if found:
@@ -84,48 +81,34 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
                 size=format_bytes(max(map(_free, found))),
             ),
             evidence=tuple(map(_describe_usage, found)),
-            remedies=(_with_risk(facts, _defragmentation_fix(facts, found)),),
+            remedies=_remedies(facts, _defragment(facts, found)),
         )
 
 
 def check_quota(facts: ClusterFacts) -> Results:
-    fullest = max(facts.members, key=lambda member: member.db_size, default=None)
-    if fullest is None or not fullest.db_size:
+    space, is_known = facts.space, facts.evidence.quota is not None
+    if not space.size:
         yield Unchecked(NO_ANSWER)
-        return
-    quota = facts.evidence.quota or DEFAULT_QUOTA
-    share = fullest.db_size / quota
-    if facts.evidence.quota is None:
+    elif not is_known:
         yield Unchecked(
             say(
                 "The members do not report their quota. The panel compares the "
                 "database of {size} with etcd's default of {quota}.",
-                size=format_bytes(fullest.db_size),
-                quota=format_bytes(quota),
+                size=format_bytes(space.size),
+                quota=format_bytes(DEFAULT_QUOTA),
             )
         )
-    if share < QUOTA_WARNING:
-        return
-    is_critical = share >= QUOTA_CRITICAL and facts.evidence.quota is not None
-    evidence = say(
-        "The database of {name} has {size}. At the quota of {quota}, etcd refuses "
-        "writes.",
-        name=fullest.name,
-        size=format_bytes(fullest.db_size),
-        quota=format_bytes(quota),
-    )
-    yield Finding(
-        code=ItemCode.QUOTA,
-        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        text=say(
-            "The database is at {share} of its quota", share=f"{int(100 * share)}%"
-        ),
-        evidence=(evidence,),
-        remedies=(
-            _with_risk(facts, _quota_fix(facts, 2 * quota * max(round(share), 1))),
-        ),
-        subject=(quota,),
-    )
+    assumed = space.quota or max(facts.evidence.quota or DEFAULT_QUOTA, 0)
+    if finding := judge_space(space):
+        yield finding
+    elif finding := judge_space(replace(space, quota=assumed or None)):
+        yield replace(finding, severity=Severity.WARNING, label=NOTHING)
+
+
+def _remedies(facts: ClusterFacts, own: Remedy) -> tuple[Remedy, ...]:
+    """During a shortage, its remedies replace those of the risks."""
+    shortage = judge_space(facts.space)
+    return shortage.remedies if shortage else (own,)
 
 
 def _free(member: MemberFacts) -> int:
@@ -155,67 +138,25 @@ def _compaction_item(facts: ClusterFacts, history: History) -> Finding:
             first=history.revision_since,
             last=history.revision,
         )
-    managed = say("Turn on auto-compaction. Clients can then read an hour of history.")
-    external = say(
-        "Restart the members with these flags, one at a time. Clients can then read an "
-        "hour of history."
-    )
-    flags = "--auto-compaction-mode=periodic --auto-compaction-retention=1h"
-    options = ("auto_compaction_mode=periodic", "auto_compaction_retention=1h")
+    remedy = limit_history(facts.space, forecast_space(facts.space))
     is_long = history.revision - history.oldest >= MANY_REVISIONS
     return Finding(
         code=ItemCode.NO_COMPACTION,
         severity=Severity.WARNING if is_long else Severity.INFO,
         text=say("Old revisions are not compacted"),
         evidence=(evidence,),
-        remedies=(
-            panel_remedy(facts.name, managed, RemedyKind.SET_OPTIONS, *options)
-            if facts.is_managed
-            else Remedy(text=external, commands=(flags,)),
-        ),
+        remedies=_remedies(facts, remedy),
     )
 
 
-def _with_risk(facts: ClusterFacts, fix: Remedy) -> Remedy:
-    """Add a warning if the members' release is not safe to defragment."""
-    risk = describe_risk((m.version for m in facts.members), len(facts.members))
-    if not risk:
-        return fix
-    return replace(fix, text=say("{first} {second}", first=fix.text, second=risk))
-
-
-def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Remedy:
-    if facts.is_managed or facts.allows_maintenance:
-        text = say("Defragment the members. Each pauses while its file is rewritten.")
-        return panel_remedy(facts.name, text, RemedyKind.DEFRAGMENT_CLUSTER)
-    return Remedy(
-        text=say(
-            "Allow maintenance to defragment from the panel, or run these commands one "
-            "at a time, with your TLS and user flags."
-        ),
-        commands=tuple(
-            f"etcdctl --endpoints={shlex.quote(member.endpoint)} "
-            "--command-timeout=60s defrag"
-            for member in sorted(members, key=lambda member: member.is_leader)
-        ),
+def _defragment(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Remedy:
+    commands = tuple(
+        f"etcdctl --endpoints={shlex.quote(one.endpoint)} --command-timeout=60s defrag"
+        for one in sorted(members, key=lambda member: member.is_leader)
+        if one.endpoint
     )
-
-
-def _quota_fix(facts: ClusterFacts, larger: int) -> Remedy:
-    text = say(
-        "Compact and defragment. If that frees too little, delete keys or raise the "
-        "quota on every member with {flag}.",
-        flag=f"quota_backend_bytes={larger}"
-        if facts.is_managed
-        else f"--quota-backend-bytes={larger}",
-    )
-    text = say("{first} {second}", first=text, second=suggest_analysis(facts.name))
-    if facts.is_managed or facts.allows_maintenance:
-        return panel_remedy(facts.name, text, RemedyKind.FREE_SPACE)
-    return Remedy(
-        text=say(
-            "{first} {second}",
-            first=text,
-            second=say("Allow maintenance to compact and defragment from the panel."),
-        )
-    )
+    remedy = defragment(replace(facts.space, etcdctl=commands))
+    if facts.space.may_maintain:
+        return remedy
+    how = say("Or run these commands one at a time, with your TLS and user flags.")
+    return replace(remedy, text=join_sentences(remedy.text, how))

@@ -1,20 +1,21 @@
 """Health issues that block writes, or soon will: alarms and a full database."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import asdict
 
+from clusters.core.advice.space import describe_usage
+from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.lost_data import DataLossRemedy, data_loss_advice
-from clusters.core.health.space import find_fullest_member, get_quota, is_quota_known
-from clusters.core.health.write_blockers import quota_advice, raise_quota_command
+from clusters.core.health.space import (
+    get_space_usage,
+)
 from clusters.core.observed import MemberReport
-from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import say
 from clusters.core.tls.client_files import etcdctl_command
 
-NEARLY_FULL = 0.8
 SPACE_CODES = frozenset(
     {IssueCode.NO_SPACE, IssueCode.QUOTA_EXCEEDED, IssueCode.QUOTA_NEAR}
 )
@@ -33,22 +34,13 @@ def find_alarm_issues(
     raised = {alarm for report in serving.values() for alarm in report.alarms}
     if "CORRUPT" in raised:
         yield _corruption_issue(spec, serving, etcdctl or _etcdctl(spec, serving))
-    first = find_fullest_member(spec, serving)
-    if first is None:
+    if (space := get_space_usage(spec, serving)) is None:
         return
-    if "NOSPACE" in raised:
-        yield _no_space_issue(spec, serving, first, etcdctl or _etcdctl(spec, serving))
-    elif _share(spec, first) >= NEARLY_FULL:
-        yield _quota_issue(spec, serving, first, etcdctl or _etcdctl(spec, serving))
-
-
-def with_quota_advice(issue: HealthIssue, name: str, quota: int | None) -> HealthIssue:
-    """Replace a space issue's compaction advice if a `quota` is proposed."""
-    if quota is None or issue.code not in SPACE_CODES:
-        return issue
-    first = say("Nothing to reclaim: the database holds only current keys.")
-    do = say("{first} {then}", first=first, then=quota_advice(name, quota))
-    return replace(issue, do=do, commands=())
+    has_alarm = "NOSPACE" in raised
+    facts = SpaceFacts(name=spec.name, now=0, has_alarm=has_alarm, **asdict(space))
+    if facts.is_nearly_full:
+        revision = max(report.revision for report in serving.values())
+        yield _space_issue(facts, revision, etcdctl or _etcdctl(spec, serving))
 
 
 def corrupt_members(
@@ -63,105 +55,16 @@ def corrupt_members(
     return found if len(found) < spec.size else []
 
 
-def _share(spec: ClusterSpec, report: MemberReport) -> float:
-    return report.db_size / get_quota(spec, report)
-
-
-def _usage_params(spec: ClusterSpec, report: MemberReport) -> dict[str, str]:
-    quota = get_quota(spec, report)
-    limit = report.db_size if quota == float("inf") else int(quota)
-    used = format_in_unit(report.db_size, limit)
-    return {
-        "used": used,
-        "quota": format_in_unit(limit, limit),
-        "unit": get_unit_name(limit),
-    }
-
-
-def _no_space_issue(
-    spec: ClusterSpec,
-    serving: Mapping[str, MemberReport],
-    fullest: MemberReport,
-    etcdctl: str,
-) -> HealthIssue:
-    numbers = _usage_params(spec, fullest)
-    is_known = is_quota_known(spec, fullest)
-    if is_known and _share(spec, fullest) < NEARLY_FULL:
-        return HealthIssue(
-            code=IssueCode.NO_SPACE,
-            what=say(
-                "No writes: the database was full. It has free space again ({used} of "
-                "{quota} {unit}), but the alarm is still active.",
-                **numbers,
-            ),
-            do=say("Disarm the alarm."),
-            commands=(f"{etcdctl} alarm disarm",),
-        )
-    free_space = say(
-        "Compact old revisions, defragment each member, then disarm the alarm. A "
-        "member pauses during its defragmentation. If that does not free enough "
-        "space, delete keys first: deletes still work."
-    )
+def _space_issue(facts: SpaceFacts, revision: int, etcdctl: str) -> HealthIssue:
+    """Return the issue without advice, which readers take from `judge_space`."""
+    code, state = describe_usage(facts)
+    steps = [f"compact {revision}", f"{_DEFRAG_TIMEOUT_FLAG} defrag"]
+    if facts.has_alarm:
+        steps = [*([] if facts.has_only_alarm else steps), "alarm disarm"]
     return HealthIssue(
-        code=IssueCode.NO_SPACE,
-        what=say(
-            "No writes: the database is full ({used} of {quota} {unit}).", **numbers
-        )
-        if is_known
-        else say("No writes: the database has reached its quota."),
-        do=say("{first} {then}", first=free_space, then=_raising_advice(spec, fullest)),
-        commands=(
-            *_free_space_commands(etcdctl, serving),
-            f"{etcdctl} alarm disarm",
-        ),
-    )
-
-
-def _raising_advice(spec: ClusterSpec, fullest: MemberReport) -> Text:
-    if not spec.is_managed:
-        return say(
-            "Or raise the quota: restart the members one by one with a larger "
-            "--quota-backend-bytes, then disarm the alarm."
-        )
-    return say(
-        "Or raise the quota ({command}), which also clears the alarm.",
-        command=raise_quota_command(
-            spec.name, fullest.db_size, int(get_quota(spec, fullest))
-        ),
-    )
-
-
-def _quota_issue(
-    spec: ClusterSpec,
-    serving: Mapping[str, MemberReport],
-    fullest: MemberReport,
-    etcdctl: str,
-) -> HealthIssue:
-    numbers = _usage_params(spec, fullest)
-    what = say("The database is nearly full: {used} of {quota} {unit}.", **numbers)
-    if is_over := _share(spec, fullest) >= 1:
-        what = say(
-            "The database is over its quota: {used} of {quota} {unit}.",
-            **numbers,
-        )
-    return HealthIssue(
-        code=IssueCode.QUOTA_EXCEEDED if is_over else IssueCode.QUOTA_NEAR,
-        what=what,
-        do=say(
-            "Compact old revisions and defragment each member before etcd refuses "
-            "writes. A member pauses during its defragmentation."
-        ),
-        commands=_free_space_commands(etcdctl, serving),
-    )
-
-
-def _free_space_commands(
-    etcdctl: str, serving: Mapping[str, MemberReport]
-) -> tuple[str, str]:
-    revision = max(report.revision for report in serving.values())
-    return (
-        f"{etcdctl} compact {revision}",
-        f"{etcdctl} {_DEFRAG_TIMEOUT_FLAG} defrag",
+        code=IssueCode(code),
+        what=say("{action}.", action=state),
+        commands=tuple(f"{etcdctl} {step}" for step in steps),
     )
 
 

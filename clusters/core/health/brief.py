@@ -10,7 +10,6 @@ from clusters.core.health.summary import HealthSummary, MemberHealth, find_renum
 from clusters.core.text import NOTHING, Text, say
 
 _MAX_NAMES = 3
-_COMPACT = say("Compact and defragment")
 _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     IssueCode.DEFINITION_OUTDATED: (
         say("The configuration is outdated"),
@@ -32,10 +31,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("The data went back to an older revision"),
         say("Accept the data, or restore a backup"),
     ),
-    IssueCode.NO_SPACE: (
-        say("No writes: the database is full"),
-        say("Compact, defragment, then disarm the alarm"),
-    ),
+    IssueCode.NO_SPACE: (say("No writes: the database is full"), NOTHING),
     IssueCode.OTHER_ID: (
         say("The members report a different cluster ID"),
         say("Accept the ID if you restored the cluster"),
@@ -48,8 +44,8 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("Some hosts cannot reach each other"),
         say("Check the network between the hosts"),
     ),
-    IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _COMPACT),
-    IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _COMPACT),
+    IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), NOTHING),
+    IssueCode.QUOTA_NEAR: (say("The database is nearly full"), NOTHING),
 }
 
 # Singular message, plural message and next step, most severe first.
@@ -130,14 +126,7 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
         IssueCode.FOREIGN_PROCESS,
         IssueCode.DEFINITION_OUTDATED,
     }
-    if not leads:
-        return HealthBrief()
-    is_freed = [one.endswith("disarm") for one in first.commands] == [True]
-    if found == IssueCode.NO_SPACE and is_freed:
-        return HealthBrief(
-            say("No writes: the database was full"), say("Clear the alarm")
-        )
-    return HealthBrief(*_THREATS[found])
+    return HealthBrief(*_THREATS[found]) if leads else HealthBrief()
 
 
 def _down_member_briefs(

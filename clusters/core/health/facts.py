@@ -88,7 +88,8 @@ class ClusterHealthFacts(TypedDict, total=False):
     db_size: int | None
     space: Serialized | None
     trend: Sequence[Sequence[float]]  # the latest checks' TrendPoints
-    proposed_quota: int | None
+    growth: Serialized
+    is_compacted: bool  # and still nearly full
     reached: Serialized  # a RevisionWatermark
     timed_revision: int  # the reported revision, or 0; see RevisionTime
     found_id: str  # an unexpected cluster ID

@@ -1,8 +1,7 @@
-"""Database space usage, its history and a forecast of when the quota is reached."""
+"""Database space usage and its history."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import NamedTuple
 
 from clusters.core.observed import MemberReport
@@ -11,13 +10,7 @@ from clusters.core.spec import ClusterSpec
 # etcd's default quota: server/storage/quota.go.
 DEFAULT_QUOTA = 2 * 1024**3
 
-# Members differ slightly; only defragmentation shrinks the largest database this much.
-_SHRINK_RATIO = 0.9
-_MIN_SAMPLES = 12
-# Growth is steady if the rates of both halves of the period are within this ratio. A
-# forecast reaches at most the given multiple of the period.
-_MAX_RATE_RATIO = 3
-_MAX_FORECAST_FACTOR = 10
+NEARLY_FULL = 0.8
 
 
 class Resolution(NamedTuple):
@@ -97,34 +90,3 @@ def get_space_usage(
         in_use=report.db_size_in_use or report.db_size,  # etcd 3.3 reports none
         quota=None if quota == float("inf") else int(quota),
     )
-
-
-def seconds_until_full(
-    samples: Sequence[Sample], quota: int | None, min_samples: int = _MIN_SAMPLES
-) -> float | None:
-    """Return the seconds until the quota is reached, or None if growth is unsteady.
-
-    Only samples since the database last shrank are used.
-    """
-    grown = _since_last_shrink(samples)
-    if quota is None or len(grown) < min_samples:
-        return None
-    first, middle, last = grown[0], grown[len(grown) // 2], grown[-1]
-    slower, faster = sorted((_growth_rate(first, middle), _growth_rate(middle, last)))
-    if slower <= 0 or faster > _MAX_RATE_RATIO * slower:
-        return None
-    left = max(quota - last.size, 0) / _growth_rate(first, last)
-    return left if left <= _MAX_FORECAST_FACTOR * (last.at - first.at) else None
-
-
-def _since_last_shrink(samples: Sequence[Sample]) -> Sequence[Sample]:
-    begins = 0
-    for number, (before, after) in enumerate(pairwise(samples), 1):
-        if after.size < _SHRINK_RATIO * before.size:
-            begins = number
-    return samples[begins:]
-
-
-def _growth_rate(before: Sample, after: Sample) -> float:
-    """Return the growth in bytes per second."""
-    return (after.size - before.size) / (after.at - before.at)

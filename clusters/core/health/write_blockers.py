@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
+from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES, GIB
 from clusters.core.health.space import find_fullest_member, get_quota
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed
@@ -18,6 +18,7 @@ NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"
 _HEADROOM = DEFAULT_MAX_REQUEST_BYTES
 # The limit of the headroom under very small quotas.
 _HEADROOM_SHARE = 0.1
+_MAX_QUOTA = 8 * GIB  # as etcd recommends
 
 Reports = Mapping[str, MemberReport]
 
@@ -105,11 +106,15 @@ def write_failed(spec: ClusterSpec, reason: Text) -> Failed:
     return Failed(
         code=WRITES_BLOCKED,
         why=say("The cluster did not accept a test write: {why}", why=reason),
-        advice=say(
-            "Follow the next step on the cluster's page, or in etcdpanel show-cluster "
-            "{name}.",
-            name=spec.name,
-        ),
+        advice=_refer_to_next_step(spec),
+    )
+
+
+def _refer_to_next_step(spec: ClusterSpec) -> Text:
+    return say(
+        "Follow the next step on the cluster's page, or in etcdpanel show-cluster "
+        "{name}.",
+        name=spec.name,
     )
 
 
@@ -158,7 +163,6 @@ def _no_space_failure(
         "quota": format_in_unit(quota, quota),
         "unit": get_unit_name(quota),
     }
-    command = raise_quota_command(spec.name, report.db_size, quota)
     if is_defragmented:
         return Failed(
             code=WRITES_BLOCKED,
@@ -168,7 +172,7 @@ def _no_space_failure(
                 "(NOSPACE).",
                 **sizes,
             ),
-            advice=quota_advice(spec.name, larger_quota(report.db_size, quota)),
+            advice=_refer_to_next_step(spec),
         )
     return Failed(
         code=WRITES_BLOCKED,
@@ -177,34 +181,14 @@ def _no_space_failure(
             "quota of {quota} {unit}.",
             **sizes,
         ),
-        advice=say(
-            "Compact and defragment (etcdpanel free-space {name}) or raise the quota "
-            "({command}). Both clear the alarm.",
-            name=spec.name,
-            command=command,
-        ),
+        advice=_refer_to_next_step(spec),
     )
 
 
-def larger_quota(size: int, quota: int) -> int:
-    """Return the quota doubled until the database fills at most two thirds."""
+def larger_quota(size: int, quota: int) -> int | None:
+    """Double the quota until the database fills at most two thirds, up to 8 GiB."""
     proposed = 2 * quota
     while 3 * size > 2 * proposed:
         proposed *= 2
-    return proposed
-
-
-def raise_quota_command(name: str, size: int, quota: int) -> str:
-    return set_quota_command(name, larger_quota(size, quota))
-
-
-def set_quota_command(name: str, quota: int) -> str:
-    return f"etcdpanel set-options {name} quota_backend_bytes={quota}"
-
-
-def quota_advice(name: str, quota: int) -> Text:
-    return say(
-        "Raise the quota ({command}), which also clears the alarm. Or delete keys, "
-        "then compact and defragment again.",
-        command=set_quota_command(name, quota),
-    )
+    proposed = min(proposed, _MAX_QUOTA)
+    return proposed if proposed > quota and not is_full(size, proposed) else None

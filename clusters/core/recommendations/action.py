@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
+from clusters.core.advice.finding import Remedy
+from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.errors import Problem
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.reachability import UNREACHABLE_CAUSES
@@ -68,7 +70,8 @@ class RecommendedAction:
     `words` is a short label and `does` describes the effect. A panel action has a
     `request`; anything else has shell `commands` to run on `host`. `member` is the
     affected member and `quota` the proposed quota in bytes. `fallback` is the panel
-    action to take if the member does not return.
+    action to take if the member does not return. The step for a `finding` has its
+    `remedy`.
     """
 
     offer: ActionKind
@@ -81,6 +84,8 @@ class RecommendedAction:
     host: str = ""
     request: PanelRequest | None = None
     fallback_request: PanelRequest | None = None
+    finding: str = ""
+    remedy: Remedy | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -149,8 +154,8 @@ class ClusterSituation:
     the kind of the latest operation if it can be retried. `repairs` counts the repairs
     of the last ten minutes. `divergent_member` holds different data from the rest, and
     `corrupt_member` is named by a CORRUPT alarm. `lacks_credentials` means the cluster
-    requires credentials that the panel does not have. `proposed_quota` is set when
-    freeing space cannot help. `is_read_only` means that the panel may not maintain this
+    requires credentials that the panel does not have. `space` is set if the database
+    may be short of it. `is_read_only` means that the panel may not maintain this
     external cluster. `operation` is the ID of the latest operation, and `found_id` a
     cluster ID that differs from the stored one.
     """
@@ -172,7 +177,7 @@ class ClusterSituation:
     repairs: int = 0
     divergent_member: str = ""
     corrupt_member: str = ""
-    proposed_quota: int | None = None
+    space: SpaceFacts | None = None
     is_outdated: bool = False
     operation: str = ""
     found_id: str = ""

@@ -7,6 +7,8 @@ recommended, so the panel never advises a request that it would refuse.
 from collections.abc import Iterator
 from dataclasses import replace
 
+from clusters.core.advice.finding import RemedyKind
+from clusters.core.advice.space_remedies import suggest_maintenance
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health import lost_keys, unknown_cas
@@ -35,6 +37,7 @@ from clusters.core.recommendations.requests import (
     build_cancel_request,
     build_request,
 )
+from clusters.core.recommendations.space import space_candidates
 from clusters.core.takeover import records
 from clusters.core.text import NOTHING, Text, say
 
@@ -66,8 +69,10 @@ def recommend_action(
         return RecommendedAction(
             offer=ActionKind.WATCH, words=OPERATIONS[situation.running].watch_label
         )
-    is_needed = needs_action(situation.state, situation.code)
-    return _first_accepted(situation, guard) if is_needed else None
+    if needs_action(situation.state, situation.code):
+        return _first_accepted(_candidates(situation), situation, guard)
+    space = situation.space
+    return space and _first_accepted(space_candidates(space), situation, guard)
 
 
 def _blocks_repair(situation: ClusterSituation) -> bool:
@@ -79,14 +84,14 @@ def _blocks_repair(situation: ClusterSituation) -> bool:
 
 
 def _first_accepted(
-    situation: ClusterSituation, guard: Guard
+    candidates: Iterator[RecommendedAction], situation: ClusterSituation, guard: Guard
 ) -> RecommendedAction | None:
     refusal = NOTHING
-    for candidate in _candidates(situation):
+    for candidate in candidates:
         found = _with_requests(candidate, situation, guard)
         if isinstance(found, Text):
             refusal = found
-        elif found.offer in _LAST_RESORTS and not found.fallback:
+        elif (found.offer in _LAST_RESORTS or found.remedy) and not found.fallback:
             return replace(found, does=join_sentences(refusal, found.does))
         else:
             return found
@@ -169,15 +174,8 @@ def _for_unknown_cas(situation: ClusterSituation) -> Iterator[RecommendedAction]
 def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     """Yield the candidates for the main issue of the health summary."""
     code = situation.code
-    if code in SPACE_CODES and situation.proposed_quota is not None:
-        yield RecommendedAction(
-            offer=ActionKind.RAISE_QUOTA,
-            words=say("Raise quota"),
-            does=say("Restarts the members one at a time, then clears the alarm.")
-            if situation.code == IssueCode.NO_SPACE
-            else say("Restarts the members one at a time."),
-            quota=situation.proposed_quota,
-        )
+    if code in SPACE_CODES and situation.space:
+        yield from space_candidates(situation.space)
     elif code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and situation.can_accept:
         is_id = code == IssueCode.OTHER_ID
         label = say("Accept the new cluster ID") if is_id else say("Accept the data")
@@ -219,31 +217,12 @@ def _type_commands(situation: ClusterSituation) -> RecommendedAction:
 def _for_commands(situation: ClusterSituation) -> RecommendedAction:
     """Recommend the issue's etcdctl commands, or the equivalent panel operation."""
     manual = _type_commands(situation)
-    if situation.lacks_credentials:
+    if situation.lacks_credentials or not _only_alarm_remains(situation):
         return manual
     if situation.is_read_only:
-        return replace(manual, does=_maintenance_hint(situation))
-    if _only_alarm_remains(situation):
-        return replace(manual, offer=ActionKind.CLEAR_ALARMS)
-    if situation.code not in SPACE_CODES:
-        return manual
-    does = say("Compacts and defragments the database.")
-    if situation.code == IssueCode.NO_SPACE:
-        does = say("Compacts and defragments the database, then clears the alarm.")
-    return replace(manual, offer=ActionKind.FREE_SPACE, does=does)
-
-
-def _maintenance_hint(situation: ClusterSituation) -> Text:
-    """Name the commands with which the panel could do it on an external cluster."""
-    is_alarm = _only_alarm_remains(situation)
-    if not (is_alarm or situation.code in SPACE_CODES):
-        return NOTHING
-    return say(
-        "The panel can do this once you allow maintenance: etcdpanel allow-maintenance "
-        "{name}, then etcdpanel {command} {name}.",
-        name=situation.spec.name,
-        command="clear-alarms" if is_alarm else "free-space",
-    )
+        hint = suggest_maintenance(situation.spec.name, RemedyKind.CLEAR_ALARMS)
+        return replace(manual, does=hint)
+    return replace(manual, offer=ActionKind.CLEAR_ALARMS)
 
 
 def _only_alarm_remains(situation: ClusterSituation) -> bool:

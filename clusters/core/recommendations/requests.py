@@ -4,7 +4,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.advice.finding import Remedy
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.etcd.option_input import option_value
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.replacement import MEMBER_NOT_LOST
 from clusters.core.recommendations.action import (
     ActionKind,
@@ -46,20 +49,14 @@ _REQUESTS: Mapping[ActionKind, tuple[str, str, str]] = {
         f"{_CLUSTER}rotate-ca/",
         "rotate-ca {name} --at-once",
     ),
-    ActionKind.FREE_SPACE: ("POST", f"{_CLUSTER}free-space/", "free-space {name}"),
     ActionKind.CLEAR_ALARMS: (
         "POST",
         f"{_CLUSTER}clear-alarms/",
         "clear-alarms {name}",
     ),
-    ActionKind.RAISE_QUOTA: (
-        "POST",
-        f"{_CLUSTER}options/",
-        "set-options {name} quota_backend_bytes={quota}",
-    ),
 }
 _RESTART_CLUSTER = ("POST", f"{_CLUSTER}restart/", "restart-cluster {name}")
-PANEL_ACTIONS = frozenset(_REQUESTS)
+PANEL_ACTIONS = frozenset({*_REQUESTS, ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA})
 
 
 def build_request(
@@ -69,13 +66,11 @@ def build_request(
     checked: GuardResult,
 ) -> PanelRequest:
     """Return the request for a recommendation's offer or fallback."""
-    is_for_cluster = kind == ActionKind.RESTART and not action.member
-    method, path, command = _RESTART_CLUSTER if is_for_cluster else _REQUESTS[kind]
+    method, path, command = _route(kind, action)
     values = {
         "name": situation.spec.name,
         "member": action.member,
         "id": situation.operation,
-        "quota": action.quota,
     }
     path, command = path.format(**values), command.format(**values)
     body = _arguments(kind, action)
@@ -104,11 +99,26 @@ def build_request(
     return request
 
 
+def _route(kind: ActionKind, action: RecommendedAction) -> tuple[str, str, str]:
+    if remedy := action.remedy:
+        command = remedy.commands[0].removeprefix("etcdpanel ")
+        return "POST", _CLUSTER + ACTION_BY_COMMAND[remedy.kind].path, command
+    is_for_cluster = kind == ActionKind.RESTART and not action.member
+    return _RESTART_CLUSTER if is_for_cluster else _REQUESTS[kind]
+
+
+def remedy_arguments(remedy: Remedy) -> dict[str, Any]:
+    """Return the fields of the change request that applies a remedy."""
+    options = {name: option_value(name, text) for name, text in remedy.options.items()}
+    return {"options": options} if options else dict.fromkeys(remedy.flags, True)
+
+
 def _arguments(kind: ActionKind, action: RecommendedAction) -> dict[str, Any]:
+    if action.remedy:
+        return remedy_arguments(action.remedy)
     by_kind: Mapping[ActionKind, dict[str, Any]] = {
         ActionKind.RESUME: {"hands_off": False},
         ActionKind.REPLACE_CA: {"at_once": True},
-        ActionKind.RAISE_QUOTA: {"options": {"quota_backend_bytes": action.quota}},
     }
     return by_kind.get(kind, {})
 

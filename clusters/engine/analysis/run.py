@@ -15,6 +15,7 @@ from django.db.models.functions import Now
 from clusters.core.analysis.finding import find_cause
 from clusters.core.analysis.results import AnalysisResult, Gap
 from clusters.core.errors import PanelError
+from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.wire import from_wire, to_wire
 from clusters.core.text import say
@@ -28,6 +29,7 @@ from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.models import Analysis, CheckupEvidence, Observation, Snapshot
 from clusters.models.analysis import NONE, AnalysisState
 from clusters.models.operation import ACTIVE_STATES
+from clusters.models.space_facts import build_space_facts
 
 log = logging.getLogger(__name__)
 
@@ -136,25 +138,21 @@ class _Run:
     def _conclude(self) -> object:
         """Return the result so far as JSON, with the current size and a finding."""
         observed = Observation.objects.filter(cluster=self._cluster).first()
-        space = (observed.cluster_facts.get("space") if observed else None) or {}
+        health = observed.cluster_facts if observed else ClusterHealthFacts()
+        space = health.get("space") or {}
         size, in_use, quota = map(space.get, ("size", "in_use", "quota"))
         # Viewers read the finding, so it must not come from slow requests.
         public = replace(
             self._result, slow_requests=(), size=size, in_use=in_use, quota=quota
         )
-        found = _attempt("finding", partial(self._find_cause, public), public)
+        found = _attempt("finding", partial(self._find_cause, public, health), public)
         return to_wire(replace(found, slow_requests=self._result.slow_requests))
 
-    def _find_cause(self, result: AnalysisResult) -> AnalysisResult:
-        cluster = self._cluster
-        may_maintain = cluster.is_managed or cluster.external.allows_maintenance
-        has_kubernetes = bool(CheckupEvidence.read(cluster).has_kubernetes)
-        return find_cause(
-            result,
-            cluster.to_spec(),
-            may_maintain=may_maintain,
-            has_kubernetes=has_kubernetes,
-        )
+    def _find_cause(
+        self, result: AnalysisResult, health: ClusterHealthFacts
+    ) -> AnalysisResult:
+        evidence = CheckupEvidence.read(self._cluster)
+        return find_cause(result, build_space_facts(self._cluster, health, evidence))
 
     def _store(self, **values: object) -> None:
         rows = Analysis.pending().filter(pk=self._row.pk)

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -23,6 +24,7 @@ from clusters.engine.analysis.calls import call_all, to_gap
 from clusters.engine.keyspace.access import prepare_session
 from clusters.models import ChangeSegment, Cluster, Observation
 from clusters.models.change_log import load_window
+from clusters.models.space_facts import KEY_WRITING_KINDS
 
 if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
@@ -39,6 +41,24 @@ _KEPT_SECONDS = 24 * 3600
 
 def measure_writes(cluster: Cluster, prefix: bytes = b"") -> AnalysisResult:
     """Return `write_period` and `writes`; for a full cluster, only recorded ones."""
+    result = _measure(cluster, prefix)
+    if (period := result.write_period) is None:
+        return result
+    ended = datetime.fromtimestamp(period.ended_at, UTC)
+    began = ended - timedelta(seconds=period.seconds)
+    own = cluster.operations.filter(kind__in=KEY_WRITING_KINDS, started_at__lte=ended)
+    if not own.exclude(finished_at__lt=began).exists():
+        return result
+    gap = Gap(
+        part="writes",
+        code="panel_writes",
+        message=say("The panel itself was writing keys, so no writes are counted."),
+        advice=say("Analyze the cluster again a minute after that operation."),
+    )
+    return AnalysisResult(gaps=(gap,))
+
+
+def _measure(cluster: Cluster, prefix: bytes) -> AnalysisResult:
     is_full = _is_full(cluster)
     recorded = None
     with suppress(BackendError):  # a file is damaged, or only at a destination

@@ -31,6 +31,7 @@ from clusters.engine import wiring
 from clusters.engine.external.membership import store_survey
 from clusters.engine.external.survey import survey_cluster
 from clusters.engine.health import external_metrics, results
+from clusters.engine.health.compaction import is_compacted
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.etcd.channels import ChannelPool
@@ -112,6 +113,7 @@ def _evaluate(
         "unchecked": sum(member.is_unchecked for member in found.voters),
         "db_size": max((report.db_size for report in serving), default=0) or None,
         "space": asdict(space) if space else None,
+        "is_compacted": is_compacted(cluster, space, revision),
         "is_quota_known": any(report.quota for report in serving),
         "revision": revision or None,
         "found_id": as_hex(found.found_id) if found.found_id else "",

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from django.utils import timezone
 
 from clusters.core.etcd.ids import as_hex
-from clusters.core.health.alarms import corrupt_members, with_quota_advice
+from clusters.core.health.alarms import corrupt_members
 from clusters.core.health.authentication import find_auth_issues
 from clusters.core.health.brief import build_health_brief
 from clusters.core.health.cluster_id_check import CheckedReports
@@ -66,6 +66,7 @@ from clusters.engine import wiring
 from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
+from clusters.engine.health.compaction import is_compacted
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.engine.health.external_check import observe_external
 from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
@@ -76,7 +77,6 @@ from clusters.engine.health.member_diagnosis import (
 )
 from clusters.engine.health.peer_connections import read_active_peers
 from clusters.engine.health.pool import deactivate
-from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.taken_over import observe_taken_over
 from clusters.engine.health.threads import network_call
@@ -480,8 +480,6 @@ def _build_result(
     )
     found = (OUTDATED_ISSUE, *found) if stale else found
     space = get_space_usage(spec, verified.reports)
-    quota = propose_quota(cluster, space, _revision(verified))
-    found = tuple(with_quota_advice(issue, spec.name, quota) for issue in found)
     all_serve = all(member.serves for member in members)
     restarts = all_serve or _restarts_automatically(cluster)
     summary = summarize_health(
@@ -512,7 +510,7 @@ def _build_result(
             for warning in find_host_warnings(spec, observed, verified.reports)
         ],
         "corrupt": corrupt_members(spec, verified.reports),
-        "proposed_quota": quota,
+        "is_compacted": is_compacted(cluster, space, _revision(verified)),
         "authentication": max(
             (r.wants_login for r in verified.reports.values() if r.serves), default=None
         ),

@@ -17,6 +17,7 @@ from clusters.core.health.trend import TrendPoint, extend_trend, read_trend
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import revision_times, space_samples
 from clusters.engine.health.external_transitions import member_transitions
+from clusters.engine.health.growth import measure_growth
 from clusters.models import Cluster, Observation, StateTransition
 from clusters.models.compiled import compiled_once
 from clusters.models.compiled_writes import (
@@ -141,6 +142,7 @@ class _Batch:
         self._transitions: list[StateTransition] = []
         self._revisions: dict[uuid.UUID, revision_times.RevisionChange] = {}
         self._samples: dict[uuid.UUID, SpaceUsage] = {}
+        self._facts: dict[uuid.UUID, ClusterHealthFacts] = {}
 
     def add(self, result: CheckResult) -> bool:
         """Queue the writes of one result, and return False if it is dropped."""
@@ -171,6 +173,8 @@ class _Batch:
         return True
 
     def write(self) -> None:
+        space_samples.store(self._samples)
+        measure_growth(self._facts, self._samples)
         _update.many(self._changed)
         _update_member.many(
             [
@@ -187,7 +191,6 @@ class _Batch:
             )
         StateTransition.objects.bulk_create(self._transitions)
         revision_times.store(self._revisions, self._now.timestamp())
-        space_samples.store(self._samples)
         if self._changed:  # not in a batch of first results
             space_samples.delete_expired(self._samples)
 
@@ -205,11 +208,11 @@ class _Batch:
             )
 
     def _extend_trend(self, result: CheckResult, stored: ClusterHealthFacts) -> None:
-        facts = result.observation.cluster_facts
-        facts["trend"] = []
+        facts = self._facts[result.cluster.pk] = result.observation.cluster_facts
+        facts["trend"], facts["growth"] = [], stored.get("growth", {})
         if result.space and (revision := facts["timed_revision"]):
             at = round(self._now.timestamp(), 1)
-            point = TrendPoint(at, result.space.size, revision)
+            point = TrendPoint(at, result.space.in_use, revision)
             facts["trend"] = extend_trend(read_trend(stored), point)
 
     def _replace(self, old: Observation | None, new: Observation) -> None:

@@ -16,8 +16,7 @@ from typing import NamedTuple, Self, cast
 from django.utils import timezone
 
 from clusters.core.etcd.access import Credentials
-from clusters.core.health.alarms import NEARLY_FULL
-from clusters.core.health.space import get_space_usage
+from clusters.core.health.space import NEARLY_FULL, get_space_usage
 from clusters.core.health.status import FROZEN
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.labels import ANY_INSTALLATION
@@ -209,7 +208,7 @@ def _repeat(
         due.is_healthy
         and due.cluster is result.cluster
         and stored.get("reached") == facts.get("reached")
-        and not (facts.get("code") or facts.get("proposed_quota"))
+        and not facts.get("code")
         and space
         and not (space.quota and space.size >= NEARLY_FULL * space.quota)
         and all(

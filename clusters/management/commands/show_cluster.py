@@ -148,7 +148,8 @@ def _database_lines(space: DatabaseSpace) -> Iterator[str]:
 def _health_lines(page: ClusterPage) -> Iterator[str]:
     summary = page.verdict
     yield _format_state(page.name, get_state_word(summary), summary.what)
-    yield from filter(None, (summary.why, summary.do))
+    leading = page.leading_finding
+    yield from filter(None, _cause_lines(page))
     yield from next_step_lines(page)
     if page.outdated:
         adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
@@ -158,7 +159,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
         prefix = "" if note.code == IssueCode.LOGGED_IN else f"{note.code}: "
         yield f"{prefix}{note.what} {note.do}".rstrip()
         yield from _indented(note.commands)
-    for warning in page.warnings:
+    for warning in (w for w in page.warnings if not leading or w.code != leading.code):
         yield f"{warning.code}: {warning.what} {warning.do}".rstrip()
     for line in page.drift:
         yield _("Changed outside the panel: %s") % line
@@ -166,6 +167,16 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
         yield f"{mark.code}: {mark.text}"
     if page.hands_off:
         yield _("Automatic repair is paused: the panel only monitors this cluster.")
+
+
+def _cause_lines(page: ClusterPage) -> tuple[str, ...]:
+    """Leave out the advice of a finding, which the next step gives."""
+    summary, leading = page.verdict, page.leading_finding
+    if leading is None:
+        return summary.why, summary.do
+    if leading.code == summary.code:
+        return leading.cause, summary.why
+    return summary.why, f"{leading.code}: {leading.text} {leading.cause}".rstrip()
 
 
 def _connection_lines(page: ClusterPage) -> Iterator[str]:

@@ -16,7 +16,6 @@ from clusters.core.checkup.facts import (
     MemberFacts,
     PlacementFacts,
 )
-from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
@@ -28,6 +27,7 @@ from clusters.core.text import NOTHING
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Place, PlaceCopy, Snapshot
 from clusters.models.operation import READ_ONLY_KINDS
+from clusters.queries.advice.space import current_space_facts
 from clusters.queries.cluster_rows import active_operations, observed_facts
 from clusters.queries.health.certificate_warnings import certificate_warnings
 from clusters.queries.health.cluster_warnings import describe_failing_destination
@@ -63,8 +63,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         is_changing=cluster.is_managed
         and running is not None
         and running.kind not in READ_ONLY_KINDS,
-        compacts=auto_compacts(cluster.options)
-        or bool(cluster.free_space_days and not cluster.hands_off),
+        space=current_space_facts(cluster),
         members=_members(cluster, spec),
         backups=_backups(cluster),
         evidence=evidence,
@@ -147,7 +146,6 @@ def _with_connection(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
         facts,
         evidence=evidence,
         is_behind_proxy=is_behind_proxy(external.members),
-        allows_maintenance=external.allows_maintenance,
         endpoints=tuple(external.endpoints),
         client_urls=tuple(url for m in external.members for url in m.client_urls),
         peer_urls=tuple(url for m in external.members for url in m.peer_urls),

@@ -166,7 +166,7 @@ def cluster_page(name: str, *, scope: ClusterScope = ALL_CLUSTERS) -> ClusterPag
     urls = tuple(endpoint.url for endpoint in endpoints)
     active = active_operations({name})
     (row,) = row_fields([cluster], active)
-    step = recommended_actions({name: row["verdict"]}, active).get(name)
+    step = recommended_actions([ClusterRow(**row)], active).get(name)
     row["verdict"] = summary = with_next_step(row["verdict"], step)
     if step is not None and step.offer in OVERRIDING_ACTIONS:
         members = tuple(m.advised(summary.do) if m.is_lost else m for m in members)

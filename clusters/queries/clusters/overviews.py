@@ -23,6 +23,7 @@ from django.db.models.expressions import OrderBy
 from django.db.models.functions import Coalesce
 
 from clusters.core.etcd.releases import Version
+from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.space import SpaceUsage
@@ -149,9 +150,7 @@ def cluster_list(
     page = found[:limit]
     active = active_operations({cluster.name for cluster in page})
     cluster_rows = [ClusterRow(**row) for row in row_fields(page, active)]
-    recommended = recommended_actions(
-        {row.name: row.verdict for row in cluster_rows}, active
-    )
+    recommended = recommended_actions(cluster_rows, active)
     result = tuple(
         replace(row, next_act=step, verdict=with_next_step(row.verdict, step))
         for row in cluster_rows
@@ -245,11 +244,13 @@ def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
     ]
     # The same next step as on each cluster's page.
     recommended = recommended_actions(
-        {
-            r.name: r.verdict
+        [
+            r
             for r in overview_rows
-            if r.verdict.state in UNHEALTHY_STATES or r.verdict.code == HOST_UNREACHABLE
-        },
+            if r.verdict.state in UNHEALTHY_STATES
+            or r.verdict.code == HOST_UNREACHABLE
+            or (r.shortage and not r.operation)
+        ],
         active,
         only_words=True,
     )
@@ -269,6 +270,8 @@ def _row(
     short: Mapping[str, Any] = facts.get("brief") or {}
     if summary.state == ClusterState.HEALTHY:
         cause = act = ""
+    elif summary.code in SPACE_CODES and row["serving"] == cluster.size:
+        cause, act = summary.what, ""
     elif short and summary.state in UNHEALTHY_STATES:
         cause, act = translate_stored(short["cause"]), translate_stored(short["act"])
     elif summary.is_out_of_date:

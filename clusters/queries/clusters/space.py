@@ -1,19 +1,20 @@
 """A cluster's database size, its growth, and when it will be full."""
 
-from collections.abc import Mapping, Sequence
+import math
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
-from django.utils import timezone
-
-from clusters.core.etcd.auto_compaction import auto_compacts
-from clusters.core.health.forecast import forecast_growth
-from clusters.core.health.space import DAY, MONTH, Resolution, Sample
+from clusters.core.advice.forecast import forecast_space
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.advice.space_remedies import RETENTION, limit_history
+from clusters.core.health.space import DAY, MONTH, Resolution
 from clusters.core.text import say
 from clusters.models import Cluster
-from clusters.queries.analysis import recent_findings
-from clusters.queries.cluster_rows import find_cluster, fresh_facts, observed_facts
+from clusters.queries.advice.analyses import recent_findings
+from clusters.queries.advice.space import current_space_facts
+from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.texts import translate
 
 
@@ -54,8 +55,9 @@ def database_space(name: str) -> DatabaseSpace:
     current: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
     size, in_use, quota = (current.get(key) for key in ("size", "in_use", "quota"))
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
-    now = timezone.now().timestamp()
-    found = forecast_growth(fresh_facts(cluster), now, _timed(day), _timed(month))
+    facts = current_space_facts(cluster)
+    found = forecast_space(facts)
+    is_filling = found.seconds < math.inf and facts.share < 1
     analysis = recent_findings([cluster.pk]).get(cluster.pk)
     return DatabaseSpace(
         size=size,
@@ -63,31 +65,27 @@ def database_space(name: str) -> DatabaseSpace:
         free=None if size is None or in_use is None else max(size - in_use, 0),
         compactable_bytes=analysis.compactable_bytes if analysis else None,
         quota=quota,
-        full_at=datetime.fromtimestamp(found.at + found.seconds, UTC)
-        if found
+        full_at=datetime.fromtimestamp(facts.now + found.seconds, UTC)
+        if is_filling
         else None,
-        outlook=translate(found.describe()) if found else "",
+        outlook=translate(found.describe()) if is_filling else "",
         day=day,
         month=month,
         is_quota_known=cluster.is_managed
         or bool(observed_facts(cluster).get("is_quota_known")),
-        compaction_note=_compaction_note(cluster),
+        compaction_note="" if cluster.serves else _compaction_note(facts),
     )
 
 
-def _compaction_note(cluster: Cluster) -> str:
-    """Return advice, or "" for a store or if etcd or the panel compacts regularly.
-
-    The panel does not know the options of an external cluster.
-    """
-    if not cluster.is_managed:
-        return ""
-    is_scheduled = cluster.free_space_days and not cluster.hands_off
-    if auto_compacts(cluster.options) or is_scheduled or cluster.serves:
+def _compaction_note(facts: SpaceFacts) -> str:
+    """Return "" if anything compacts regularly, or might in an external cluster."""
+    if not facts.is_managed or facts.history_seconds < math.inf:
         return ""
     text = say(
         "Auto-compaction is off: old revisions fill the database unless a client such "
-        "as Kubernetes compacts them. Set auto_compaction_retention, for example to 1h."
+        "as Kubernetes compacts them. Set auto_compaction_retention, for example to "
+        "{time}.",
+        time=limit_history(facts, forecast_space(facts)).options[RETENTION],
     )
     return translate(text)
 
@@ -95,7 +93,3 @@ def _compaction_note(cluster: Cluster) -> str:
 def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeSample, ...]:
     rows = cluster.space_samples.filter(every=resolution.every)
     return tuple(map(SizeSample._make, rows.values_list("at", "size", "in_use")))
-
-
-def _timed(sizes: Sequence[SizeSample]) -> list[Sample]:
-    return [Sample(one.at.timestamp(), one.size, one.in_use) for one in sizes]

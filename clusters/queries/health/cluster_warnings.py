@@ -17,10 +17,7 @@ from clusters.core.advice.finding import (
     RemedyKind,
     build_warning,
 )
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.storage_warnings import MESSAGES
-from clusters.core.health.analysis_advice import suggest_analysis
-from clusters.core.health.forecast import forecast_sudden_rise
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.members.tls_notes import describe_unfinished
@@ -28,6 +25,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.compiled import compiled_once
 from clusters.models.folder_identity import ForeignFolderError
+from clusters.queries.advice.space import find_shortages
 from clusters.queries.health.certificate_warnings import certificate_warnings
 from clusters.queries.health.change_log_warnings import change_log_warnings
 from clusters.queries.health.snapshot_failures import (
@@ -79,7 +77,8 @@ def cluster_findings(
     The number of queries does not depend on the number of clusters.
     """
     by_name: dict[str, list[Finding]] = {c.name: [] for c in clusters}
-    pairs = find_warnings(clusters, running)
+    remaining = (c for c in clusters if not _is_being_deleted(running.get(c.name)))
+    pairs = [*find_shortages(remaining), *find_warnings(clusters, running)]
     for cluster, found in sorted(pairs, key=lambda pair: -pair[1].severity.rank):
         by_name[cluster.name].append(found)
     return by_name
@@ -92,7 +91,6 @@ def find_warnings(
     yield from (
         *_paused_operations(clusters, running),
         *_unusable_hosts(remaining),
-        *_sudden_rises(remaining),
         *_superseded_members(remaining),
         *_problems_by_id(remaining),
         *_unfinished_tls_changes(remaining, running),
@@ -129,21 +127,6 @@ def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
             has_no_access = stored["code"] == IssueCode.AUTH_ON
             kind = RemedyKind.CHANGE_CONNECTION if has_no_access else RemedyKind.MANUAL
             yield cluster, build_warning(stored["code"], label, what, do, kind)
-
-
-def _sudden_rises(clusters: Sequence[Cluster]) -> WarningIterator:
-    label = say("filling fast")
-    for cluster in (one for one in clusters if vars(one).get("is_fresh")):
-        if found := forecast_sudden_rise(cluster.observation.cluster_facts):
-            when = join_sentences(found.describe(), found.caveat(cluster.options))
-            what = say("The database is growing fast. {when}", when=when)
-            do = suggest_analysis(cluster.name)
-            yield (
-                cluster,
-                build_warning(
-                    "filling_fast", label, what, do, RemedyKind.ANALYZE_CLUSTER
-                ),
-            )
 
 
 def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:

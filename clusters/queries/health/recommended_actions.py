@@ -23,6 +23,7 @@ class RecommendedActionView:
     `offer` tells a page which button or link to show. `operation` is the one to watch
     or retry, and `member` the member concerned. A panel action has a `request`, and
     `commands` run on `host`. `fallback` is the offer if the member does not return.
+    If the step resolves a finding, it has its code and the kind of its first `remedy`.
     """
 
     offer: str
@@ -37,3 +38,5 @@ class RecommendedActionView:
     request: RequestView | None = None
     fallback_words: str = ""
     fallback_request: RequestView | None = None
+    finding: str = ""
+    remedy: str = ""

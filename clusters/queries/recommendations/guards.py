@@ -6,11 +6,13 @@ from functools import cached_property
 from clusters.core.backups.choice_messages import SEVERAL_HISTORIES
 from clusters.core.errors import Problem
 from clusters.core.health import lost_keys
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.recommendations.action import (
     ActionKind,
     GuardResult,
     RecommendedAction,
 )
+from clusters.core.recommendations.requests import remedy_arguments
 from clusters.core.request import HostCandidate
 from clusters.models import Cluster
 from clusters.models.authorities import are_keys_lost
@@ -73,8 +75,10 @@ class Guards:
         request = ChangeRequest(
             kind=_KINDS[kind],
             member=action.member,
-            options={"quota_backend_bytes": action.quota} if action.quota else {},
             at_once=kind == ActionKind.REPLACE_CA,
         )
+        if remedy := action.remedy:
+            operation = OperationKind(ACTION_BY_COMMAND[remedy.kind].kind)
+            request = ChangeRequest(kind=operation, **remedy_arguments(remedy))
         change = member_change(name, request, self._hosts)
         return GuardResult(problems=change.problems, confirm=change.word)

@@ -10,10 +10,13 @@ from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 from django.utils import timezone
 
+from clusters.core.advice.finding import Severity
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem
+from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.host_verdict import KEEPS_FAILING
+from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.members.outdated import OutdatedDefinition
@@ -34,7 +37,9 @@ from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
-from clusters.queries.cluster_rows import active_operations
+from clusters.queries.advice.space import load_space_facts
+from clusters.queries.advice.views import FindingView
+from clusters.queries.cluster_rows import ClusterRow, active_operations
 from clusters.queries.health.recommended_actions import (
     RecommendedActionView,
     RequestView,
@@ -66,7 +71,7 @@ _NO_WORKER = RecommendedAction(
 
 
 def recommended_actions(
-    summaries: Mapping[str, HealthSummaryView],
+    rows: Collection[ClusterRow],
     running: Mapping[str, Operation],
     *,
     only_words: bool = False,
@@ -75,8 +80,27 @@ def recommended_actions(
 
     `only_words` saves validating the fallbacks, on which the words do not depend.
     """
-    found = _recommend(summaries, running, only_words=only_words)
-    return {name: _to_view(action, operation) for name, action, operation in found}
+    summaries = {row.name: row.verdict for row in rows}
+    short = {row.name for row in rows if row.shortage}
+    found = _recommend(summaries, running, short, only_words=only_words)
+    return {
+        row.name: _for_finding(row.findings[0])
+        for row in rows
+        if row.verdict.state == ClusterState.HEALTHY
+        and any(one.severity == Severity.CRITICAL for one in row.findings)
+    } | {name: _to_view(action, operation) for name, action, operation in found}
+
+
+def _for_finding(finding: FindingView) -> RecommendedActionView:
+    """Return a step without a request: a person decides on certificates and backups."""
+    remedy = finding.remedies[0]
+    return RecommendedActionView(
+        offer=ActionKind.TYPE.value,
+        words=remedy.text,
+        commands=remedy.commands,
+        finding=finding.code,
+        remedy=remedy.kind,
+    )
 
 
 def with_next_step(
@@ -116,6 +140,7 @@ def with_advice(name: str, problems: Iterable[Problem]) -> tuple[Problem, ...]:
 def _recommend(
     summaries: Mapping[str, HealthSummaryView],
     running: Mapping[str, Operation],
+    short_of_space: Collection[str] = (),
     *,
     only_words: bool = False,
 ) -> Iterator[tuple[str, RecommendedAction, str]]:
@@ -124,7 +149,8 @@ def _recommend(
     running = {n: op for n, op in running.items() if op.kind not in READ_ONLY_KINDS}
     unhealthy = []
     for name, summary in summaries.items():
-        if needs_action(summary.state, summary.code) or name in running:
+        is_needed = name in running or name in short_of_space
+        if is_needed or needs_action(summary.state, summary.code):
             unhealthy.append(name)
         elif summary.is_out_of_date:
             yield name, _NO_WORKER, ""
@@ -133,9 +159,15 @@ def _recommend(
     clusters = list(_load_clusters(unhealthy))
     newest = Operation.objects.in_bulk([vars(c)["newest"] for c in clusters])
     history, guards = _history(clusters), Guards(checks_fallbacks=not only_words)
+    space = load_space_facts(
+        c
+        for c in clusters
+        if c.name in short_of_space or summaries[c.name].code in SPACE_CODES
+    )
     for cluster in clusters:
         last = newest.get(vars(cluster)["newest"])
         situation = _situation(cluster, summaries[cluster.name], last, history)
+        situation = replace(situation, space=space.get(cluster))
         found = recommend_action(situation, partial(guards.check, cluster))
         if found is not None:
             found = _unless_refused(found)
@@ -175,6 +207,8 @@ def _to_view(action: RecommendedAction, operation: str) -> RecommendedActionView
         request=_request_view(action.request),
         fallback_words=translate(describe_fallback(action)) if action.fallback else "",
         fallback_request=_request_view(action.fallback_request),
+        finding=action.finding,
+        remedy=action.remedy.kind.value if action.remedy else "",
     )
 
 
@@ -250,7 +284,6 @@ def _situation(
         unfinished=_retryable_kind(cluster, last),
         divergent_member=next(iter(facts.get("odd", ())), ""),
         corrupt_member=next(iter(facts.get("corrupt", ())), ""),
-        proposed_quota=facts.get("proposed_quota"),
         is_outdated=bool(OutdatedDefinition.from_facts(facts, cluster.generation)),
         operation=str(last.pk) if last else "",
         found_id="" if found == cluster.etcd_id else found,

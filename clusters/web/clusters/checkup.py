@@ -9,9 +9,9 @@ from django.urls import URLPattern, path, reverse
 from django.views.decorators.http import require_POST
 
 from clusters import actions
+from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.checkup.membership import DATA_LOSS_ADVISORIES, SUPPORT_ADVISORIES
 from clusters.core.checkup.results import ItemCode
-from clusters.core.health.alarms import SPACE_CODES
 from clusters.queries import ClusterPage
 from clusters.queries.checkup.report import checkup_report
 from clusters.web.parameters import text_param
@@ -21,7 +21,7 @@ from clusters.web.responses import get_actor, handle_panel_errors
 _NOTICES: dict[str, frozenset[str]] = {
     ItemCode.RELEASE_DATA_LOSS: DATA_LOSS_ADVISORIES,
     ItemCode.RELEASE_UNSUPPORTED: SUPPORT_ADVISORIES,
-    ItemCode.QUOTA: SPACE_CODES,
+    ItemCode.QUOTA: set(SHORTAGE_LABELS),
     ItemCode.SERVER_CERTIFICATE: frozenset({"renewal_failed", "renewal_overdue"}),
     ItemCode.CLIENT_CERTIFICATE: frozenset({"client_certificate_expiring"}),
     ItemCode.CA: frozenset({"ca_expiring", "ca_expired"}),

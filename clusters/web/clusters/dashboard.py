@@ -1,38 +1,12 @@
-"""The figures and small charts on a cluster's Overview, and what fills it."""
+"""The figures and small charts on a cluster's Overview."""
 
 from typing import Any
-from uuid import UUID
 
-from clusters.core.health.alarms import SPACE_CODES
-from clusters.core.health.issue import IssueCode
 from clusters.core.metrics.series import Series
-from clusters.core.recommendations.action import ActionKind
-from clusters.queries import ClusterPage, DatabaseSpace, cluster_uuid
-from clusters.queries.analysis import recent_findings
+from clusters.queries import DatabaseSpace
 from clusters.queries.metrics.load import cluster_load
-from clusters.queries.texts import translate
 from clusters.web.clusters.charts import Unit, has_values
 from clusters.web.clusters.sparklines import build_sparkline
-
-
-def shortage_context(cluster: ClusterPage) -> dict[str, Any]:
-    """Return the known cause of a shortage of space, for the banner and the warning.
-
-    Until etcd refuses writes, the lasting cures replace the advice to compact once.
-    """
-    code = cluster.verdict.code
-    is_filling = any(warning.code == "filling_fast" for warning in cluster.warnings)
-    if code not in SPACE_CODES and not is_filling:
-        return {}
-    pk = UUID(cluster_uuid(cluster.name))
-    found = recent_findings([pk]).get(pk)
-    cause, step = found.space_cause if found else None, cluster.next_act
-    compacts = step and step.offer in {ActionKind.FREE_SPACE, ActionKind.TYPE}
-    return {
-        "is_short_of_space": code in SPACE_CODES,
-        "space_cause": translate(cause) if cause else "",
-        "defers_to_cures": bool(cause) and code == IssueCode.QUOTA_NEAR and compacts,
-    }
 
 
 def tile_context(name: str, space: DatabaseSpace) -> dict[str, Any]:
@@ -64,3 +38,7 @@ def tile_context(name: str, space: DatabaseSpace) -> dict[str, Any]:
             "latency_chart": build_sparkline(times, [history[latency]], Unit.SECONDS),
         }
     }
+
+
+def shortage_context(_cluster: object) -> dict[str, Any]:
+    return {}

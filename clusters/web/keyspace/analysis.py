@@ -2,7 +2,6 @@
 
 import shlex
 from contextlib import suppress
-from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
@@ -17,9 +16,12 @@ from django.views.decorators.http import require_POST
 from clusters import queries
 from clusters.actions.analysis import read_analysis, request_analysis
 from clusters.core.analysis.finding import CAUSE_UNKNOWN
-from clusters.core.analysis.results import AnalysisResult, Cure
+from clusters.core.analysis.results import Cure
 from clusters.core.errors import NotFoundError
-from clusters.queries.analysis import FINDING_LIFETIME, AnalysisView, is_outdated
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
+from clusters.queries.advice.analyses import FINDING_LIFETIME, is_outdated
+from clusters.queries.analysis import AnalysisView
+from clusters.queries.texts import translate
 from clusters.web.responses import get_actor, handle_panel_errors
 
 Context = dict[str, Any]
@@ -30,8 +32,6 @@ _STAGES = {
     "snapshot": gettext_lazy("Waiting for the snapshot"),
     "reading": gettext_lazy("Reading the snapshot"),
 }
-# A forecast of less than an hour is soon outdated, and Overview has a live one.
-_FORECAST_LIFETIME, _NEAR_SECONDS = timedelta(seconds=20), 3600
 # The section that shows the gaps of each part. Any other gap goes with the finding.
 _SECTIONS = {
     **{part: part for part in ("history", "growth", "writes", "slow_requests")},
@@ -103,9 +103,6 @@ def _build_report(view: AnalysisView) -> Context:
         report["finding"]["cures"][number] |= _link_form(view.cluster, cure)
     age = timezone.now() - view.updated_at
     has_changed = is_outdated(view.id)
-    is_past = has_changed or age > _FORECAST_LIFETIME
-    if finding and finding.cause and is_past and _has_near_forecast(view.result):
-        report["finding"]["message"] = report["finding"]["cause"]
     if (before := view.result.compared_with) and (after := view.result.snapshot):
         report["file_growth"] = after.size - before.size
     return report | {
@@ -117,19 +114,11 @@ def _build_report(view: AnalysisView) -> Context:
     }
 
 
-def _has_near_forecast(result: AnalysisResult) -> bool:
-    seconds = result.seconds_until_full
-    return seconds is not None and seconds < _NEAR_SECONDS
-
-
 def _link_form(name: str, cure: Cure) -> Context:
     """Return the URL and label of the form that does what the cure's command does."""
     if not cure.command:
         return {}
-    route, label = {
-        "set-options": ("cluster_options", _("Review these options…")),
-        "free-space": ("cluster_free_space", _("Compact and defragment…")),
-        "defragment-cluster": ("cluster_defragment", _("Defragment…")),
-    }[shlex.split(cure.command)[1]]
+    action = ACTION_BY_COMMAND[shlex.split(cure.command)[1].replace("-", "_")]
     query = {f"options.{each.name}": each.value for each in cure.settings}
-    return {"url": reverse(route, args=[name], query=query), "label": label}
+    url = reverse(action.url_name, args=[name], query=query)
+    return {"url": url, "label": translate(action.label)}

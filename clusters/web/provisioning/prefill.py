@@ -14,7 +14,6 @@ from clusters.core.backups.revisions import CANNOT_RAISE
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
-from clusters.core.recommendations.action import ActionKind
 from clusters.core.request import ClusterRequest
 from clusters.forms import option_texts
 from clusters.models import Operation
@@ -126,20 +125,10 @@ def _rewind_links(operation: OperationProgress) -> Iterator[Link]:
 
 
 def _space_links(name: str) -> Iterator[Link]:
-    """Yield links to free space or raise the quota while the database is full."""
-    action = cluster_page(name).next_act
-    if action is None or action.offer not in {
-        ActionKind.FREE_SPACE,
-        ActionKind.RAISE_QUOTA,
-    }:
-        return
-    options = reverse("cluster_options", args=[name])
-    if action.offer == ActionKind.RAISE_QUOTA:
-        options += f"?options.quota_backend_bytes={action.quota}"
-    else:
-        address = reverse("cluster_free_space", args=[name])
-        yield Link(words=_("Compact and defragment…"), address=address)
-    yield Link(words=_("Raise quota…"), address=options)
+    """Yield the link to the first remedy while the database is full."""
+    shortage = cluster_page(name).shortage
+    if shortage and (remedy := shortage.remedies[0]).link:
+        yield Link(words=remedy.link_label, address=remedy.link)
 
 
 def _edit_link(operation: OperationProgress) -> Link:

@@ -55,7 +55,7 @@ def test_the_finding_is_kept_apart_and_notifies_nobody(alerts):
     assert alerts.lasting(60) == [("firing", "quota_nearly_full", "a")]
     row = shown()
     assert row.finding.endswith("UTC: /app/state is hot.")
-    assert "50 MB can be reclaimed. Compaction would free 700 MB" in row.cause
+    assert "50 MB can be reclaimed. Compaction would free 700 MB" in row.next_step
     assert "/app/state" not in row.cause + row.next_step
     assert row.path == row.analysis_path == "/clusters/a/keys/space/"
     assert queries.database_space("a").compactable_bytes == 700 * MB
@@ -141,8 +141,8 @@ def explained(cluster):
     cluster.analyses.create(state="succeeded", progress=1, result=result)
 
 
-def test_a_known_cause_replaces_the_advice_to_compact(alerts):
+def test_the_advice_has_the_command_but_not_the_cause(alerts):
     explained(nearly_full())
     alerts.lasting(60)
-    assert shown().next_step.endswith("or run: etcdpanel analyze-cluster a.")
-    assert "ompact" not in shown().next_step
+    assert "Run: etcdpanel fix-space a " in shown().next_step
+    assert "one key" not in shown().cause + shown().next_step

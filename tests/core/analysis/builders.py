@@ -2,7 +2,10 @@
 
 from dataclasses import replace
 
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.analysis.cures import with_cures
 from clusters.core.analysis.finding import find_cause
+from clusters.core.analysis.measurements import stored_rate
 from clusters.core.analysis.results import (
     AnalysisResult,
     HistoryRow,
@@ -11,6 +14,8 @@ from clusters.core.analysis.results import (
     WriteRow,
     WriteScope,
 )
+from clusters.core.health.growth import Growth, Rise
+from clusters.core.health.write_blockers import is_full
 from clusters.core.spec import HostKind
 from tests import builders
 
@@ -80,15 +85,37 @@ def result(*rows, size=None, free=0, quota=2 * GB, age=5, ttl=0, **more):
     )
 
 
-def analyze(
-    given, spec=MANAGED, *, may_maintain=False, has_kubernetes=False, **options
+def space_facts(
+    given, spec=MANAGED, *, may_maintain=False, has_kubernetes=None, **options
 ):
-    return find_cause(
-        given,
-        replace(spec, options=options),
-        may_maintain=may_maintain,
-        has_kubernetes=has_kubernetes,
+    """Return the facts of a cluster that has had the sampled writes for 30 seconds."""
+    writes = [row for row in given.writes if row.writes_per_second]
+    rate, count = (
+        sum(map(stored_rate, writes)),
+        sum(r.writes_per_second for r in writes),
     )
+    if has_kubernetes is None:
+        has_kubernetes = any(row.resource for row in writes)
+    return SpaceFacts(
+        name=spec.name,
+        now=NOW,
+        size=given.size or 0,
+        in_use=given.in_use or 0,
+        quota=given.quota,
+        has_alarm=bool(given.quota) and is_full(given.size or 0, given.quota),
+        growth=Growth(last=Rise(rate, NOW - 30, NOW, count), is_steady=bool(rate)),
+        options=options,
+        voters=spec.size,
+        is_managed=spec.is_managed,
+        may_maintain=spec.is_managed or may_maintain,
+        is_kubernetes=has_kubernetes,
+    )
+
+
+def analyze(given, *arguments, **options):
+    facts = space_facts(given, *arguments, **options)
+    found = find_cause(given, facts)
+    return with_cures(found, replace(facts, analysis=found.evidence))
 
 
 def advised(found):

@@ -41,48 +41,49 @@ EMPTY = SnapshotScope(id="s", taken_at=NOW, revision=1, size=20_480)
 CASES = {
     "hot key": (
         result(*HOT_KEY, quota=190 * MB),
-        ("old_revisions", HOT, "compaction free_space"),
+        ("old_revisions", HOT, "compaction"),
         (
             "96 % of the database is old revisions of /app/state, which is written 50 "
-            "times a second. The database is full in 88 seconds."
+            "times a second. The database is growing fast, because a client keeps "
+"rewriting keys. Full in about 1 minute at this pace."
         ),
     ),
     "hot key without a snapshot": (
         result(written(), size=110 * MB, quota=190 * MB),
-        ("frequent_writes", HOT, "compaction free_space"),
+        ("frequent_writes", HOT, "compaction"),
         (
             "/app/state is written 50 times a second, which adds 3.4 GB an hour. The "
-            "database is full in 82 seconds."
+            "database is growing fast"
         ),
     ),
     "hot key with a snapshot from before it": (
         result(MILLION, written(), size=900 * MB),
-        ("frequent_writes", HOT, "free_space compaction"),
+        ("frequent_writes", HOT, "compaction"),
         "/app/state is written 50 times a second",
     ),
     "hot key beside a larger prefix": (
         result(MILLION, stored(old=10 * MB), written(), quota=190 * MB),
-        ("frequent_writes", HOT, "compaction free_space"),
+        ("frequent_writes", HOT, "compaction"),
         "/app/state is written 50 times a second",
     ),
     "hot key in a full cluster": (
         result(stored(old=185 * MB), quota=190 * MB),
-        ("old_revisions", HOT, "compaction free_space"),
-        "97 % of the database is old revisions of /app/state. The database is full.",
+        ("old_revisions", HOT, "compaction"),
+        "97 % of the database is old revisions of /app/state. No writes:",
     ),
     "hot key before a watcher leak": (
         result(*HOT_KEY, watchers=5000, leases=5000),
-        ("old_revisions", HOT, "free_space compaction client"),
-        "The database is full in 33 minutes. The cluster has 5,000 watchers.",
+        ("old_revisions", HOT, "compaction client"),
+        "50 times a second. The cluster has 5,000 watchers.",
     ),
     "hot key that no setting fits": (
         result(written(rate=500, size=MB), size=100 * MB),
-        ("frequent_writes", HOT, "client"),
+        ("frequent_writes", HOT, "quota client"),
         "is written 500 times a second",
     ),
     "old revisions of many prefixes": (
         result(*(stored(f"/{n}/", old=(50 - n) * MB) for n in range(5))),
-        ("old_revisions", "/0/", "free_space compaction"),
+        ("old_revisions", "/0/", "compaction"),
         "97 % of the database is old revisions of /0/ and others.",
     ),
     "a million small keys beside a heartbeat": (
@@ -100,30 +101,29 @@ CASES = {
     ),
     "large values": (
         result(stored("/blobs/", current=1700 * MB, keys=1700)),
-        ("current_keys", "/blobs/", "quota client"),
-        "with 1,048,576 bytes each on average. The database is at 85 % of its quota.",
+        ("current_keys", "/blobs/", "compaction client"),
+        "with 1,048,576 bytes each on average. The database is nearly full",
     ),
     "current keys and some history in a full cluster": (
         result(stored("/a/", current=130 * MB, old=55 * MB, keys=99), quota=190 * MB),
-        ("current_keys", "/a/", "free_space quota client"),
-        "The database is full.",
+        ("current_keys", "/a/", "compaction client"),
+        "No writes: the database is full",
     ),
     "new keys": (
         result(written("/jobs/", 1000, 100, new=1000), size=MB),
-        ("new_keys", "/jobs/", "quota client"),
+        ("new_keys", "/jobs/", "client"),
         (
-            "/jobs/ gains 1,000 keys a second, which adds 611.4 MB an hour. The "
-            "database is full in 3 hours."
+            "/jobs/ gains 1,000 keys a second, which adds 611.4 MB an hour."
         ),
     ),
     "new keys beside a hot key": (
         result(written(), written("/jobs/", 10, new=10), size=MB),
-        ("frequent_writes", HOT, "free_space compaction client"),
+        ("frequent_writes", HOT, "compaction client"),
         "/app/state is written",
     ),
     "a queue": (
         result(written("/queue/", 100, new=51, deletes=49), size=MB),
-        ("frequent_writes", "/queue/", "free_space compaction"),
+        ("frequent_writes", "/queue/", "compaction"),
         "/queue/ is written 100 times a second",
     ),
     "free pages": (
@@ -146,7 +146,7 @@ CASES = {
     ),
     "one lease that fills the database": (
         result(LEASED, leases=1, ttl=YEAR, quota=int(1.2 * MB)),
-        ("many_leases", "/locks/", "quota client"),
+        ("many_leases", "/locks/", "compaction client"),
         "The cluster has 1 lease, with a TTL",
     ),
     "leases without keys": (
@@ -176,7 +176,7 @@ CASES = {
     ),
     "watchers beside old revisions": (
         result(stored(old=900 * MB), watchers=500),
-        ("old_revisions", HOT, "free_space compaction client"),
+        ("old_revisions", HOT, "compaction client"),
         "old revisions of /app/state. The cluster has 500 watchers.",
     ),
     "slow watchers": (
@@ -189,14 +189,13 @@ CASES = {
         ("frequent_writes", CHURN, "client"),
         (
             "/registry/configmaps/x/ (configmaps in the namespace x) is written 20 "
-            "times a second, which adds 1.4 GB an hour. Compaction should keep the "
-            "database below its quota."
+            "times a second, which adds 1.4 GB an hour."
         ),
     ),
     "churn that fills Kubernetes between its compactions": (
         result(written(CHURN, 200, **CONFIGMAPS), size=9 * MB),
         ("frequent_writes", CHURN, "quota client"),
-        "The database is full in 9 minutes.",
+        "Full in about 9 minutes",
     ),
     "rare, large writes in Kubernetes": (
         result(written(CHURN, 3, 50_000, **CONFIGMAPS), size=30 * MB, quota=128 * MB),
@@ -212,7 +211,7 @@ CASES = {
         result(
             written("/locks/", 40, new=40), size=160 * MB, quota=190 * MB, leases=2000
         ),
-        ("new_keys", "/locks/", "quota client client"),
+        ("new_keys", "/locks/", "compaction client client"),
         "The cluster has 2,000 leases.",
     ),
     "calm": (
@@ -227,8 +226,8 @@ CASES = {
     ),
     "full without a snapshot": (
         result(size=2 * GB),
-        ("cause_unknown", "", "free_space quota"),
-        "Only a new snapshot can show what the database holds. The database is full.",
+        ("cause_unknown", "", "compaction"),
+        "Only a new snapshot can show what the database holds. No writes:",
     ),
     "nothing known": (AnalysisResult(), ("cause_unknown", "", ""), "a new snapshot"),
 }
@@ -243,7 +242,7 @@ def test_the_finding_names_the_cause(name):
     kinds = " ".join(cure.kind for cure in found.finding.cures)
     assert words in str(found.finding.message)
     assert (found.finding.code, found.finding.prefix, kinds) == expected
-    assert replace(found, finding=None, seconds_until_full=None) == measured
+    assert replace(found, finding=None, evidence=None, seconds_until_full=None) == measured
 
 
 @pytest.mark.parametrize(
@@ -291,14 +290,6 @@ def test_an_old_snapshot_of_the_same_size_is_stale_after_many_writes(age, rate, 
     assert analyze(measured).finding.code == code
 
 
-def test_the_forecast_of_an_external_cluster_allows_for_unknown_compaction():
-    message = analyze(result(*HOT_KEY), EXTERNAL).finding.message
-
-    assert str(message).endswith(
-        "Without compaction, the database is full in 33 minutes."
-    )
-
-
 def test_slow_requests_do_not_affect_the_finding():
     slow = SlowRequestRow(
         kind=RowKind.KEY,
@@ -321,7 +312,7 @@ def test_a_key_is_shortened_text_in_messages_and_never_part_of_a_command():
 
     assert finding.prefix == key
     assert f"{key[:120]}…, which" in str(finding.message)
-    assert [("reboot" in cure.command) for cure in finding.cures] == [False, False]
+    assert [("reboot" in cure.command) for cure in finding.cures] == [False]
 
 
 SIZES = st.sampled_from([1, 100, 20_000, MB, 200 * MB, 9 * GB])
@@ -372,7 +363,7 @@ def test_a_cluster_that_does_not_answer_is_described_by_its_snapshot():
 
 
 def test_new_keys_are_the_cause_once_compaction_bounds_a_hot_key():
-    events = (written(f"/events/{n}/", 2, new=2) for n in range(6))
+    events = (written(f"/events/{n}/", 6, new=6) for n in range(6))
     given = result(written(), *events, size=MB)
     finding = analyze(given, auto_compaction_retention="1m").finding
     assert (finding.code, finding.prefix) == ("new_keys", "/events/")

@@ -1,10 +1,12 @@
 """The check-up's rules, their thresholds and what they cannot decide."""
 
+import math
 from dataclasses import replace
 
 import pytest
 
 from clusters.core.advice.finding import Severity
+from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import (
     Certificate,
     Evidence,
@@ -19,7 +21,9 @@ from clusters.core.checkup.facts import (
 )
 from clusters.core.checkup.results import DAY, ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.v2_keys import V2Usage
+from clusters.core.migration.options import read_options
 from clusters.core.text import say
 
 pytestmark = pytest.mark.quick
@@ -43,7 +47,7 @@ def members(*versions, size=MIB, in_use=MIB):
     )
 
 
-def checkup(evidence=None, **given):
+def checkup(evidence=None, *, compacts=False, allows_maintenance=False, **given):
     """Run the check-up on a sound managed cluster with these differences."""
     sound = ClusterFacts(
         name="shop",
@@ -53,13 +57,27 @@ def checkup(evidence=None, **given):
         size=3,
         version="3.6.17",
         members=members(),
+        space=None,
         client_urls=("https://127.0.0.1:2379",),
         backups=BackupFacts(
             destinations=1, newest_verified=NOW - DAY, newest_archive=NOW - DAY
         ),
         evidence=replace(EVIDENCE, **evidence or {}),
     )
-    return run_checkup(replace(sound, **given))
+    facts = replace(sound, **given)
+    space = SpaceFacts(
+        name="shop",
+        now=NOW,
+        size=max((one.db_size for one in facts.members), default=0),
+        in_use=max((one.db_size_in_use for one in facts.members), default=0),
+        quota=max(facts.evidence.quota or 0, 0) or None,
+        options=read_options(facts.evidence.flags),
+        schedule=DAY if compacts else math.inf,
+        is_managed=facts.is_managed,
+        may_maintain=facts.is_managed or allows_maintenance,
+        risk=describe_risk((m.version for m in facts.members), len(facts.members)),
+    )
+    return run_checkup(replace(facts, space=space))
 
 
 def severities(result):

@@ -51,7 +51,7 @@ from clusters.models import (
 )
 from clusters.models.history import load_history
 from clusters.models.snapshot_capacity import load_snapshots_by_cluster
-from clusters.queries.analysis import recent_findings
+from clusters.queries.advice.analyses import recent_findings
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.operations.failures import open_failures
 from tests import builders

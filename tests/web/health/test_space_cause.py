@@ -17,22 +17,21 @@ def test_a_recovering_alert_says_that_its_report_is_past(monkeypatch, visitor):
     check(cluster, space=NEARLY_FULL | {"size": 100 * MB, "in_use": 100 * MB})
     alerts.after(1)
     text = visitor.get("/alerts/").root.id("alert-list").text
-    assert "This has ended. The last report was: The database has 850" in text
+    assert "This has ended. The last report was: The database is nearly" in text
     assert "Next step" not in text
 
 
-def test_the_banner_leads_to_the_cures_once_the_cause_is_known(visitor):
+def test_the_banner_has_the_cause_and_one_button(visitor):
     cluster = nearly_full()
     near = HealthIssue(
         code=IssueCode.QUOTA_NEAR,
         what=say("Nearly full."),
-        do=say("Compact now."),
         commands=("etcdctl compact 1", "etcdctl defrag"),
     )
     check(cluster, issues=[near], space=NEARLY_FULL)
-    assert "Compact now. What fills it?" in visitor.get("/clusters/a/").root.text
     explained(cluster)
     banner = visitor.get("/clusters/a/").root.id("banner")
     assert "It is one key." in banner.text
-    assert "ompact" not in banner.text
-    assert [each.text for each in banner.all(cls="primary")] == ["Show what to do"]
+    assert [each.text for each in banner.all(cls="primary")] == [
+        "Fix the space shortage…"
+    ]

@@ -33,6 +33,7 @@ from clusters.models import (
 )
 from clusters.queries.exports import FORMATS
 from clusters.web.clusters.tabs import TABS
+from tests.core.analysis.builders import space_facts
 from tests.second_factors import totp_code
 from tests.web.compose.test_import import compose
 from tests.web.conftest import Page
@@ -187,7 +188,7 @@ def analyses(browser, _values):
     size = {"size": 1000, "in_use": 850, "quota": 1000}
     gap = Gap(part="writes", code="no_space", message=say("The database is full."))
     result = replace(RESULT, gaps=(gap,), **size)
-    found = find_cause(result, cluster.to_spec(), may_maintain=True)
+    found = find_cause(result, space_facts(result))
     cluster.analyses.create(state="succeeded", progress=1, result=to_wire(found))
     get_all(browser, f"{SHOP}keys/space/", "", "?prefix=/app/")
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from clusters.core.advice.space import judge_space
 from clusters.core.alerts.conditions import (
     Absence,
     Condition,
@@ -14,10 +15,12 @@ from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.queries.advice.space import load_space_facts
 from clusters.queries.alerts.conditions.context import (
     Context,
     cluster_condition,
     find_issues,
+    is_out_of_space,
 )
 from clusters.queries.alerts.conditions.host_outages import HostOutages
 from clusters.queries.alerts.conditions.next_steps import add_command, with_next_steps
@@ -27,6 +30,7 @@ from clusters.queries.alerts.conditions.observed import (
     load_clusters,
 )
 from clusters.queries.alerts.conditions.slow_disks import describe_slow_disk
+from clusters.queries.alerts.conditions.space import describe_shortage
 from clusters.queries.health.summaries import STALE_AFTER
 from clusters.queries.metrics.recent import recent_metrics
 
@@ -56,6 +60,7 @@ def find_outages(context: Context) -> None:
     hosts = HostOutages(context, clusters)
     hosts.report()
     slow_disks = _find_slow_disks(context, clusters)
+    load_space_facts(one.row for one in clusters if is_out_of_space(one.row))  # at once
     unchecked = []
     for cluster in clusters:
         if cluster.is_busy:
@@ -230,13 +235,9 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             and context.is_enabled(RuleName.WRITES_REFUSED)
         ) or (code == IssueCode.PARTITION and not cluster.serves)
         cause, advice = issues[code]
-        if code == IssueCode.NO_SPACE and cluster.down:
-            first = say(
-                "Bring back {names} first: freeing space needs every member.",
-                names=list_names(voter.name for voter in cluster.down),
-            )
-            advice = join_sentences(first, advice)
-        if code == cluster.facts.get("code"):
+        if code == IssueCode.NO_SPACE:
+            cause, advice = _describe_full(cluster, cause)
+        elif code == cluster.facts.get("code"):
             advice = add_command(cluster, advice)
         condition = cluster_condition(
             rule,
@@ -249,6 +250,17 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
         else:
             context.findings.add(_as_observed(condition, cluster))
+
+
+def _describe_full(cluster: ObservedCluster, cause: Text) -> tuple[Text, Text]:
+    finding = judge_space(load_space_facts([cluster.row])[cluster.row])
+    if finding and not cluster.down:
+        return describe_shortage(finding)
+    advice = say(
+        "Bring back {names} first: freeing space needs every member.",
+        names=list_names(voter.name for voter in cluster.down),
+    )
+    return finding.text if finding else cause, add_command(cluster, advice)
 
 
 def _as_observed(condition: Condition, cluster: ObservedCluster) -> Condition:

@@ -1,28 +1,27 @@
 """The rules about space: the database's quota and the hosts' disks."""
 
 import math
-import uuid
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
 
-from django.db.models import Min
-
-from clusters.core.alerts.conditions import Absence, Condition, join_sentences
+from clusters.core.advice.finding import Finding
+from clusters.core.advice.forecast import forecast_space
+from clusters.core.advice.space import CRITICAL_SHARE, judge_space
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
+from clusters.core.alerts.lifecycle import MAX_FLAPPING_SECONDS
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.health.analysis_advice import suggest_analysis
-from clusters.core.health.forecast import MIN_SAMPLES, PERIODS, forecast_growth
-from clusters.core.health.issue import IssueCode
-from clusters.core.health.space import DAY, Sample, SpaceUsage
+from clusters.core.health.growth import Growth
 from clusters.core.quantities import format_in_unit, get_unit_name
-from clusters.core.text import Text, say
-from clusters.models import Cluster, Host, SpaceSample
+from clusters.core.text import NOTHING, Text, say
+from clusters.models import Cluster, Host
+from clusters.queries.advice.space import load_space_facts, may_be_short
 from clusters.queries.alerts.conditions.context import (
     Context,
     analysis_tab,
     cluster_condition,
-    find_issues,
     host_scope,
     is_out_of_space,
 )
@@ -31,22 +30,22 @@ from clusters.queries.cluster_rows import observed_facts
 
 _QUOTA_RULES = (RuleName.QUOTA_NEARLY_FULL, RuleName.QUOTA_FILLING_FAST)
 RULES = (*_QUOTA_RULES, RuleName.HOST_DISK_NEARLY_FULL)
-CRITICAL_QUOTA_PERCENT = 95
 CRITICAL_DISK_PERCENT = 98
-_SHORTEST_TREND_SECONDS = (MIN_SAMPLES - 1) * DAY.every
-_MIN_HISTORY_SECONDS = 4 * 3_600
 # A sudden rise leaves no time to wait: 20 s instead of the default 10 minutes.
 _SUDDEN_HOLD_DIVISOR = 30
-_QUOTA_ADVICE = say(
-    "Compact old revisions and defragment the members, or raise the quota. At the "
-    "quota, etcd refuses writes."
-)
+# After a cure and this long without growth, an alert no longer waits for a relapse.
+_CURED_SECONDS = 100
 
 
 def find_space_shortages(context: Context) -> None:
-    if not context.clusters:
-        return
-    usage, curing = {}, find_space_cures(context)
+    if context.clusters:
+        _report_quotas(context)
+        _report_disks(context)
+
+
+def _report_quotas(context: Context) -> None:
+    share = context.rules[RuleName.QUOTA_NEARLY_FULL].limit / 100
+    short, curing = [], find_space_cures(context)
     for cluster in context.clusters:
         scope, stored = str(cluster.pk), observed_facts(cluster).get("space")
         is_serving = observed_facts(cluster).get("serving") != 0
@@ -58,100 +57,57 @@ def find_space_shortages(context: Context) -> None:
             stored and is_serving and context.is_fresh(cluster.observation.seen_at)
         ):
             context.findings.mark(Absence.UNKNOWN, scope, *_QUOTA_RULES)
+        elif stored["quota"] and may_be_short(cluster, share):
+            short.append(cluster)
         elif stored["quota"]:
-            usage[cluster] = SpaceUsage(**stored)
-            _report_quota(context, cluster, usage[cluster])
+            _end_if_cured(context, cluster)
         elif not observed_facts(cluster).get("is_quota_known", True):
             context.findings.mark(Absence.NO_DATA, scope, *_QUOTA_RULES)
-    if usage and context.is_enabled(RuleName.QUOTA_FILLING_FAST):
-        _report_growth(context, usage)
-    _report_disks(context)
+    for cluster, facts in load_space_facts(short).items():
+        _report_shortage(context, cluster, facts, share)
 
 
-def _describe_usage(space: SpaceUsage) -> Text:
-    quota = space.quota or space.size
-    return say(
-        "The database has {used} of {quota} {unit} ({percent} %), of which {free} "
-        "{unit} can be reclaimed.",
-        used=format_in_unit(space.size, quota),
-        quota=format_in_unit(quota, quota),
-        free=format_in_unit(max(space.size - space.in_use, 0), quota),
-        unit=get_unit_name(quota),
-        percent=100 * space.size // quota,
+def describe_shortage(finding: Finding) -> tuple[Text, Text]:
+    """Return an alert's cause and next step. Neither may name keys."""
+    command = "; ".join(finding.remedies[0].commands)
+    run = say("Run: {command}", command=command) if command else NOTHING
+    return finding.text, join_sentences(finding.advice, *finding.evidence, run)
+
+
+def _report_shortage(
+    context: Context, cluster: Cluster, facts: SpaceFacts, share: float
+) -> None:
+    filling, forecast = (
+        context.rules[RuleName.QUOTA_FILLING_FAST],
+        forecast_space(facts),
     )
-
-
-def _report_quota(context: Context, cluster: Cluster, space: SpaceUsage) -> None:
-    rule = context.rules[RuleName.QUOTA_NEARLY_FULL]
-    percent = 100 * space.size / (space.quota or space.size)
-    if percent < rule.limit:
+    horizon = timedelta(hours=filling.limit).total_seconds()
+    if (finding := judge_space(facts, share=share, horizon=horizon)) is None:
+        _end_if_cured(context, cluster)
         return
-    issues = find_issues(cluster)
-    issue = issues.get(IssueCode.QUOTA_EXCEEDED) or issues.get(IssueCode.QUOTA_NEAR)
-    texts = (_describe_usage(space), issue[1] if issue else _QUOTA_ADVICE)
-    condition = cluster_condition(
-        rule.name, cluster, texts, tab=analysis_tab(cluster), needs_analysis=True
+    texts, tab = describe_shortage(finding), analysis_tab(cluster)
+    found = cluster_condition(
+        filling.name, cluster, texts, tab=tab, needs_analysis=True
     )
-    if percent >= CRITICAL_QUOTA_PERCENT:
-        condition = replace(condition, severity=Severity.CRITICAL)
-    context.findings.add(condition)
+    if facts.share >= share:
+        severity = Severity.CRITICAL if facts.share >= CRITICAL_SHARE else None
+        rule = RuleName.QUOTA_NEARLY_FULL
+        context.findings.add(replace(found, rule=rule, severity=severity))
+    if forecast.is_sudden:
+        # Only a later check shows that the growth goes on.
+        hold = math.ceil(filling.hold_seconds / _SUDDEN_HOLD_DIVISOR)
+        found = replace(found, hold_seconds=hold, observed_at=forecast.rise.at)
+    if forecast.seconds <= horizon:
+        context.findings.add(found)
 
 
-def _report_growth(context: Context, usage: Mapping[Cluster, SpaceUsage]) -> None:
-    rule = context.rules[RuleName.QUOTA_FILLING_FAST]
-    horizon = timedelta(hours=rule.limit).total_seconds()
-    samples = _load_samples(context, usage, horizon)
-    for cluster, space in usage.items():
-        day = samples.get(cluster.pk, ())
-        found = forecast_growth(observed_facts(cluster), context.now.timestamp(), day)
-        if found is None or found.seconds > horizon:
-            continue
-        outlook = say(
-            "At its current growth, it reaches the quota in about {minutes} min.",
-            minutes=max(round(found.seconds / 60), 1),
-        )
-        texts = (
-            join_sentences(
-                _describe_usage(space), outlook, found.caveat(cluster.options)
-            ),
-            join_sentences(suggest_analysis(cluster.name), _QUOTA_ADVICE),
-        )
-        condition = cluster_condition(
-            rule.name, cluster, texts, tab=analysis_tab(cluster), needs_analysis=True
-        )
-        if found.is_sudden:
-            # Only a later check shows that the growth goes on.
-            hold = math.ceil(rule.hold_seconds / _SUDDEN_HOLD_DIVISOR)
-            condition = replace(condition, hold_seconds=hold, observed_at=found.at)
-        context.findings.add(condition)
-
-
-def _load_samples(
-    context: Context, usage: Mapping[Cluster, SpaceUsage], horizon: float
-) -> dict[uuid.UUID, list[Sample]]:
-    """Load the samples of the few clusters that have grown enough to matter."""
-    needed = max(horizon, _MIN_HISTORY_SECONDS)
-    longest = next((seconds for seconds in PERIODS if seconds >= needed), PERIODS[-1])
-    period = (context.now - timedelta(seconds=longest), context.now)
-    rows = SpaceSample.objects.filter(every=DAY.every, at__range=period)
-    own = rows.filter(cluster__in=[cluster.pk for cluster in usage]).order_by()
-    smallest = dict(own.values_list("cluster").annotate(Min("size")))
-    growing = [
-        cluster.pk
-        for cluster, space in usage.items()
-        if (growth := space.size - smallest.get(cluster.pk, space.size)) > 0
-        and growth * horizon / _SHORTEST_TREND_SECONDS
-        >= (space.quota or 0) - space.size
-    ]
-    if not growing:
-        return {}
-    columns = rows.filter(cluster__in=growing).values_list(
-        "cluster", "at", "size", "in_use"
-    )
-    samples = defaultdict(list)
-    for pk, at, size, in_use in columns:
-        samples[pk].append(Sample(at.timestamp(), size, in_use))
-    return samples
+def _end_if_cured(context: Context, cluster: Cluster) -> None:
+    growth, now = Growth.from_facts(observed_facts(cluster)), context.now.timestamp()
+    is_quiet = now - max(growth.last.at, growth.restarted_at) >= _CURED_SECONDS
+    if is_quiet and now - growth.restarted_at < MAX_FLAPPING_SECONDS:
+        reason = say("The database has room again, and no longer grows.")
+        for rule in _QUOTA_RULES:
+            context.findings.end(AlertKey(rule, str(cluster.pk)), reason)
 
 
 def _report_disks(context: Context) -> None:

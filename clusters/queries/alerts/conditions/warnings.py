@@ -61,7 +61,6 @@ COVERED_ELSEWHERE = frozenset(
         "ca_expiring",
         "ca_expired",
         "destination_failing",
-        "filling_fast",
     }
 )
 # Stages in which a user may leave a cluster on purpose, while clients are switched.

@@ -4,7 +4,7 @@ from collections import deque
 
 import pytest
 
-from clusters.core.analysis.forecast import stored_rate
+from clusters.core.analysis.measurements import stored_rate
 from clusters.core.etcd.option_input import option_value
 from clusters.core.etcd.options import option_problems
 from clusters.core.quantities import SECOND, parse_duration
@@ -73,27 +73,29 @@ def test_the_advised_retention_fits_the_rate(quota, filled, has_snapshot):
 
 
 @pytest.mark.parametrize("quota", [16 * MB, 64 * MB, 190 * MB, 2 * GB])
-@pytest.mark.parametrize("sampled", [0, 3])
-def test_a_full_cluster_gets_a_setting_for_an_assumed_rate(quota, sampled):
-    found = analyze(result(stored(old=quota), written(rate=sampled), quota=quota))
+def test_a_full_cluster_gets_the_options_that_it_got_while_filling(quota):
+    full, filling = (
+        analyze(result(stored(old=old), written(), quota=quota))
+        for old in (quota, quota // 2)
+    )
 
-    assert_stays_writable(found, quota, 20_000, 50 * 24_576)
-    assert any("this assumes" in str(cure.message) for cure in found.finding.cures)
+    assert_stays_writable(full, quota, 20_000, 50 * 24_576)
+    assert advised(full) == advised(filling)
 
 
 @pytest.mark.parametrize(
     ("quota", "rate", "expected"),
     [
-        (2 * GB, 1, ("1h", None)),
+        (2 * GB, 5, ("1h", None)),
         (2 * GB, 50, ("5m", None)),
-        (400 * MB, 50, ("1m", None)),
-        (190 * MB, 50, ("1m", 380 * MB)),
-        (16 * MB, 50, ("1m", 256 * MB)),
+        (400 * MB, 50, ("5m", 1600 * MB)),
+        (190 * MB, 50, ("5m", 1520 * MB)),
+        (16 * MB, 50, ("5m", 2 * GB)),
         (2 * GB, 3000, ("30s", 8 * GB)),
         (None, 50, ("5m", None)),
     ],
 )
-def test_the_quota_grows_only_for_a_retention_under_a_minute(quota, rate, expected):
+def test_the_quota_grows_only_for_a_retention_under_five_minutes(quota, rate, expected):
     found = analyze(result(stored(old=5 * MB), written(rate=rate), quota=quota))
 
     options = advised(found)
@@ -119,8 +121,8 @@ def test_a_cluster_that_filled_despite_its_retention_gets_a_shorter_one():
 def test_the_finding_says_when_no_setting_can():
     found = analyze(result(written(rate=500, size=MB), size=100 * MB))
 
-    assert str(found.finding.cures[0].message).startswith("No setting can keep")
-    assert advised(found) == {}
+    assert str(found.finding.cures[-1].message).startswith("No setting can keep")
+    assert advised(found) == {QUOTA: str(8 * GB)}
 
 
 @pytest.mark.parametrize(("rate", "options"), [(20, {}), (200, {QUOTA: str(8 * GB)})])
@@ -134,27 +136,17 @@ def test_kubernetes_gets_no_auto_compaction(rate, options):
 
 
 @pytest.mark.parametrize(
-    ("churn", "has_kubernetes"),
-    [
-        (written("/registry/events/x/", 20, resource="events", namespace="x"), False),
-        (written("/tenant-1/configmaps/x/", 20), True),
-    ],
-    ids=["only events", "another prefix"],
-)
-def test_kubernetes_is_recognized_without_its_usual_keys(churn, has_kubernetes):
-    found = analyze(result(churn, size=9 * MB), has_kubernetes=has_kubernetes)
-    assert "kube-apiserver compacts" in str(found.finding.cures[-1].message)
-
-
-@pytest.mark.parametrize(
-    ("quota", "options"), [(2 * GB, {QUOTA: str(4 * GB)}), (8 * GB, {})]
+    ("quota", "options"), [(2 * GB, {QUOTA: str(8 * GB)}), (8 * GB, {})]
 )
 def test_new_keys_get_only_time(quota, options):
-    found = analyze(result(written("/jobs/", 5, new=5), size=MB, quota=quota))
+    found = analyze(
+        result(written("/jobs/", 200, new=200), size=MB, quota=quota),
+        auto_compaction_retention="1h",
+    )
 
     messages = [str(cure.message) for cure in found.finding.cures]
     assert advised(found) == options
-    assert ("only buys 6 hours" in messages[0]) == bool(options)
+    assert "because a client keeps adding keys" in str(found.finding.message)
     assert "The client that writes /jobs/ must delete" in messages[-1]
 
 
@@ -162,16 +154,16 @@ def test_new_keys_get_only_time(quota, options):
     ("may_maintain", "command"), [(False, ""), (True, "etcdpanel free-space a --wait")]
 )
 def test_an_external_cluster_gets_flags(may_maintain, command):
-    measured = result(stored(old=100 * MB), written(), quota=190 * MB)
+    measured = result(stored(old=160 * MB), written(), quota=190 * MB)
 
-    options, space = analyze(
+    space, options = analyze(
         measured, EXTERNAL, may_maintain=may_maintain
     ).finding.cures
 
     assert (options.command, space.command) == ("", command)
     assert str(options.message).endswith(
-        "with --auto-compaction-mode=periodic --auto-compaction-retention=1m "
-        "--quota-backend-bytes=398458880."
+        "with --auto-compaction-mode=periodic --auto-compaction-retention=5m "
+        "--quota-backend-bytes=1593835520."
     )
 
 

@@ -1,0 +1,119 @@
+"""Judge the space of a database: whether it is full, or soon will be."""
+
+import math
+from collections.abc import Iterator
+
+from clusters.core.advice.finding import Finding, Severity
+from clusters.core.advice.forecast import Forecast, forecast_space
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.advice.space_remedies import choose_remedies, is_filled_by_keys
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.checkup.results import format_bytes
+from clusters.core.health.growth import HORIZON, HOUR
+from clusters.core.health.issue import IssueCode
+from clusters.core.quantities import format_in_unit, get_unit_name
+from clusters.core.text import NOTHING, Text, say
+
+FILLING_FAST, QUOTA_SHARE = "filling_fast", "quota"
+SHORTAGE_LABELS = {
+    IssueCode.NO_SPACE.value: say("database full"),
+    IssueCode.QUOTA_EXCEEDED.value: say("database full"),
+    IssueCode.QUOTA_NEAR.value: say("nearly full"),
+    FILLING_FAST: say("filling fast"),
+}
+NOTABLE_SHARE, CRITICAL_SHARE = 0.7, 0.95
+
+
+def judge_space(
+    facts: SpaceFacts, *, share: float = NOTABLE_SHARE, horizon: float = HORIZON
+) -> Finding | None:
+    """Return the finding from this share of the quota, or this time until full."""
+    forecast = forecast_space(facts)
+    is_filling = forecast.seconds <= horizon
+    if not (facts.is_nearly_full or is_filling or facts.share >= share):
+        return None
+    code, state = describe_usage(facts)
+    if code == QUOTA_SHARE and is_filling:
+        code, state = FILLING_FAST, say("The database is growing fast")
+    severity = Severity.INFO if code == QUOTA_SHARE else Severity.WARNING
+    if facts.has_alarm or facts.share >= CRITICAL_SHARE:
+        severity = Severity.CRITICAL
+    outlook = forecast.describe() if is_filling and facts.share < 1 else NOTHING
+    return Finding(
+        code=code,
+        severity=severity,
+        label=SHORTAGE_LABELS.get(code, NOTHING),
+        text=join_sentences(_with_client(state, facts, forecast), outlook),
+        cause=facts.cause,
+        evidence=tuple(_list_evidence(facts, forecast)),
+        remedies=tuple(choose_remedies(facts, forecast)),
+        subject=(facts.quota,),
+    )
+
+
+def describe_usage(facts: SpaceFacts) -> tuple[str, Text]:
+    """Return the code and the clause for the size alone."""
+    sizes = _format_sizes(facts)
+    if facts.has_alarm:
+        text = say(
+            "No writes: the database is full ({used} of {quota} {unit})", **sizes
+        )
+        if not facts.quota:
+            text = say("No writes: the database has reached its quota")
+        elif facts.has_only_alarm:
+            text = say(
+                "No writes: the database was full. It has free space again ({used} of "
+                "{quota} {unit}), but the alarm is still active",
+                **sizes,
+            )
+        return IssueCode.NO_SPACE.value, text
+    if facts.share >= 1:
+        text = say("The database is over its quota: {used} of {quota} {unit}", **sizes)
+        return IssueCode.QUOTA_EXCEEDED.value, text
+    if facts.is_nearly_full:
+        text = say("The database is nearly full: {used} of {quota} {unit}", **sizes)
+        return IssueCode.QUOTA_NEAR.value, text
+    share = f"{int(100 * facts.share)}%"
+    return QUOTA_SHARE, say("The database is at {share} of its quota", share=share)
+
+
+def _with_client(state: Text, facts: SpaceFacts, forecast: Forecast) -> Text:
+    is_cause = (facts.is_full or forecast.seconds < math.inf) and forecast.rise.rate
+    if is_cause and not facts.has_only_alarm:
+        if forecast.lasting and is_filled_by_keys(facts, forecast):
+            return say("{state}, because a client keeps adding keys.", state=state)
+        if forecast.rise.keys is not None or facts.analysis.rate:
+            return say("{state}, because a client keeps rewriting keys.", state=state)
+    return say("{action}.", action=state)
+
+
+def _format_sizes(facts: SpaceFacts) -> dict[str, str]:
+    quota = facts.quota or facts.size
+    return {
+        "used": format_in_unit(facts.size, quota),
+        "quota": format_in_unit(quota, quota),
+        "unit": get_unit_name(quota),
+    }
+
+
+def _list_evidence(facts: SpaceFacts, forecast: Forecast) -> Iterator[Text]:
+    if facts.quota:
+        yield say(
+            "The database has {used} of {quota} {unit} ({percent} %), of which {free} "
+            "{unit} can be reclaimed.",
+            free=format_in_unit(max(facts.size - facts.in_use, 0), facts.quota),
+            percent=100 * facts.size // facts.quota,
+            **_format_sizes(facts),
+        )
+    if facts.is_compacted:
+        yield say("Nothing to reclaim: the database holds only current keys.")
+    elif old := facts.analysis.old_bytes:
+        yield say(
+            "Compaction would free {size}, by the last analyzed snapshot.",
+            size=format_bytes(old),
+        )
+    if rate := forecast.rise.rate:
+        size = format_bytes(round(rate * HOUR))
+        yield say("Writes were last measured at {size} an hour.", size=size)
+        if not facts.is_managed and facts.history_seconds == math.inf:
+            yield say("The panel has seen no regular compaction of this cluster.")

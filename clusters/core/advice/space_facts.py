@@ -1,0 +1,76 @@
+"""What is known about a database's space, in bytes, seconds and Unix times."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from clusters.core.analysis.results import SpaceEvidence
+from clusters.core.etcd.auto_compaction import kept_seconds
+from clusters.core.health.growth import Growth
+from clusters.core.health.space import NEARLY_FULL
+from clusters.core.health.write_blockers import is_full
+from clusters.core.text import NOTHING, Text
+
+# kube-apiserver compacts every 5 minutes, to the revision of its previous run.
+_KUBERNETES_KEEPS = 600
+# Like etcd, another client is expected to keep the history of about two of its cycles.
+_CYCLES_KEPT = 2.2
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SpaceFacts:
+    """The database that is closest to its `quota`, which is None if none is known.
+
+    `options` are etcd's, as far as they are visible. `schedule` is the interval at
+    which the panel compacts. `is_compacted` means that no key has changed since it last
+    compacted and defragmented. `etcdctl` has the commands that free space, and `risk`
+    warns of defragmenting this release. `analysis` and its `cause` still apply.
+    """
+
+    name: str
+    now: float
+    size: int
+    in_use: int
+    quota: int | None
+    has_alarm: bool = False
+    growth: Growth = field(default_factory=Growth)
+    options: Mapping[str, object] = field(default_factory=dict)
+    schedule: float = math.inf
+    voters: int = 3
+    is_managed: bool = True
+    may_maintain: bool = True
+    is_kubernetes: bool = False
+    is_compacted: bool = False
+    etcdctl: tuple[str, ...] = ()
+    risk: Text = NOTHING
+    analysis: SpaceEvidence = field(default_factory=SpaceEvidence)
+    cause: Text = NOTHING
+
+    @property
+    def share(self) -> float:
+        return self.size / (self.quota or math.inf)
+
+    @property
+    def has_only_alarm(self) -> bool:
+        """Whether the database was full, and has room again."""
+        return self.has_alarm and bool(self.quota) and self.share < NEARLY_FULL
+
+    @property
+    def is_full(self) -> bool:
+        return self.has_alarm or is_full(self.size, self.quota or math.inf)
+
+    @property
+    def is_nearly_full(self) -> bool:
+        return self.has_alarm or self.share >= NEARLY_FULL
+
+    @property
+    def history_seconds(self) -> float:
+        """The age of the oldest revision just before a compaction, or else infinite."""
+        growth = self.growth
+        kept = kept_seconds(self.options, growth.last.writes)
+        seen_at = max(growth.compacted_at, growth.last.began)
+        if kept == math.inf and growth.last.at - seen_at < _CYCLES_KEPT * growth.cycle:
+            kept = _CYCLES_KEPT * growth.cycle
+        elif self.is_kubernetes:
+            kept = min(kept, _KUBERNETES_KEEPS)
+        return min(kept, self.schedule)

@@ -1,0 +1,219 @@
+"""The remedies for a shortage of space, and the options that fit the measured rate."""
+
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from clusters.core.advice.finding import Remedy, RemedyKind, panel_remedy
+from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.checkup.results import format_bytes
+from clusters.core.etcd.auto_compaction import kept_seconds
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.topology import failures_survived
+from clusters.core.health.space import DEFAULT_QUOTA, NEARLY_FULL
+from clusters.core.health.write_blockers import larger_quota
+from clusters.core.text import NOTHING, Text, say
+
+QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
+# The revision mode is never advised: it runs only every 5 minutes.
+_RETENTIONS = ("1h", "30m", "15m", "10m", "5m")
+_LAST_RESORTS = ("2m", "1m", "30s", "10s")
+# For bursts, and for pages that are partly filled or not yet released.
+_MARGIN = 1.5
+# A larger quota should hold a client's new keys for this long.
+_TIME_TO_FIX_CLIENT = 86_400
+# Without new history, compacting again this soon would free nothing.
+_RECENT_SECONDS = 600
+AFTER_DELETES = say(
+    "Deleting takes space too: do it in batches, and compact and defragment after each."
+)
+DELETE_KEYS = Remedy(
+    kind=RemedyKind.CLIENT,
+    text=join_sentences(
+        say(
+            "No compaction setting removes current keys. The client must delete those "
+            "that it no longer needs, or store less."
+        ),
+        AFTER_DELETES,
+    ),
+)
+
+
+def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
+    """Yield what the panel or the operator can do, then what clients must."""
+    options, fits = _fit_options(facts, forecast)
+    is_filling = forecast.seconds < math.inf
+    if facts.has_only_alarm:
+        yield _maintain(facts, RemedyKind.CLEAR_ALARMS, say("Disarm the alarm."))
+        return
+    if 2 * facts.in_use <= facts.size and not (is_filling or facts.is_full):
+        yield defragment(facts)
+        return
+    has_keys = is_filled_by_keys(facts, forecast)
+    yield from _make_room(facts, options, frees=may_free_space(facts, forecast))
+    if has_keys or forecast.lasting > MIN_NEW_SHARE * forecast.rise.rate:
+        yield DELETE_KEYS
+    elif not fits:
+        text = say(
+            "No setting can keep this cluster writable at this rate. Clients must "
+            "store less, or write less often."
+        )
+        yield Remedy(kind=RemedyKind.CLIENT, text=text)
+    text = say("Find the keys that fill the database.")
+    yield _run(facts, RemedyKind.ANALYZE_CLUSTER, text)
+
+
+def _make_room(
+    facts: SpaceFacts, options: Mapping[str, str], *, frees: bool
+) -> Iterator[Remedy]:
+    if facts.is_managed and facts.may_maintain and not facts.is_compacted:
+        if options or frees:
+            yield fix_space(facts, options)
+        return
+    if frees and (facts.is_nearly_full or not options):
+        text = say("Compact and defragment. This drops all old revisions.")
+        yield _maintain(facts, RemedyKind.FREE_SPACE, text)
+    if options:
+        yield _set_options(facts, options)
+
+
+def is_filled_by_keys(facts: SpaceFacts, forecast: Forecast) -> bool:
+    """Return whether current keys, rather than old revisions, take the space."""
+    if facts.is_compacted or forecast.lasting > forecast.old_rate:
+        return True
+    if forecast.lasting and forecast.seconds < math.inf:
+        return forecast.seconds > facts.history_seconds
+    current = facts.analysis.current_bytes or 0
+    return forecast.seconds == math.inf and current >= NEARLY_FULL * facts.size
+
+
+def may_free_space(facts: SpaceFacts, forecast: Forecast) -> bool:
+    """Return False if compacting would destroy the history for next to nothing."""
+    if facts.has_alarm or facts.is_compacted:
+        return not facts.is_compacted
+    is_recent = facts.now - facts.growth.restarted_at < _RECENT_SECONDS
+    has_history = forecast.old_rate > 0 or not is_recent
+    return has_history and not is_filled_by_keys(facts, forecast)
+
+
+def fix_space(facts: SpaceFacts, options: Mapping[str, str]) -> Remedy:
+    first = say("Take a snapshot, compact and defragment.")
+    text = join_sentences(first, _describe_options(facts, options))
+    return _run(facts, RemedyKind.FIX_SPACE, text, options)
+
+
+def defragment(facts: SpaceFacts) -> Remedy:
+    text = say("Defragment the members. Each pauses while its file is rewritten.")
+    own = tuple(line for line in facts.etcdctl if line.endswith(" defrag"))
+    return _maintain(replace(facts, etcdctl=own), RemedyKind.DEFRAGMENT_CLUSTER, text)
+
+
+def limit_history(facts: SpaceFacts, forecast: Forecast) -> Remedy:
+    """Return the remedy for a cluster that has room, but is not compacted."""
+    if facts.is_kubernetes:
+        text = say("Check that kube-apiserver's --etcd-compaction-interval is not 0.")
+        return Remedy(kind=RemedyKind.CLIENT, text=text)
+    steady = Forecast() if forecast.is_burst else forecast
+    return _set_options(facts, _periodic("1h") | _fit_options(facts, steady)[0])
+
+
+def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str], bool]:
+    """Return the smallest quota with its longest retention, and whether they suffice.
+
+    No retention is ever lengthened, and a burst never shortens one below 5 minutes.
+    """
+    kept, current = facts.history_seconds, _estimate_current(facts, forecast)
+    quotas = [facts.quota or max(DEFAULT_QUOTA, 2 * facts.size)]
+    while facts.quota and (larger := larger_quota(facts.size, quotas[-1])):
+        quotas.append(larger)
+    new_keys = 0 if forecast.is_burst else forecast.lasting * _TIME_TO_FIX_CLIENT
+    # If no rate was ever measured, the history that filled the database gives one.
+    rate = forecast.old_rate or facts.has_alarm * facts.analysis.old_bytes / kept
+
+    def fit(room: float, retentions: tuple[str, ...]) -> dict[str, str] | None:
+        choices = () if facts.is_kubernetes else map(_periodic, retentions)
+        for options in ({}, *choices):
+            seconds = kept_seconds(options, 0) if options else kept
+            if _MARGIN * max(rate, 1) * seconds <= room:
+                return options
+        return None
+
+    for quota in quotas:
+        raised = {QUOTA: str(quota)} if quota > quotas[0] else {}
+        room = NEARLY_FULL * quota - current
+        if (found := fit(room - new_keys, _RETENTIONS)) is not None:
+            return found | raised, True
+    if facts.analysis.current_bytes is None and not is_filled_by_keys(facts, forecast):
+        room = max(room, quotas[-1] / 2)  # the estimate is only an upper bound
+    found = fit(room, _RETENTIONS + (() if forecast.is_burst else _LAST_RESORTS))
+    return (found or {}) | raised, found is not None or forecast.is_burst
+
+
+def _estimate_current(facts: SpaceFacts, forecast: Forecast) -> float:
+    """Return an upper bound of the size after a compaction."""
+    known = facts.analysis.current_bytes
+    if facts.is_compacted or forecast.lasting or (known is None and forecast.is_burst):
+        return facts.in_use
+    if known is not None:
+        return known
+    rise, growth = forecast.rise, facts.growth
+    since = max(rise.began, growth.compacted_at, growth.restarted_at)
+    old = forecast.old_rate * max(rise.at - since, 0) if rise.keys is not None else 0
+    return max(facts.in_use - old, 0)
+
+
+def _periodic(retention: str) -> dict[str, str]:
+    return {"auto_compaction_mode": "periodic", RETENTION: retention}
+
+
+def _describe_options(facts: SpaceFacts, options: Mapping[str, str]) -> Text:
+    parts = []
+    if quota := int(options.get(QUOTA, 0)):
+        parts.append(say("Raise the quota to {quota}.", quota=format_bytes(quota)))
+    if kept := options.get(RETENTION):
+        parts.append(say("Set auto-compaction to keep {time} of history.", time=kept))
+    if options and not failures_survived(facts.voters):
+        parts.append(say("The cluster stops serving while a member restarts."))
+    return join_sentences(*parts)
+
+
+def _set_options(facts: SpaceFacts, options: Mapping[str, str]) -> Remedy:
+    text = _describe_options(facts, options)
+    if facts.is_managed:
+        return _run(facts, RemedyKind.SET_OPTIONS, text, options)
+    flags = " ".join(f"{OPTIONS[name].flag}={value}" for name, value in options.items())
+    how = say("Restart the members one at a time with {flags}.", flags=flags)
+    then = say("Then run etcdctl alarm disarm.") if facts.has_alarm else NOTHING
+    return Remedy(text=join_sentences(text, how, then), options=options)
+
+
+def _maintain(facts: SpaceFacts, kind: RemedyKind, text: Text) -> Remedy:
+    text = text if kind == RemedyKind.CLEAR_ALARMS else join_sentences(text, facts.risk)
+    if facts.may_maintain:
+        return _run(facts, kind, text)
+    how = NOTHING if facts.is_managed else suggest_maintenance(facts.name, kind)
+    return Remedy(text=join_sentences(text, how), commands=facts.etcdctl)
+
+
+def suggest_maintenance(name: str, kind: RemedyKind) -> Text:
+    return say(
+        "The panel can do this once you allow maintenance: etcdpanel allow-maintenance "
+        "{name}, then etcdpanel {command} {name}.",
+        name=name,
+        command=kind.replace("_", "-"),
+    )
+
+
+def _run(
+    facts: SpaceFacts,
+    kind: RemedyKind,
+    text: Text,
+    options: Mapping[str, str] | None = None,
+) -> Remedy:
+    words = [f"{name}={value}" for name, value in (options or {}).items()]
+    if options == {}:
+        remedy = panel_remedy(facts.name, text, kind, "--keep-options")
+        return replace(remedy, flags=("keep_options",))
+    return replace(panel_remedy(facts.name, text, kind, *words), options=options or {})
