@@ -97,7 +97,9 @@ def fix_space(world: World, options: str) -> None:
     if options == "raise":
         raised = {"quota_backend_bytes": world.quota + HEADROOM}
         body = {"options": raised, **downtime_consent(world)}
-    world.change("fix-space/", body)
+    before = world.acknowledged()
+    if world.change("fix-space/", body):
+        world.require_snapshot(before)
 
 
 def clear_alarms(world: World, _: str) -> None:
