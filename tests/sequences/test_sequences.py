@@ -79,6 +79,11 @@ RUNS = {
         sequence="recover-outdated:analysis analyze age:144 analyze restore-latest "
         "analyze recover-from-snapshot restore-by-name roll-forward restore-latest",
     ),
+    "space fixes": Run(
+        host="processes",
+        sequence="fill fix-space:raise+cancel@50 fix-space:keep fill "
+        "fix-space:raise+kill-worker@50 fix-space:keep+pause@50",
+    ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),
 }

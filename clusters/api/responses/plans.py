@@ -135,8 +135,8 @@ class MemberChangeAnswer(Answer):
     cluster = CharField()
     kind = CharField(
         help_text="add, remove, resize, move, align, lead, stop, start, restart, "
-        "configure, upgrade, downgrade, compact, defragment, clear_alarms or "
-        "free_space."
+        "configure, upgrade, downgrade, compact, defragment, clear_alarms, "
+        "free_space or fix_space."
     )
     member = CharField(help_text="The affected member; otherwise empty.")
     generation = IntegerField()

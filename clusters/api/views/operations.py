@@ -94,8 +94,8 @@ class Pause(ApiView):
         operation_id="pause_operation",
         summary="Pause an operation before the next member",
         description="For operations that change one member after the other: upgrade, "
-        "downgrade, configure, restart, resize, move, defragment and free_space. It "
-        "waits "
+        "downgrade, configure, restart, resize, move, defragment, free_space and "
+        "fix_space. It waits "
         "without a time limit; until it ends, the cluster takes no other operation.",
         request=None,
         responses={202: ACCEPTED},

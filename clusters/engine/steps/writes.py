@@ -29,6 +29,7 @@ from clusters.engine.steps.interrupted_members import (
 )
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.maintenance import Maintenance
+from clusters.models import StepRecord
 
 NOT_AUTHORIZED = frozenset(
     {CREDENTIALS_REQUIRED, CREDENTIALS_REJECTED, "login_too_weak"}
@@ -198,11 +199,21 @@ def _find_write_blocker(job: Job, observed: AlarmState) -> Failed | None:
     kinds = {kind for report in observed.reports.values() for kind in report.alarms}
     if observed.denied and kinds:
         return needs_credentials(job.spec, kinds, observed.denied)
-    defragmented = any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
+    defragmented = _is_all_reclaimed(job, observed.reports)
     alarms = observed.alarms - observed.obsolete
     return write_blocker(
         job.spec, observed.reports, alarms, is_defragmented=defragmented
     )
+
+
+def _is_all_reclaimed(job: Job, reports: Reports) -> bool:
+    """Return whether the operation has left no space to reclaim."""
+    if job.step.kind == StepKind.CLEAR_ALARMS:
+        return any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
+    # During a space fix, a client may have filled the database with new history.
+    revision = max((report.revision for report in reports.values()), default=0)
+    steps = StepRecord.objects.filter(operation=job.operation, kind=StepKind.COMPACT)
+    return any(step.result.get("revision") == revision for step in steps)
 
 
 def _hashes_match(job: Job, reports: Reports) -> bool:

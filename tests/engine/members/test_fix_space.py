@@ -1,5 +1,8 @@
 """The operation that reclaims space and sets the quota and auto-compaction."""
 
+import time
+from dataclasses import replace
+
 import pytest
 
 from clusters import actions, queries
@@ -8,7 +11,9 @@ from clusters.core.plan import StepKind
 from clusters.core.text import quote
 from clusters.engine.health import full_check
 from clusters.engine.operations.executor import HANDLERS
-from clusters.models import Operation, Snapshot
+from clusters.engine.steps import space
+from clusters.etcd.fake_connection import FakeConnection, FakeMaintenance
+from clusters.models import ChangeRecorder, Operation, Snapshot, SnapshotSchedule
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
 
@@ -92,3 +97,44 @@ def test_a_cancel_rolls_back_only_restarted_members(
     assert_healthy(3)
     assert finish(actions.retry_operation(ACTOR, done.id)).state == "succeeded"
     assert queries.cluster_options("a") == OPTIONS
+
+
+@pytest.mark.parametrize(("catches_up", "revision"), [(True, 90), (False, 100)])
+def test_compaction_waits_a_limited_time_for_the_change_log(
+    cluster, change, monkeypatch, catches_up, revision
+):
+    schedule, _ = SnapshotSchedule.objects.get_or_create(cluster=cluster)
+    ChangeRecorder.objects.create(schedule=schedule, log="log", revision=50)
+    probe, observe, compacted = FakeConnection.probe, space.Compact.observe, []
+
+    def record_afterwards(*arguments):
+        found = observe(*arguments)
+        ChangeRecorder.objects.update(revision=90, confirmed_at=time.time() + 60)
+        return found
+
+    monkeypatch.setattr(
+        FakeConnection, "probe", lambda *a: replace(probe(*a), revision=100)
+    )
+    monkeypatch.setattr(FakeMaintenance, "compact", lambda _, to: compacted.append(to))
+    if catches_up:
+        monkeypatch.setattr(space.Compact, "observe", record_afterwards)
+    else:
+        monkeypatch.setattr(space, "RECORDER_SECONDS", 0)
+    assert change("fix_space", keep_options=True, no_snapshot=True).state == "succeeded"
+    assert compacted == [revision]
+
+
+@pytest.mark.parametrize("writes", [0, 5])
+def test_a_database_that_stays_full_is_told_from_one_that_filled_again(
+    cluster, change, world, monkeypatch, writes
+):
+    probe = FakeConnection.probe
+
+    def report_full(*arguments):
+        revision = 100 + writes * ("member_compact" in verbs(world))
+        return replace(probe(*arguments), revision=revision, db_size=3 * 1024**3)
+
+    monkeypatch.setattr(FakeConnection, "probe", report_full)
+    done = change("fix_space", keep_options=True, no_snapshot=True)
+    assert done.code == "writes_blocked"
+    assert ("Nothing to reclaim" in done.explanation) == (not writes)

@@ -24,6 +24,7 @@ from tests.scenarios.panels import (
     PASSWORD,
     PanelClient,
     home_of,
+    ports,
     remove_members,
     unique,
 )
@@ -62,7 +63,7 @@ def name(driven):
 
 def create(driven, name, line, size):
     wanted = {"version": version(line), "options": {"quota_backend_bytes": QUOTA}}
-    driven.succeeded(driven.create(name, "local", size=size, **wanted))
+    driven.succeeded(driven.create(name, "local", size=size, **ports(size), **wanted))
     return endpoints(driven, name)
 
 
@@ -92,38 +93,35 @@ def hot_key(addresses, login=None):
 
 def fix(driven, name, body, written):
     consent = {"accept": ["breaks_quorum"], "confirm": name}
-    done = submit_and_wait(
-        driven, "POST", f"/clusters/{name}/fix-space/", body | consent
-    )
+    submit_and_wait(driven, "POST", f"/clusters/{name}/fix-space/", body | consent)
     # With the new options, more than the old quota holds.
     count = len(written) + (200 if "options" in body else 1)
     until(lambda: len(written) > count)
-    return done
 
 
-@pytest.mark.parametrize(("line", "size"), [("3.5", 3), ("3.7", 1)])
+@pytest.mark.parametrize(
+    ("line", "size", "body"),
+    [("3.5", 3, LASTING), ("3.7", 1, LASTING), ("3.7", 3, {"keep_options": True})],
+)
 def test_a_full_cluster_takes_writes_and_its_deleted_keys_can_be_restored(
-    driven, name, line, size
+    driven, name, line, size, body
 ):
     addresses = create(driven, name, line, size)
     put = call_member(addresses[0], None, lambda client: client.put("/app/a", "1"))
     call_member(addresses[0], None, lambda client: client.delete("/app/a"))
     with hot_key(addresses) as written:
         until(lambda: driven.get(f"/clusters/{name}/")["verdict"]["code"] == "no_space")
-        fix(driven, name, LASTING, written)
-    revision = f"--revision={put.header.revision}"
+        fix(driven, name, body, written)
+    revision = f"--at-revision={put.header.revision}"
     driven.manage("restore_keys", name, revision, "--prefix=/app/", "--wait")
     assert (
         call_member(addresses[0], None, lambda client: client.get("/app/a"))[0] == b"1"
     )
 
 
-@pytest.mark.parametrize(
-    ("line", "size", "body"),
-    [("3.5", 1, LASTING), ("3.7", 3, LASTING), ("3.7", 3, {"keep_options": True})],
-)
+@pytest.mark.parametrize(("line", "size"), [("3.5", 1), ("3.7", 3)])
 def test_a_filling_cluster_with_authentication_keeps_its_change_log(
-    driven, name, line, size, body
+    driven, name, line, size
 ):
     addresses, path = create(driven, name, line, size), f"/clusters/{name}/"
     call_member(addresses[0], None, enable_authentication)
@@ -139,6 +137,6 @@ def test_a_filling_cluster_with_authentication_keeps_its_change_log(
     await_recorded(1)
     with hot_key(addresses, FIRST) as written:
         until(lambda: len(written) > 20)
-        fix(driven, name, body, written)
+        fix(driven, name, LASTING, written)
     # Changes during a restart are recorded, but may lack their times.
     assert {gap["reason"] for gap in await_recorded(written[-1])["gaps"]} <= {"untimed"}

@@ -64,9 +64,8 @@ def test_kubernetes_gets_a_quota_but_no_auto_compaction(demo, monkeypatch):
     assert codes(options={QUOTA: "3GiB"}) == RESTARTS
 
 
-def test_a_single_member_loses_its_quorum_only_for_new_options(demo):
-    demo.members.exclude(name="etcd1").delete()
-    Cluster.objects.update(size=1)
+def test_a_single_member_loses_its_quorum_only_for_new_options(docker):
+    builders.record_observations(builders.cluster_row("demo", members=1))
     assert codes(options={RETENTION: "5m"}) == [*RESTARTS, "breaks_quorum"]
     assert codes(keep_options=True) == ["history_lost", "member_pauses"]
     assert codes(keep_options=True, options={RETENTION: "5m"}) == ["option_conflict"]
