@@ -28,11 +28,13 @@ BROKEN_WORDS = r"""() => {
 }"""
 
 
-def test_a_phone_shows_three_tabs_and_more_without_a_script(tab_with, cluster):
+def test_a_phone_shows_four_tabs_and_more_without_a_script(tab_with, cluster):
     page = tab_with(viewport=PHONE, java_script_enabled=False).open("/clusters/demo/")
     tabs = page.locator("#cluster-tabs")
     shown = tabs.locator("a:visible, summary:visible")
     expect(shown).to_have_text(["Overview", "Members", "Keys", "Backups", "More"])
+    page.set_viewport_size({"width": 360, "height": 800})
+    assert tabs.bounding_box()["height"] < 1.5 * shown.first.bounding_box()["height"]
     tabs.get_by_text("More").click()
     tabs.get_by_role("link", name="Settings").click()
     expect(page.get_by_role("heading", name="Configuration")).to_be_visible()

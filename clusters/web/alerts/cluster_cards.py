@@ -50,7 +50,7 @@ def _is_explained(alert: AlertCard, cluster: ClusterPage) -> bool:
         codes.add(IssueCode.DEFINITION_OUTDATED)
     if step is not None and step.offer == ActionKind.WATCH:  # the operation's banner
         operations.add(step.operation)
-    elif verdict.state != ClusterState.HEALTHY:
+    elif verdict.state != ClusterState.HEALTHY and not cluster.leading_finding:
         if alert.rule in _HEALTH_RULES:
             return True
         codes.add(verdict.code)

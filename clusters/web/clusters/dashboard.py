@@ -38,7 +38,3 @@ def tile_context(name: str, space: DatabaseSpace) -> dict[str, Any]:
             "latency_chart": build_sparkline(times, [history[latency]], Unit.SECONDS),
         }
     }
-
-
-def shortage_context(_cluster: object) -> dict[str, Any]:
-    return {}

@@ -97,7 +97,6 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "tab": tab,
         "tabs": [each for each in TABS if each.is_offered(request, cluster)],
         "offers_keys": keys.is_offered(request, cluster),
-        **dashboard.shortage_context(cluster),
         "active_operation": _active_operation(cluster),
         "waiting_rollout": find_waiting([name]).get(name),
         "commands": commands,

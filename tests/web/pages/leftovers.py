@@ -21,6 +21,9 @@ _SHOWS_PLACEHOLDERS = re.compile(
 )
 _CODE_TAGS = {"code", "pre", "textarea"}
 _CONTEXT = 30
+# Examples are in 2030. In a range, only the end is marked.
+_UNMARKED_TIME = re.compile(r"(?!2030)\d{4}-\d\d-\d\d \d\d:\d\d(?!.{0,28}\xa0UTC)")
+_DOCUMENTATION = ("/help/", "/api/")
 
 
 def find_leftovers(root, path="/"):
@@ -30,6 +33,17 @@ def find_leftovers(root, path="/"):
         leftover
         for text, is_code in _texts(root)
         for leftover in _search(text, is_code, allows_names)
+    ] + ([] if path.startswith(_DOCUMENTATION) else _find_unmarked_times(root))
+
+
+def _find_unmarked_times(root):
+    """Return the texts with a time that the browser would leave in UTC."""
+    return [
+        text.strip()
+        for element in root.walk()
+        if element.tag not in _CODE_TAGS and not element.has("data-local-time")
+        for text in element.children
+        if isinstance(text, str) and _UNMARKED_TIME.search(text)
     ]
 
 
