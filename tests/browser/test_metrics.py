@@ -71,7 +71,7 @@ def test_charts_keep_gaps_and_share_a_cursor_and_a_lasting_zoom(tab_with, cluste
         page.locator("#chart-size_bytes"),
     )
     values = memory.locator("tbody .at-cursor")
-    expect(page.locator("canvas")).to_have_count(15)
+    expect(page.locator("canvas")).to_have_count(16)
     expect_stretches(memory, 3)
 
     point_at(page, size, 0.25)

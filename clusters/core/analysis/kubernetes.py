@@ -11,6 +11,22 @@ _PATH = re.compile(
     rb"/[^/]+/(?:(?P<group>[^/.]+\.[^/]+)/|services/|(?![^/]*\.|services/))"
     rb"(?P<resource>[^/]+)/(?:(?P<namespace>[^/]+)/)?"
 )
+# The folders of the resources that are stored without their API group
+_BUILT_IN = (
+    rb"certificatesigningrequests|clustertrustbundles|configmaps|controllerrevisions"
+    rb"|controllers|csi(?:drivers|nodes|storagecapacities)|deployments|endpointslices"
+    rb"|events|flowschemas|horizontalpodautoscalers|ingress|ipaddresses|limitranges"
+    rb"|leasecandidates|minions|namespaces|networkpolicies|persistentvolume(?:claim)?s"
+    rb"|pod(?:s|certificaterequests|disruptionbudgets|securitypolicy|templates)|ranges"
+    rb"|prioritylevelconfigurations|resource(?:claim|claimtemplate|quota|slice)s"
+    rb"|secrets|service(?:account|cidr)?s|volumeattachments|(?:cron)?jobs"
+    rb"|(?:cluster)?role(?:binding)?s|(?:daemon|replica|stateful)sets"
+    rb"|(?:master|peerserver)?leases|(?:mutating|validating)(?:admission|webhook)\w+"
+    rb"|(?:device|ingress|priority|runtime|storage|volumeattributes)classes"
+)
+_REGISTRY = b"/registry/"
+# With --etcd-prefix=/registry/NAME, the resource or API group is one folder deeper.
+_ROOT = re.compile(rb"/registry/(?:[^/]+/)??(?=(?:%b|[^/.]+\.[^/]+)/)" % _BUILT_IN)
 _STORED_AS = {
     b"specs": b"services",
     b"minions": b"nodes",
@@ -34,6 +50,10 @@ def name_resource(prefix: bytes) -> tuple[str, str]:
     for folder, resource in _OPENSHIFT_STORED_AS.items():
         if prefix.startswith(_OPENSHIFT + folder + b"/"):
             return key_to_text(resource), ""
+    if root := _ROOT.match(prefix):
+        prefix = _REGISTRY + prefix[root.end() :]
+    elif prefix.startswith(_REGISTRY):
+        return "", ""
     path = _PATH.match(prefix) if prefix.startswith(KUBERNETES_PREFIXES) else None
     if path is None or prefix.startswith(_OAUTH):
         return "", ""

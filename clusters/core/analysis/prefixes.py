@@ -76,17 +76,22 @@ def rank_prefixes(
 
 
 def with_folders(rows: Sequence[RowT], weigh: Callable[[RowT], float]) -> list[RowT]:
-    """Add a row for each folder in which no row has half of the weight."""
+    """Add a row for each folder in which no row or subfolder has half of the weight."""
     folders: dict[str, list[RowT]] = defaultdict(list)
+    parts: dict[str, dict[str, float]] = defaultdict(lambda: defaultdict(float))
     for row in rows:
-        if folder := row.prefix.rstrip("/").rpartition("/")[0]:
-            folders[f"{folder}/"].append(row)
+        part = row.prefix
+        while parent := part.rstrip("/").rpartition("/")[0]:
+            folder = f"{parent}/"
+            folders[folder].append(row)
+            parts[folder][part] += weigh(row)
+            part = folder
     return [
         *rows,
         *(
-            _sum_rows(folder, parts)
-            for folder, parts in folders.items()
-            if 2 * max(map(weigh, parts)) < sum(map(weigh, parts))
+            _sum_rows(folder, folders[folder])
+            for folder, weights in parts.items()
+            if 2 * max(weights.values()) < sum(weights.values())
         ),
     ]
 
@@ -175,11 +180,11 @@ class _Search:
     def _choose_parts(self, parent: Group) -> Iterator[Group]:
         parts = self._find_parts(parent)
         is_kubernetes = parent.prefix.startswith(KUBERNETES_PREFIXES)
-        is_too_general = parent.prefix in _ROOTS or (
-            is_kubernetes and not name_resource(parent.prefix)[0]
-        )
+        is_root = parent.prefix in (*_ROOTS, *KUBERNETES_PREFIXES)
+        resource = name_resource(parent.prefix)[0]
         limits = {p: self._limit_alike(p, is_kubernetes=is_kubernetes) for p in parts}
         for part, weight in parts.items():
+            is_too_general = is_root or name_resource(part.prefix)[0] != resource
             limit = limits[part]
             alike = sum(limits[p] == limit and 2 * parts[p] > weight for p in parts)
             if weight >= self._least and (is_too_general or alike <= limit):

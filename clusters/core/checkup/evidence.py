@@ -72,8 +72,10 @@ class History:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Evidence:
-    """The collected values; None if unknown. A managed cluster has only `history`.
+    """The collected values; None if unknown.
 
+    A managed cluster has only `history` and what concerns Kubernetes, which was last
+    looked for at `checked_revision`.
     `flags` are the STORED_FLAGS on one member's command line, and
     `unsupported_flags` the names of those that no managed cluster can have. `quota` is
     negative if it is disabled. `unread_endpoints` use https but presented no
@@ -88,6 +90,7 @@ class Evidence:
     has_kubernetes: bool | None = None
     has_only_compaction_key: bool = False
     has_openshift: bool | None = None
+    checked_revision: int | None = None
     v2: V2Usage | None = None
     requires_certificate: bool | None = None
     anonymous_probe_at: float = 0.0

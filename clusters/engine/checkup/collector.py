@@ -9,20 +9,23 @@ import time
 from dataclasses import replace
 from datetime import timedelta
 
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
-from django.db.models.functions import Now
+from django.db.models import BigIntegerField, Exists, F, OuterRef, Q, QuerySet
+from django.db.models.fields.json import KeyTextTransform
+from django.db.models.functions import Cast, Now
 from django.utils import timezone
 
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import PanelError
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.health.space import NEARLY_FULL
 from clusters.engine import routing, shutdown, wiring
 from clusters.engine.checkup.external import read_external_evidence
-from clusters.engine.checkup.history import read_history
+from clusters.engine.checkup.history import CALL_SECONDS, read_history
 from clusters.engine.cluster_network import join_networks
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims
 from clusters.etcd.connection import EtcdConnection
+from clusters.etcd.kubernetes import with_kubernetes
 from clusters.models import CheckupEvidence, Cluster, Observation, Operation
 from clusters.models.operation import READ_ONLY_KINDS
 
@@ -30,6 +33,10 @@ from clusters.models.operation import READ_ONLY_KINDS
 INTERVAL_SECONDS = (600, 900)
 # Until the history has been read once
 RETRY_AFTER = timedelta(minutes=2)
+# Kubernetes is looked for again after a new cluster's first write, after those with
+# which an API server starts, and this often while a nearly full cluster is written.
+_FIRST_REVISIONS = (2, 100)
+_WHILE_NEARLY_FULL = timedelta(minutes=1)
 # One run starts no collection after this time, to free its worker process.
 RUN_SECONDS = 4.0
 MAX_PER_RUN = 50
@@ -63,14 +70,41 @@ def _due_clusters(limit: int) -> QuerySet[Cluster]:
         | Q(checkup_evidence__started_at__gt=Now())  # the clock was set back
         | Q(checkup_evidence__generation__lt=F("generation"))
         | Exists(later_changes)
+        | _may_have_gained_kubernetes()
     )
     can_answer = Q(observation__facts__serving__gt=0) | Q(external__isnull=False)
     return (
         claims.monitored_clusters()
+        .annotate(revision=_number("observation__facts__timed_revision"))
+        .alias(
+            checked=_number("checkup_evidence__values__checked_revision"),
+            db_size=_number("observation__facts__space__size"),
+            quota=_number("observation__facts__space__quota"),
+        )
         .filter(is_due, can_answer)
         .select_related("checkup_evidence", "external__via")
         .order_by(F("checkup_evidence__due_at").asc(nulls_first=True))
     )[:limit]
+
+
+def _number(path: str) -> Cast:
+    parent, _, key = path.rpartition("__")
+    return Cast(KeyTextTransform(key, parent), BigIntegerField())
+
+
+def _may_have_gained_kubernetes() -> Q:
+    is_urgent = Q(
+        quota__gt=0,
+        db_size__gte=F("quota") * NEARLY_FULL,
+        checkup_evidence__started_at__lt=Now() - _WHILE_NEARLY_FULL,
+    )
+    for revision in _FIRST_REVISIONS:
+        is_urgent |= Q(checked__lt=revision, revision__gte=revision)
+    return is_urgent & Q(
+        checkup_evidence__values__has_kubernetes=False,
+        checkup_evidence__collected_at__gte=F("checkup_evidence__started_at"),
+        revision__gt=F("checked"),
+    )
 
 
 def _collect(cluster: Cluster) -> bool:
@@ -87,6 +121,7 @@ def _collect(cluster: Cluster) -> bool:
         evidence = read(cluster, previous, timezone.now().timestamp())
     except PanelError:  # lost credentials or keys, which the health check reports
         return True
+    evidence = replace(evidence, checked_revision=vars(cluster)["revision"] or 0)
     rows.update(values=evidence.as_json(), collected_at=Now())
     if evidence.history is None and not auto_compacts(cluster.options):
         rows.update(due_at=Now() + RETRY_AFTER)
@@ -107,9 +142,9 @@ def _claim(cluster: Cluster, row: CheckupEvidence | None) -> bool:
 
 
 def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Evidence:
-    """Read only the history; the definition and health checks supply the rest."""
-    if auto_compacts(cluster.options):
-        return Evidence()
+    """Read what the definition and health checks do not supply."""
+    if compacts := auto_compacts(cluster.options):
+        before = replace(before, history=None)
     serving = Observation.objects.filter(member__cluster=cluster, facts__serves=True)
     member = serving.values_list("member__name", flat=True).first()
     if member is None:
@@ -120,4 +155,6 @@ def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
     etcd = backends.etcd(spec)
     if not isinstance(etcd, EtcdConnection):  # fake members have no port to dial
         return before
-    return Evidence(history=read_history(etcd.access(member), before.history, now))
+    access = etcd.access(member)
+    history = None if compacts else read_history(access, before.history, now)
+    return replace(with_kubernetes(before, access, CALL_SECONDS), history=history)

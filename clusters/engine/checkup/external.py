@@ -21,12 +21,8 @@ from clusters.engine.external.survey import survey_cluster
 from clusters.etcd.certificates import system_roots
 from clusters.etcd.command_line import read_command_line
 from clusters.etcd.connection import Connection, EtcdConnection
-from clusters.etcd.external.kubernetes import (
-    has_compaction_key,
-    has_kubernetes,
-    has_openshift,
-)
 from clusters.etcd.external.v2_keys import read_v2_usage
+from clusters.etcd.kubernetes import with_kubernetes
 from clusters.models import Cluster
 
 # A member logs each client that it rejects, so this is probed rarely.
@@ -56,12 +52,10 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
     arguments = read_command_line(accesses[chosen.url], CALL_SECONDS)
     flags = parse_flags(arguments)
     evidence = replace(
-        _with_kubernetes(evidence, accesses[chosen.url]),
+        with_kubernetes(evidence, accesses[chosen.url], CALL_SECONDS),
         history=read_history(accesses[chosen.url], before.history, now),
         flags=flags,
         unsupported_flags=find_unsupported_flags(arguments),
-        has_openshift=before.has_openshift
-        or has_openshift(accesses[chosen.url], CALL_SECONDS),
         v2=read_v2_usage(accesses, survey, CALL_SECONDS),
         quota=parse_integer(flags.get("quota-backend-bytes", "")) or None,
         has_authentication=any(answer.report.wants_login for answer in serving),
@@ -84,18 +78,6 @@ def _requires_certificate(access: MemberAccess) -> bool | None:
     if report.reachable:
         return False
     return True if report.error == TlsFailure.REFUSED else None
-
-
-def _with_kubernetes(evidence: Evidence, access: MemberAccess) -> Evidence:
-    """Look for Kubernetes. Once it was found, it is remembered."""
-    if evidence.has_kubernetes and not evidence.has_only_compaction_key:
-        return evidence
-    found = has_kubernetes(access, CALL_SECONDS)
-    if not found and (
-        evidence.has_kubernetes or has_compaction_key(access, CALL_SECONDS)
-    ):
-        return replace(evidence, has_kubernetes=True, has_only_compaction_key=True)
-    return replace(evidence, has_kubernetes=found, has_only_compaction_key=False)
 
 
 def _with_certificates(

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as some
 
 from clusters.core.analysis.kubernetes import name_resource
-from clusters.core.analysis.prefixes import rank_prefixes
-from clusters.core.analysis.results import Row, RowKind
+from clusters.core.analysis.prefixes import rank_prefixes, with_folders
+from clusters.core.analysis.results import HistoryRow, Row, RowKind
 from clusters.core.keyspace.encoding import key_from_text
 
 pytestmark = pytest.mark.quick
@@ -190,3 +190,26 @@ def test_each_key_counts_for_exactly_the_narrowest_row(weights, limit):
     assert all(row.kind != RowKind.OTHER_KEYS for row, _ in ranked[:-1])
     sizes = [sums[0] for row, sums in ranked if row.kind != RowKind.OTHER_KEYS]
     assert sizes == sorted(sizes, reverse=True)
+
+
+@pytest.mark.parametrize(
+    ("prefix", "expected"),
+    [
+        (b"/registry/blue/events/ci/", ("events", "ci")),
+        (b"/registry/blue/example.io/widgets/ci/", ("widgets.example.io", "ci")),
+        (b"/registry/pods/events/", ("pods", "events")),
+        (b"/registry/blue/", ("", "")),
+        (b"/registry/shop/carts/", ("", "")),
+    ],
+)
+def test_another_etcd_prefix_is_not_taken_for_a_resource(prefix, expected):
+    assert name_resource(prefix) == expected
+
+
+def test_equal_rows_are_summed_in_their_deepest_common_folder():
+    rows = [
+        HistoryRow(kind=RowKind.PREFIX, prefix=f"meta/binlog/{n}/{n}7/", bytes=100)
+        for n in range(3)
+    ]
+    added = with_folders(rows, lambda row: row.bytes)[3:]
+    assert [(row.prefix, row.bytes) for row in added] == [("meta/binlog/", 300)]

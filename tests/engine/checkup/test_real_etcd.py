@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from clusters import actions
 from clusters.core.request import ClusterRequest
+from clusters.engine.analysis.kubernetes import refresh_kubernetes
 from clusters.engine.checkup.collector import collect_due
 from clusters.engine.health import full_check
 from clusters.etcd.compat import etcdrpc, open_client
@@ -36,10 +37,10 @@ def _few_revisions(monkeypatch):
     monkeypatch.setattr("clusters.core.checkup.storage.MIN_REVISIONS", 10)
 
 
-def fill(port):
-    """Rewrite one key until the database has 12 MiB, and return the revision."""
+def fill(port, size=12 * MIB):
+    """Rewrite one key until the database has this size, and return the revision."""
     with open_client("127.0.0.1", port, 30) as client:
-        while client.maintenancestub.Status(etcdrpc.StatusRequest()).dbSize < 12 * MIB:
+        while client.maintenancestub.Status(etcdrpc.StatusRequest()).dbSize < size:
             revision = client.put("key", b"x" * (MIB // 4)).header.revision
             client.hash()  # commits, so that the size is current
     return revision
@@ -103,6 +104,37 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
     run("defragment")
     remaining = {"no_offsite_backup", "no_panel_archive"}
     report_when("shop", lambda report: codes(report.items) == remaining)
+
+
+@pytest.mark.parametrize("moment", ["first write", "nearly full", "analysis"])
+def test_kubernetes_is_soon_found_in_a_managed_cluster(process_host, finish, moment):
+    client, peer = free_ports(2)
+    request = ClusterRequest(
+        name="shop",
+        size=1,
+        version=dependencies.etcd_dir("3.5").name,
+        client_ports=(client,),
+        peer_ports=(peer,),
+        options={"quota_backend_bytes": 16 * MIB, "auto_compaction_retention": "1h"},
+    )
+    assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
+    if moment == "nearly full":
+        fill(client, 13 * MIB)
+    report_when("shop")
+    cluster = Cluster.objects.get()
+    assert CheckupEvidence.read(cluster).has_kubernetes is False
+    with open_client("127.0.0.1", client, 30) as etcd:
+        etcd.put("/registry/namespaces/kube-system", "")
+    full_check.observe_cluster(cluster)
+    if moment == "nearly full":
+        assert collect_due() == 0
+        cluster.operations.update(finished_at=timezone.now() - timedelta(minutes=3))
+        CheckupEvidence.objects.update(started_at=timezone.now() - timedelta(minutes=2))
+    if moment == "analysis":
+        refresh_kubernetes(cluster)
+    else:
+        assert collect_due() == 1
+    assert (CheckupEvidence.read(cluster).has_kubernetes, collect_due()) == (True, 0)
 
 
 def test_external_cluster_with_many_risks_is_only_read(db, tmp_path):
