@@ -20,6 +20,8 @@ TOPICS = {
     "overview": "guides/monitoring/",
     "members": "guides/operating/",
     "keys": "guides/keys/",
+    "watch": "guides/keys/#watch-changes",
+    "leases": "guides/keys/#find-and-revoke-leases",
     "analysis": "guides/analysis/",
     "metrics": "guides/metrics/#charts",
     "logs": "guides/metrics/#logs",

@@ -120,7 +120,8 @@ def test_tree_is_paged_and_takes_any_bytes(keys):
     (odd,) = keys.get(prefix=entries[2]["key"])["results"]
     assert keys.get("value/", key=odd["key"])["value"] == ""
     assert keys.get("space/", prefix="/")["rows"][0]["name"] == "a/"
-    assert keys.get("leases/") == {"total": 0, "results": [], "next": None}
+    empty = {"total": 0, "matched": 0, "unread": 0, "results": [], "next": None}
+    assert keys.get("leases/") == keys.get("leases/", sort="-ttl", keys="with") == empty
 
 
 def test_value_has_formats_a_history_and_a_diff(keys):
@@ -200,6 +201,8 @@ def test_bad_input_is_refused(keys):
         ("GET", "", None, {"cursor": "1.1.YQ", "prefix": "b"}),
         ("GET", "", None, {"limit": 501}),
         ("GET", "leases/", None, {"cursor": "x"}),
+        ("GET", "leases/", None, {"id": "x"}),
+        ("GET", "leases/", None, {"min_ttl": 9, "max_ttl": 5}),
         ("GET", "value/", None, {"key": "k" * 4097}),
         ("GET", "value/", None, {"key": "a", "revision": 2**63}),
         ("DELETE", "", None, {"count": 0, "revision": 1}),

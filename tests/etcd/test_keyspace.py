@@ -9,6 +9,8 @@ import pytest
 from clusters.core.errors import PanelError
 from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.keyspace.lease_query import LeaseQuery
+from clusters.core.keyspace.leases import revoke_arguments
 from clusters.core.keyspace.limits import MAX_WATCH_EVENTS
 from clusters.core.keyspace.results import WatchBatch
 from clusters.etcd import compat
@@ -160,6 +162,38 @@ def test_history_ends_at_the_compaction(etcd):
         call(etcd, values.read_value, b"history", revisions[0])
     with fails("future_revision"):
         call(etcd, values.read_value, b"history", 2**40)
+
+
+@pytest.mark.real
+def test_leases_are_filtered_and_sorted_across_pages(etcd, monkeypatch):
+    monkeypatch.setattr(leases, "LEASE_PAGE_SIZE", 2)
+    with connect(etcd) as session:
+        for lease, ttl in {1: 700, 2: 900, 3: 500, 0xAB: 600, -5: 800}.items():
+            request = etcdrpc.LeaseGrantRequest(ID=lease, TTL=ttl)
+            session.call("Lease", "LeaseGrant", request, 10)
+    put(etcd, {b"held/%d" % n: b"" for n in range(30)} | {b"lock/a": b""}, 3)
+    put(etcd, {b"held/x": b""}, 2)
+
+    def find(cursor="", **query):
+        page = call(etcd, leases.list_leases, cursor, LeaseQuery(**query))
+        return [*page.leases, *(find(page.cursor, **query) if page.cursor else ())]
+
+    def ttls(**query):
+        return [lease.granted_ttl for lease in find(**query)]
+
+    assert ttls() == [700, 900, 500, 600, 800]
+    assert ttls(sort="-granted_ttl") == [900, 800, 700, 600, 500]
+    assert ttls(sort="ttl", min_ttl=600, max_ttl=800) == [600, 700, 800]
+    assert ttls(sort="-key_count", keys="with") == [500, 900]
+    assert (ttls(keys="without"), ttls(id="AB")) == ([700, 600, 800], [600])
+    (found,) = find(key_prefix="lock/")
+    assert (found.keys, found.key_count) == (("lock/a",), 31)
+    monkeypatch.setattr(leases, "MAX_SCANNED_LEASES", 2)
+    page = call(etcd, leases.list_leases, "", LeaseQuery(keys="with"))
+    assert (page.total, page.matched, page.unread) == (5, 1, 3)
+    for lease in find():
+        etcd.etcdctl(*revoke_arguments(lease.id).split())
+    assert not find()
 
 
 @pytest.mark.real

@@ -9,6 +9,7 @@ from clusters.actions.key_requests import find_authorized, request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.cursor import PageCursor, invalid_cursor_error
+from clusters.core.keyspace.lease_query import ALL_LEASES, LeaseQuery
 from clusters.core.keyspace.leases import LEASE_ID
 from clusters.core.keyspace.limits import MAX_PAGE_SIZE, PAGE_SIZE
 from clusters.core.keyspace.parameters import ListDetails, check_number, parse_prefix
@@ -69,12 +70,17 @@ def count_prefix(actor: Actor, name: str, prefix: str) -> PrefixCount:
     return request_once(cluster, KeyRequest.COUNT, PrefixCount, prefix=start)
 
 
-def list_leases(actor: Actor, name: str, *, cursor: str = "") -> LeasePage:
-    """Return a page of leases. The cursor is the ID of the first one."""
+def list_leases(
+    actor: Actor, name: str, *, cursor: str = "", query: LeaseQuery = ALL_LEASES
+) -> LeasePage:
+    """Return a page of leases. In the order of IDs, the cursor is the first one."""
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
     if cursor and not LEASE_ID.fullmatch(cursor):
         raise invalid_cursor_error()
-    return request_once(cluster, KeyRequest.LEASES, LeasePage, cursor=cursor)
+    query.validate()
+    return request_once(
+        cluster, KeyRequest.LEASES, LeasePage, cursor=cursor, query=query
+    )
 
 
 def measure_space(

@@ -22,6 +22,7 @@ from clusters.api.requests.members import DryRunQuery
 from clusters.core.keyspace import limits
 from clusters.core.keyspace.export_formats import ExportFormat
 from clusters.core.keyspace.formats import ValueFormat
+from clusters.core.keyspace.lease_query import KEY_FILTERS, SORTS
 from clusters.core.keyspace.parameters import ListDetails
 
 _MAX_KEY_LENGTH = limits.MAX_KEY_TEXT
@@ -207,7 +208,21 @@ class DeleteKeyQuery(KeyQuery):
 class KeyLeasesQuery(StrictSerializer):
     """A page of leases."""
 
-    cursor = _text("The ID of the first lease, as in `next`.")
+    cursor = _text("As in `next`. In the order of IDs, the ID of the first lease.")
+    id = _text("Only leases whose hexadecimal ID contains this.")
+    key_prefix = _text(f"Only leases that have a key with this prefix. {_ESCAPES}")
+    keys = serializers.ChoiceField(
+        KEY_FILTERS, default="any", help_text="Only leases with or without keys."
+    )
+    min_ttl = serializers.IntegerField(
+        default=0, help_text="The lowest `granted_ttl`, in seconds."
+    )
+    max_ttl = serializers.IntegerField(
+        default=0, help_text="The highest `granted_ttl`, in seconds. 0: no limit."
+    )
+    sort = serializers.ChoiceField(
+        SORTS, default="id", help_text="A field, after a minus for descending order."
+    )
 
 
 class KeyWatchQuery(KeyPrefixQuery):

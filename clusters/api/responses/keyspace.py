@@ -198,13 +198,18 @@ class KeyLeaseAnswer(Answer):
 
     id = described("In hexadecimal.")
     ttl = described("Seconds left.")
-    keys = described("The first 20.")
+    keys = described("The first 20, of those with `key_prefix`.")
 
 
 class KeyLeasePageAnswer(Answer):
     """One page of a cluster's leases."""
 
     total = IntegerField()
+    matched = IntegerField(help_text="The leases that pass the filters, on all pages.")
+    unread = IntegerField(
+        help_text="The leases that were left out: sorting, and filters other than "
+        "`id`, read at most 10,000 for up to 15 seconds."
+    )
     results = KeyLeaseAnswer(many=True, source="leases")
     next = CharField(allow_null=True, help_text=_NEXT)
 

@@ -13,6 +13,12 @@ def lease_to_text(lease_id: int) -> str:
     return f"{lease_id % 2**64:016x}" if lease_id else ""
 
 
+def revoke_arguments(lease: str) -> str:
+    """Return etcdctl's arguments. It reads an ID as a signed number."""
+    signed = int.from_bytes(bytes.fromhex(lease), signed=True)
+    return f"lease revoke -- {signed:x}" if signed < 0 else f"lease revoke {lease}"
+
+
 def leases_denied_error() -> BackendError:
     return BackendError(
         say(

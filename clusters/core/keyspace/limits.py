@@ -4,6 +4,9 @@ PAGE_SIZE = 100
 MAX_PAGE_SIZE = 500
 HISTORY_PAGE_SIZE = 20
 LEASE_PAGE_SIZE = 50
+# Filtering and sorting take one call to etcd for each lease.
+MAX_SCANNED_LEASES = 10_000
+LEASE_SCAN_SECONDS = 15
 MAX_KEYS_PER_LEASE = 20
 MAX_KEY_BYTES = 4096
 # An escaped byte takes four characters.

@@ -18,7 +18,9 @@ from clusters.core.keyspace.limits import (
 )
 from clusters.core.text import Text, say
 
-_KEY_PARAMETERS = frozenset({"key", "prefix", "new_prefix", "separator", "after"})
+_KEY_PARAMETERS = frozenset(
+    {"key", "prefix", "new_prefix", "key_prefix", "separator", "after"}
+)
 _UNDECODED_BYTE = re.compile(r"[\udc80-\udcff]")
 
 

@@ -138,10 +138,16 @@ class Lease:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LeasePage:
-    """Leases by ID; `cursor` leads to the next page, and is empty on the last."""
+    """Some leases; `cursor` leads to the next page, and is empty on the last.
+
+    Of the cluster's `total`, `matched` pass the filters, and `unread` were left out
+    because the scan reached its limit.
+    """
 
     total: int
     leases: tuple[Lease, ...]
+    matched: int = 0
+    unread: int = 0
     cursor: str = ""
 
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from clusters.core.errors import BackendError, ConflictError, NotFoundError, Unavailable
 from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.keyspace.lease_query import LeaseQuery
 from clusters.core.keyspace.leases import leases_denied_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.text import say
@@ -16,7 +17,10 @@ from clusters.models.key_rules import require_keys_writable
 if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
 
-_BYTES_PARAMETERS = ("key", "prefix", "end", "separator", "value")
+_TYPES: Mapping[str, type[Any]] = {
+    **dict.fromkeys(("key", "prefix", "end", "separator", "value"), bytes),
+    "query": LeaseQuery,
+}
 
 
 def prepare_key_request(
@@ -34,7 +38,7 @@ def prepare_key_request(
     with refusals_as_conflicts():
         connect = prepare_session(cluster, params.get("member", ""))
     arguments = {
-        name: from_wire(bytes, value) if name in _BYTES_PARAMETERS else value
+        name: from_wire(_TYPES[name], value) if name in _TYPES else value
         for name, value in params.items()
         if name not in {"cluster", "member"}
     }

@@ -37,11 +37,13 @@ class ClientCommands:
 
     `docker` runs etcdctl in a member's container on `docker_host`. It is empty for
     processes, and for images that are not known to include etcdctl. `note` names the
-    machine on which the endpoints work, if that is not the panel's.
+    machine on which the endpoints work, if that is not the panel's. `base` is etcdctl
+    with only its connection flags.
     """
 
     etcdctl: str
     member_list: str
+    base: str = ""
     docker: str = ""
     docker_host: str = ""
     note: str = ""
@@ -70,6 +72,7 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
     return ClientCommands(
         etcdctl=put_and_get(etcdctl),
         member_list=f"{etcdctl} member list -w table",
+        base=etcdctl,
         docker=docker,
         docker_host=host,
         note=_describe_loopback(cluster),
@@ -100,6 +103,7 @@ def _external_commands(cluster: ClusterPage, external: ExternalView) -> ClientCo
     return ClientCommands(
         etcdctl=f"{external.etcdctl} endpoint status -w table",
         member_list=cluster.etcdctl,
+        base=external.etcdctl,
         note=_describe_external(external),
         endpoints=format_endpoints(cluster.client_endpoints),
         has_tls=_has_tls(cluster),

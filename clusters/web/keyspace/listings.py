@@ -1,10 +1,10 @@
-"""The content of the pages that list keys, leases and sizes."""
+"""The content of the pages that list keys and sizes."""
 
 from typing import Any
 
 from django.http import HttpRequest
 
-from clusters.actions.keyspace.listing import list_keys, list_leases, measure_space
+from clusters.actions.keyspace.listing import list_keys, measure_space
 from clusters.core.keyspace.cursor import PageCursor
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.parameters import ListDetails, parse_prefix
@@ -14,7 +14,6 @@ from clusters.web.keyspace import analysis
 from clusters.web.keyspace.links import breadcrumbs
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.responses import get_actor
-from clusters.web.tags import format_duration
 
 # Each takes a request to etcd.
 _MAX_OPENED_FOLDERS = 8
@@ -73,21 +72,3 @@ def space(request: HttpRequest, name: str) -> dict[str, Any]:
         "usage": measure_space(get_actor(request), name, prefix, separator=separator),
         "query": query,
     }
-
-
-def leases(request: HttpRequest, name: str) -> dict[str, Any]:
-    """List a page of leases, or only the one in `lease`."""
-    wanted = request.GET.get("lease", "")
-    cursor = wanted or request.GET.get("cursor", "")
-    page = list_leases(get_actor(request), name, cursor=cursor)
-    rows = [
-        {
-            "lease": lease,
-            "time_left": format_duration(lease.ttl),
-            "granted": format_duration(lease.granted_ttl),
-            "more": lease.key_count - len(lease.keys),
-        }
-        for lease in page.leases
-        if wanted in {"", lease.id}
-    ]
-    return {"rows": rows, "total": page.total, "next": "" if wanted else page.cursor}

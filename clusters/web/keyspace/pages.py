@@ -14,7 +14,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.queries import ClusterPage
 from clusters.queries.key_access import key_writes_view
-from clusters.web.keyspace import analysis, key_page, listings
+from clusters.web.keyspace import analysis, key_page, leases, listings
 from clusters.web.keyspace.links import SEPARATORS, breadcrumbs, parent_prefix
 from clusters.web.responses import error_context, error_status, get_actor
 
@@ -27,6 +27,7 @@ _SECTIONS = {
     "leases": _("Leases"),
     "space": _("Space"),
 }
+_HELP_TOPICS = {"watch": "watch", "leases": "leases", "space": "analysis"}
 
 
 def is_offered(request: HttpRequest, cluster: ClusterPage) -> bool:
@@ -38,7 +39,7 @@ def is_offered(request: HttpRequest, cluster: ClusterPage) -> bool:
 class KeysPage:
     """One page of the tab. `read` returns the part of its context that is in etcd.
 
-    `live` returns the part that is in the panel's database, and is updated live.
+    `live` returns the part that needs no call to etcd, and is updated live.
     """
 
     subpage: str
@@ -58,7 +59,11 @@ class KeysPage:
             url_name = f"cluster_keys_{subpage}".rstrip("_")
             url = reverse(url_name, args=[cluster.name], query=query)
             sections.append((title, url, subpage == current))
-        return {"sections": sections, **self.live(request, cluster.name)}
+        return {
+            "sections": sections,
+            "help_topic": _HELP_TOPICS.get(current),
+            **self.live(request, cluster.name),
+        }
 
     def content(self, request: HttpRequest, cluster: ClusterPage) -> Context:
         """Read from etcd. A failure is shown below the tabs, beside the health."""
@@ -94,6 +99,6 @@ PAGES = (
     KeysPage("", "keys/browse.html", listings.browse),
     KeysPage("key", "keys/key.html", key_page.content, key_page.authorize_values),
     KeysPage("watch", "keys/watch.html"),
-    KeysPage("leases", "keys/leases.html", listings.leases),
+    KeysPage("leases", "keys/leases.html", leases.content, live=leases.form_context),
     KeysPage("space", "keys/space.html", listings.space, live=analysis.live_context),
 )

@@ -272,6 +272,23 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     assert "these are the current keys" in compacted.root.id("earlier-keys").text
 
 
+def test_a_lease_is_found_and_has_its_revoke_command(visitor, etcd):
+    held, leaked = etcd.lease(86_400), etcd.lease(86_400)
+    etcd.put("lock", "", lease=held)
+    page = visitor.get(f"{BASE}leases/?keys=without&min_ttl=86400&sort=-ttl")
+    assert names(page) == [f"{leaked.id:016x}"]
+    assert "/help/guides/keys/#find-and-revoke-leases" in page.html
+    command = follow(visitor, page.root, "Revoke…").root.id("revoke-command").text
+    assert re.fullmatch(
+        rf"etcdctl --endpoints=\S+ lease revoke {leaked.id:016x}", command
+    )
+    refused = visitor.get(f"{BASE}leases/?sort=age&key_prefix=lock").root
+    assert "must be one of" in refused.id("keys-failure").text
+    assert refused.one("input", name="key_prefix")["value"] == "lock"
+    held.revoke()
+    leaked.revoke()
+
+
 def test_a_viewer_sees_names_leases_and_sizes_but_no_value(visitor, etcd, ann):
     lease = etcd.lease(3600)
     etcd.put("lock", SECRET, lease=lease)

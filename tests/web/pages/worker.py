@@ -92,6 +92,7 @@ _ANSWERS = {
     KeyRequest.DELETION: 35,
     KeyRequest.LEASES: results.LeasePage(
         total=1,
+        matched=1,
         leases=(
             results.Lease(id=LEASE, ttl=45, granted_ttl=60, key_count=9, keys=(KEY,)),
         ),

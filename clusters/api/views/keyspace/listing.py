@@ -14,6 +14,7 @@ from clusters.api.requests import keyspace as queries
 from clusters.api.requests.base import NoQuery
 from clusters.api.responses import keyspace as answers
 from clusters.api.views.keyspace.base import KeysApiView, next_url, respond
+from clusters.core.keyspace.lease_query import LeaseQuery
 from clusters.core.keyspace.parameters import KeySearch
 
 
@@ -93,8 +94,9 @@ class KeyLeases(KeysApiView):
         responses=answers.KeyLeasePageAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        query = parse_query(request, queries.KeyLeasesQuery)
-        page = listing.list_leases(self.get_actor(), name, **query)
+        given = dict(parse_query(request, queries.KeyLeasesQuery))
+        cursor, query = given.pop("cursor"), LeaseQuery(**given)
+        page = listing.list_leases(self.get_actor(), name, cursor=cursor, query=query)
         following = next_url(request, "cursor", page.cursor)
         return respond(answers.KeyLeasePageAnswer, page, next=following)
 
