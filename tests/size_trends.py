@@ -4,7 +4,10 @@ import json
 import time
 
 from clusters.core.health.growth import Growth, update_growth
+from clusters.core.health.space import SpaceUsage
 from clusters.core.health.trend import TrendPoint, extend_trend, read_trend
+from clusters.engine.health.growth import measure_growth
+from clusters.models import Observation
 
 MB = 1_000_000
 
@@ -31,3 +34,11 @@ def hot_key_facts():
     """Return the facts of a database that grows by 1 MB a second, 80 s from full."""
     *_, (_, facts) = checks(lambda second: (50 + second) * MB, 60)
     return facts
+
+
+def measure_history(cluster):
+    """Do what the first health check after a new sample does."""
+    row = Observation.objects.get(cluster=cluster)
+    sampled = {cluster.pk: SpaceUsage(**row.facts["space"])}
+    measure_growth({cluster.pk: row.facts}, sampled)
+    row.save()

@@ -22,6 +22,8 @@ del RESULTS["one lease that fills the database"]  # its quota is below the panel
 @pytest.mark.parametrize("members", [1, 2, 3])
 def test_every_advised_command_starts_its_operation(manage, members):
     cluster = builders.record_observations(builders.cluster_row(members=members))
+    cluster.options = {"quota_backend_bytes": 16 * MB}
+    cluster.save()
     spec = cluster.to_spec()
     findings = (analyze(r, spec).finding for r in RESULTS.values())
     cures = {
@@ -35,10 +37,8 @@ def test_every_advised_command_starts_its_operation(manage, members):
 
         assert (program, wait, answer.code) == ("etcdpanel", "--wait", 0), answer.err
         operation = Operation.objects.get(state="queued")
-        options = operation.request["options"].items()
-        assert {n: str(v) for n, v in options} == {
-            s.name: s.value for s in cure.settings
-        }
+        options = {n: str(v) for n, v in operation.request["options"].items()}
+        assert options.items() >= {s.name: s.value for s in cure.settings}.items()
         kinds.add(operation.kind)
         operation.delete()
 

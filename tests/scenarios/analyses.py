@@ -15,10 +15,10 @@ VALUE = (VALUE_MARK.encode() * 2000)[:20_000]
 
 
 class HotKey:
-    """Writes 20 kB to one key 50 times a second, also after a refusal or a restart."""
+    """Writes 20 kB to a key `rate` times a second, also after a refusal or restart."""
 
-    def __init__(self, endpoint):
-        self.endpoint = Endpoint(endpoint)
+    def __init__(self, endpoint, rate=50):
+        self.endpoint, self.rate = Endpoint(endpoint), rate
         self.accepted = self.refused = 0
         self.first_refused_at = None
 
@@ -37,7 +37,7 @@ class HotKey:
         due = time.monotonic()
         with closing(Connection(self.endpoint, 30)) as etcd:
             while not over.wait(due - time.monotonic()):
-                due = max(due + 0.02, time.monotonic() - 0.2)
+                due = max(due + 1 / self.rate, time.monotonic() - 0.2)
                 self._put(etcd)
 
     def _put(self, etcd):

@@ -93,9 +93,9 @@ def test_the_advice_keeps_a_full_cluster_writable_ten_times_as_long(embedded, na
         cured = analyze(embedded, name, snapshot="none")
 
     assert filling["finding"]["prefix"] == HOT_KEY
-    assert filling["seconds_until_full"] > 0
+    assert not filling["seconds_until_full"]  # too short to tell from a burst
     assert f"is old revisions of {HOT_KEY}" in lines[0].replace('"', "")
-    assert lines[0].endswith("The database is full.")
+    assert "No writes: the database is full" in lines[0]
     assert cured["seconds_until_full"] is None, cured["finding"]
 
 

@@ -202,17 +202,15 @@ def test_each_section_has_its_rows_and_says_what_it_covers(visitor):
     assert len(ids) == len(set(ids))
 
 
-def test_each_cure_opens_its_form_with_its_settings(visitor):
+def test_present_remedies_replace_the_stored_ones_and_open_their_form(visitor):
     store()
     root = visitor.get(SPACE).root
-    assert primary(root) == ["Compact and defragment…"]
+    assert primary(root) == ["Change options…"]
     cures = root.one(cls="cures")
-    assert [each.text for each in cures.all("code")] == [c.command for c in CURES[:3]]
-    free, options, defragment = (urlsplit(a["href"]) for a in cures.all("a"))
-    assert free.path == "/clusters/demo/free-space/"
-    assert defragment.path == "/clusters/demo/defragment/"
+    assert "Write less." in cures.text
+    options = urlsplit(cures.one("a")["href"])
     form = visitor.get(options.path, **parse_qs(options.query)).root
-    assert form.one(name="options.auto_compaction_retention")["value"] == "2m"
+    assert form.one(name="options.auto_compaction_retention")["value"] == "1h"
     modes = form.one(name="options.auto_compaction_mode").all("option")
     assert [each["value"] for each in modes if each.has("selected")] == ["periodic"]
 

@@ -30,7 +30,8 @@ def judge_space(
     """Return the finding from this share of the quota, or this time until full."""
     forecast = forecast_space(facts)
     is_filling = forecast.seconds <= horizon
-    if not (facts.is_nearly_full or is_filling or facts.share >= share):
+    is_short = facts.is_nearly_full or is_filling or facts.share >= share
+    if not (facts.size and is_short):
         return None
     code, state = describe_usage(facts)
     if code == QUOTA_SHARE and is_filling:

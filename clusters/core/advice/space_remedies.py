@@ -136,7 +136,7 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
         choices = () if facts.is_kubernetes else map(_periodic, retentions)
         for options in ({}, *choices):
             seconds = kept_seconds(options, 0) if options else kept
-            if _MARGIN * max(rate, 1) * seconds <= room:
+            if seconds < math.inf and _MARGIN * rate * seconds <= room:
                 return options
         return None
 

@@ -10,6 +10,7 @@ from clusters.core.health.summary import HealthSummary, MemberHealth, find_renum
 from clusters.core.text import NOTHING, Text, say
 
 _MAX_NAMES = 3
+_FIX_SPACE = say("Fix the space shortage")
 _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     IssueCode.DEFINITION_OUTDATED: (
         say("The configuration is outdated"),
@@ -31,7 +32,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("The data went back to an older revision"),
         say("Accept the data, or restore a backup"),
     ),
-    IssueCode.NO_SPACE: (say("No writes: the database is full"), NOTHING),
+    IssueCode.NO_SPACE: (say("No writes: the database is full"), _FIX_SPACE),
     IssueCode.OTHER_ID: (
         say("The members report a different cluster ID"),
         say("Accept the ID if you restored the cluster"),
@@ -44,8 +45,8 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("Some hosts cannot reach each other"),
         say("Check the network between the hosts"),
     ),
-    IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), NOTHING),
-    IssueCode.QUOTA_NEAR: (say("The database is nearly full"), NOTHING),
+    IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _FIX_SPACE),
+    IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _FIX_SPACE),
 }
 
 # Singular message, plural message and next step, most severe first.

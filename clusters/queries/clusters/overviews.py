@@ -270,7 +270,10 @@ def _row(
     short: Mapping[str, Any] = facts.get("brief") or {}
     if summary.state == ClusterState.HEALTHY:
         cause = act = ""
-    elif summary.code in SPACE_CODES and row["serving"] == cluster.size:
+    elif (
+        summary.code in SPACE_CODES
+        and cluster.size == (row["serving"] or 0) + row["unchecked"]
+    ):
         cause, act = summary.what, ""
     elif short and summary.state in UNHEALTHY_STATES:
         cause, act = translate_stored(short["cause"]), translate_stored(short["act"])

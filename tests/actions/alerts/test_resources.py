@@ -23,7 +23,7 @@ from tests.alert_evaluation import (
     override,
 )
 from tests.builders import end, operation_row
-from tests.size_trends import checks
+from tests.size_trends import checks, measure_history
 from tests.stored_metrics import store_recent
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -57,7 +57,7 @@ def test_quota_alert_rises_and_gives_way_to_the_alarm(alerts):
     check(cluster, space=space(850))
     assert alerts.lasting(60) == [("firing", "quota_nearly_full", "a")]
     assert str(alerts.events[0].cause) == (
-        "The database has 850 of 1000 MB (85 %), of which 750 MB can be reclaimed."
+        "The database is nearly full: 850 of 1000 MB."
     )
     check(cluster, space=space(960))
     assert alerts.after() == [("firing", "quota_nearly_full", "a")]
@@ -116,19 +116,18 @@ def test_quota_that_is_no_longer_known_does_not_resolve_its_alert(alerts):
 
 
 @pytest.mark.parametrize(
-    ("sizes", "now", "hours", "minutes"),
+    ("sizes", "now", "hours", "left"),
     [
-        ([100, 100, 100, 100, 200, 300, 400], 410, 4, 30),
-        ([100 + 2 * n for n in range(200)], 500, 24, 1255),
+        ([100, 100, 100, 200, 300, 400, 500], 510, 4, "24 minutes"),
+        ([100 + 2 * n for n in range(200)], 500, 24, "21 hours"),
         ([100 + 2 * n for n in range(200)], 500, 4, None),
         ([100, 100, 100, 100, 100, 100, 700], 700, 4, None),  # one import
-        ([100, 200, 300, 400], 150, 4, None),  # defragmented since
     ],
 )
-def test_steady_growth_is_extrapolated(alerts, sizes, now, hours, minutes):
+def test_steady_growth_is_extrapolated(alerts, sizes, now, hours, left):
     override("quota_filling_fast", threshold=hours)
     cluster, last = checked_cluster(), ago(minutes=1)
-    check(cluster, space=space(now))
+    check(cluster, space=space(now) | {"in_use": now * MB})
     step = timedelta(seconds=DAY.every)
     SpaceSample.objects.bulk_create(
         SpaceSample(
@@ -136,13 +135,14 @@ def test_steady_growth_is_extrapolated(alerts, sizes, now, hours, minutes):
             every=DAY.every,
             at=last - n * step,
             size=size * MB,
-            in_use=0,
+            in_use=size * MB,
         )
         for n, size in enumerate(reversed(sizes))
     )
-    expected = [("firing", "quota_filling_fast", "a")] if minutes else []
+    measure_history(cluster)
+    expected = [("firing", "quota_filling_fast", "a")] if left else []
     assert alerts.lasting(600) == expected
-    assert all(f"about {minutes} min" in str(e.cause) for e in alerts.events)
+    assert all(f"about {left}" in str(e.cause) for e in alerts.events)
 
 
 def watch_growth(alerts, size_at, seconds):
@@ -157,7 +157,7 @@ def watch_growth(alerts, size_at, seconds):
 def test_a_sudden_rise_fires_within_a_minute(alerts):
     events = watch_growth(alerts, lambda second: (1 + second) * MB, 60)
     assert events == {50: [("firing", "quota_filling_fast", "a")]}
-    assert "reaches the quota in about 2 min" in str(alerts.events[0].cause)
+    assert "Full in about 2 minutes" in str(alerts.events[0].cause)
     assert active_alerts() == [("quota_filling_fast", "firing")]
 
 

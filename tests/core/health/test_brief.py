@@ -82,7 +82,7 @@ def test_a_threat_comes_before_a_member_that_is_down():
         [STARTED, STARTED, STOPPED], 2, make_issue(IssueCode.NO_SPACE)
     ) == (
         "No writes: the database is full; etcd3 stopped",
-        "Compact, defragment, then disarm the alarm",
+        "Fix the space shortage",
     )
 
 

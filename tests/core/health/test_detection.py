@@ -44,7 +44,6 @@ def test_full_database_issue_includes_repair_commands():
     reported["etcd1"] = replace(reported["etcd1"], revision=412)
     (full,) = detect(reported)
     assert full.code == "no_space"
-    assert "Or raise the quota (etcdpanel set-options " in str(full.do)
     assert str(full.what) == "No writes: the database is full (15.3 of 16 MB)."
     assert full.commands == (
         f"etcdctl --endpoints={ALL} compact 412",

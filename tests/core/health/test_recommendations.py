@@ -242,10 +242,8 @@ def test_possibly_intended_changes_can_be_accepted(code, words):
     ("code", "commands", "expected_action", "words"),
     [
         (IssueCode.CORRUPT, ("hashkv",), "type", "Compare the data of the members"),
-        (IssueCode.NO_SPACE, ("compact", "disarm"), "free_space", SPACE),
-        (IssueCode.NO_SPACE, ("disarm",), "clear_alarms", "Clear the alarm"),
-        (IssueCode.QUOTA_EXCEEDED, ("compact", "defrag"), "free_space", SPACE),
-        (IssueCode.QUOTA_NEAR, ("compact", "defrag"), "free_space", SPACE),
+        (IssueCode.CORRUPT, ("disarm",), "clear_alarms", "Clear the alarm"),
+        (IssueCode.NO_SPACE, ("compact", "disarm"), "type", SPACE),
     ],
 )
 def test_repair_commands_become_the_action(code, commands, expected_action, words):

@@ -100,13 +100,13 @@ def parts(monkeypatch):
             compactable_bytes=2048,
         )
 
-    def find_cause(result, _spec, *, may_maintain, has_kubernetes):
+    def find_cause(result, facts):
         clients = [row.client for row in result.slow_requests]
-        cure = Cure(kind=CureKind.QUOTA, message=quote("Raise it."), command="raise a")
+        cure = Cure(kind=CureKind.CLIENT, message=quote("Raise it."), command="raise a")
         finding = Finding(
             code="history" if result.history else "writes",
             message=quote(" ".join(["It is hot.", *clients])),
-            cures=(cure,) if may_maintain else (),
+            cures=(cure,) if facts.may_maintain else (),
         )
         return replace(result, finding=finding)
 
@@ -369,7 +369,10 @@ def test_an_operator_gets_a_new_snapshot_unless_the_latest_is_current(
     row, minutes, revision, size, was_changed, choice
 ):
     builders.snapshot_row(hours=minutes / 60, size=1000)
-    facts = {"timed_revision": revision, "space": {"size": size}}
+    facts = {
+        "timed_revision": revision,
+        "space": {"size": size, "in_use": size, "quota": None},
+    }
     Observation.keep("healthy", facts, cluster=row)
     if was_changed:
         builders.end(builders.operation_row(kind="compact"))

@@ -10,6 +10,7 @@ from django.utils import timezone
 from clusters.core.health.space import DAY, MONTH
 from clusters.models import Observation, SpaceSample
 from tests import builders
+from tests.size_trends import measure_history
 
 MIB = 1024**2
 GIB = 1024**3
@@ -23,7 +24,7 @@ def sized(docker):
 
     def fill(size=500, *, quota=2 * GIB, samples=280):
         cluster = builders.cluster_row("demo")
-        space = {"size": size * MIB, "in_use": 100 * MIB, "quota": quota}
+        space = {"size": size * MIB, "in_use": (size - 100) * MIB, "quota": quota}
         Observation.keep("healthy", {"space": space}, cluster=cluster)
         for resolution in (DAY, MONTH):
             last = datetime.fromtimestamp(resolution.slot(time.time()), UTC)
@@ -33,10 +34,11 @@ def sized(docker):
                     every=resolution.every,
                     at=last - timedelta(seconds=number * resolution.every),
                     size=(size - number) * MIB,
-                    in_use=100 * MIB,
+                    in_use=(size - 100 - number) * MIB,
                 )
                 for number in range(samples)
             )
+        measure_history(cluster)
         return cluster
 
     return fill
@@ -48,12 +50,12 @@ def test_card_shows_free_space_and_the_time_until_full(visitor, sized):
     text = card.text.replace("\xa0", " ")
     for expected in (
         "On disk 500.0 MB",
-        "In use 100.0 MB",
-        "Reclaimable 400.0 MB",
+        "In use 400.0 MB",
+        "Reclaimable 100.0 MB",
         "Quota 2.0 GB",
     ):
         assert expected in text
-    assert "Full in about 5 days at this pace." in text  # (2048 - 500) * 5 minutes
+    assert "Full in about 6 days at this pace." in text  # (2048 - 400) * 5 minutes
     day, month = (chart.text for chart in card.all("figure"))
     assert day.startswith("Last 24 hours Quota 2.0 GB")
     assert month.startswith("Last 30 days")

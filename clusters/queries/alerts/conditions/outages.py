@@ -236,7 +236,7 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
         ) or (code == IssueCode.PARTITION and not cluster.serves)
         cause, advice = issues[code]
         if code == IssueCode.NO_SPACE:
-            cause, advice = _describe_full(cluster, cause)
+            cause, advice = _describe_full(cluster, cause, advice)
         elif code == cluster.facts.get("code"):
             advice = add_command(cluster, advice)
         condition = cluster_condition(
@@ -252,10 +252,12 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             context.findings.add(_as_observed(condition, cluster))
 
 
-def _describe_full(cluster: ObservedCluster, cause: Text) -> tuple[Text, Text]:
+def _describe_full(
+    cluster: ObservedCluster, cause: Text, advice: Text
+) -> tuple[Text, Text]:
     finding = judge_space(load_space_facts([cluster.row])[cluster.row])
-    if finding and not cluster.down:
-        return describe_shortage(finding)
+    if not cluster.down:
+        return describe_shortage(finding) if finding else (cause, advice)
     advice = say(
         "Bring back {names} first: freeing space needs every member.",
         names=list_names(voter.name for voter in cluster.down),
