@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.checkup.results import ItemCode
 from clusters.core.health.diagnosis import ALL_CAUSES
 from clusters.core.health.issue import IssueCode
 
@@ -124,7 +125,7 @@ def test_every_code_in_the_source_is_listed():
     codes = codes_in_source()
 
     assert {"quorum_timeout", "writes_blocked", "size_even", "copy_overdue"} <= codes
-    assert sorted(codes - set(listed())) == []
+    assert sorted(codes - {*listed(), *ItemCode}) == []  # see checkup-rules.md
 
 
 def test_every_listed_code_is_in_the_source():

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Self
 
+DAY = 86_400
 # Machines' clocks may differ by this much. A later time comes from a wrong clock.
 MAX_SKEW = 15 * 60
 SUSPENSION_SECONDS = 24 * 3600
@@ -22,6 +23,10 @@ _MAX_RUNNING_STEP = 600
 def format_time(timestamp: float) -> str:
     """Format a Unix time in UTC, without the zone and any fraction of a second."""
     return f"{datetime.fromtimestamp(timestamp, UTC):%Y-%m-%d %H:%M:%S}"
+
+
+def format_date(timestamp: float) -> str:
+    return f"{datetime.fromtimestamp(timestamp, UTC):%Y-%m-%d}"
 
 
 def parse_time(text: str) -> float:

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls import files
+from clusters.core.tls.expiry import RENEWAL_DAYS
 from clusters.core.tls.names import peer_names, server_names
 from clusters.models.authorities import (
     Purpose,
@@ -24,8 +25,7 @@ from clusters.models.cluster import Member
 from clusters.models.encryption import encrypt_fields
 from clusters.models.host import Host
 
-# A certificate is renewed when a third of its year is left.
-RENEW_BEFORE = timedelta(days=120)
+RENEW_BEFORE = timedelta(days=RENEWAL_DAYS)
 
 
 def member_files(

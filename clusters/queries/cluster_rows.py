@@ -22,15 +22,14 @@ from clusters.core.tls_state import TlsState
 from clusters.models import Cluster, Member, Operation
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.advice.backups import backup_annotations
 from clusters.queries.advice.views import FindingView, finding_view
 from clusters.queries.health.cluster_warnings import (
     ClusterWarning,
     cluster_findings,
-    storage_state,
     warning_view,
 )
 from clusters.queries.health.recommended_actions import RecommendedActionView
-from clusters.queries.health.snapshot_failures import snapshot_failed_at
 from clusters.queries.health.summaries import (
     IS_FRESH,
     HealthSummaryView,
@@ -136,8 +135,7 @@ def _annotated() -> QuerySet[Cluster]:
     return rows.annotate(
         is_fresh=IS_FRESH,
         has_superseded=has_superseded_members(),
-        snapshot_failed_at=snapshot_failed_at(),
-        **storage_state(),
+        **backup_annotations(),
     )
 
 

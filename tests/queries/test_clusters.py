@@ -5,10 +5,10 @@ from django.db.models.sql.compiler import SQLCompiler
 from django.utils import timezone
 
 from clusters import queries
+from clusters.core.advice.backups import FOREIGN_FOLDER_SHOWN
 from clusters.core.errors import NotFoundError
 from clusters.models import Installation, Member, Observation
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.health.cluster_warnings import FOREIGN_FOLDER_SHOWN
 from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, end, host_row, operation_row
 
@@ -355,5 +355,7 @@ def test_warning_about_a_foreign_folder_expires(docker, monkeypatch):
     )
     assert "snapshot_folder_mismatch" in codes()
 
-    monkeypatch.setattr(timezone, "now", lambda: now + FOREIGN_FOLDER_SHOWN)
+    monkeypatch.setattr(
+        timezone, "now", lambda: now + timedelta(seconds=FOREIGN_FOLDER_SHOWN)
+    )
     assert "snapshot_folder_mismatch" not in codes()

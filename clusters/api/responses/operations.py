@@ -33,8 +33,8 @@ class OperationRowAnswer(Answer):
         "The user who paused the operation; etcdpanel if a member failed to start."
     )
     variant = described(
-        "Its kind, or more exactly: cut-over, proof, undo or redo for a restore, and "
-        "rename for an import of keys."
+        "Its kind, or more exactly: cut-over, proof, undo or redo for a restore, "
+        "rename for an import of keys, and analysis for a snapshot."
     )
     is_cut_over = described("Whether this restore is the cut-over of a migration.")
     is_rename = described("Whether this import of keys is a rename.")

@@ -4,6 +4,7 @@ import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum, auto
+from math import inf
 from typing import Any
 
 from clusters.core.alerts.conditions import join_sentences
@@ -71,7 +72,8 @@ class Finding:
     With a `label`, it is shown beside the cluster's state and fails `--check`; without
     one, only the check-up lists it. Only the `cause` may name keys. `subject` is the
     part of the evidence whose change ends a dismissal, and `sources` are URLs.
-    `operation` (an ID) and `destination` (a name) are those that it is about.
+    `operation` (an ID) and `destination` (a name) are those that it is about, and
+    `at` is the Unix time of the failure, or of the first expiry.
     """
 
     code: str
@@ -85,6 +87,7 @@ class Finding:
     sources: tuple[str, ...] = ()
     operation: str = ""
     destination: str = ""
+    at: float = inf
 
     @property
     def summary(self) -> Text:

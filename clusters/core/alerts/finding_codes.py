@@ -1,5 +1,6 @@
 """The findings and health issues that an alert can stand for."""
 
+from clusters.core.advice import backups, certificates
 from clusters.core.alerts.rules import RuleName
 
 _SPACE = ("no_space", "quota_exceeded", "quota_near", "filling_fast")
@@ -9,9 +10,8 @@ _CODES: dict[tuple[str, str], tuple[str, ...]] = {
     (RuleName.QUOTA_FILLING_FAST, ""): _SPACE,
     (RuleName.WRITES_REFUSED, "no_space"): _SPACE,
     (RuleName.BACKUP_OVERDUE, ""): ("backup_failed", "backup_overdue"),
+    (RuleName.BACKUP_VERIFICATION_FAILED, ""): (backups.FAILED_TEST,),
     (RuleName.DESTINATION_FAILING, ""): ("destination_failing", "copy_overdue"),
-    (RuleName.CERTIFICATE_EXPIRING, "ca"): ("ca_expired", "ca_expiring"),
-    (RuleName.CERTIFICATE_EXPIRING, "clients"): ("client_certificate_expiring",),
     (RuleName.HOST_DOWN, ""): ("host_unusable",),
     (RuleName.OPERATION_PAUSED, ""): ("operation_paused",),
 }
@@ -21,4 +21,6 @@ def get_finding_codes(rule: str, key: str) -> tuple[str, ...]:
     detail = key.partition("/")[2]
     if rule == RuleName.MEMBER_DOWN:  # its detail is the member's name
         return ()
+    if rule == RuleName.CERTIFICATE_EXPIRING:
+        return tuple(c for c, (kind, _) in certificates.CODES.items() if kind == detail)
     return _CODES.get((rule, detail), (detail,) if detail else ())

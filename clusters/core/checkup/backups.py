@@ -1,48 +1,34 @@
 """The rules that snapshots are complete, and stored off-site with a panel archive."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from dataclasses import replace
 
+from clusters.core.advice.backups import NO_OFFSITE, judge_backups
 from clusters.core.advice.finding import (
     Finding,
     Remedy,
     RemedyKind,
     Severity,
-    panel_remedy,
 )
 from clusters.core.checkup.exposure import is_exposed
-from clusters.core.checkup.facts import BackupFacts, ClusterFacts
-from clusters.core.checkup.results import DAY, ItemCode, Results, Unchecked
+from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts
+from clusters.core.checkup.results import ItemCode, Results, Unchecked
+from clusters.core.clock import DAY, format_date
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
-from clusters.core.text import Text, say
+from clusters.core.text import say
 
-# Or two snapshot intervals, if that is longer.
-MAX_AGE_DAYS = 7
 # One is written daily.
 MAX_ARCHIVE_AGE_DAYS = 2
 
 
+def check_problems(facts: ClusterFacts) -> Results:
+    yield from [one for one in judge_backups(facts.backups) if one.label][:1]
+
+
 def check_backups(facts: ClusterFacts) -> Results:
-    backups = facts.backups
-    max_age = max(MAX_AGE_DAYS * DAY, 2 * backups.interval_hours * DAY / 24)
-    if (backups.newest_verified or 0) > facts.now - max_age:
-        return
-    evidence, fix = _missing_step(facts, since=facts.now - max_age)
-    lines = [evidence]
-    if backups.newest_verified:
-        lines.append(
-            say(
-                "The newest verified off-site snapshot is from {date}.",
-                date=facts.format_date(backups.newest_verified),
-            )
-        )
-    yield Finding(
-        code=ItemCode.NO_OFFSITE_BACKUP,
-        severity=Severity.WARNING if _is_expected(facts) else Severity.INFO,
-        text=say("No recent backup is verified and stored off-site"),
-        evidence=tuple(lines),
-        remedies=(fix,),
-        subject=(backups.newest_verified,),
-    )
+    is_local = facts.is_managed and not is_exposed(facts)
+    found = judge_backups(replace(facts.backups, is_local=is_local))
+    return (one for one in found if one.code == NO_OFFSITE)
 
 
 def check_v2_keys(facts: ClusterFacts) -> Results:
@@ -63,14 +49,12 @@ def check_v2_keys(facts: ClusterFacts) -> Results:
 
 
 def check_panel_archive(facts: ClusterFacts) -> Results:
-    return check_archives(facts.backups, facts.now, facts.format_date)
+    return check_archives(facts.archives, facts.now)
 
 
-def check_archives(
-    backups: BackupFacts, now: float, format_date: Callable[[float], str]
-) -> Iterator[Finding]:
+def check_archives(archives: ArchiveFacts, now: float) -> Iterator[Finding]:
     """Warn only once archives have stopped, since `backup-panel` may be in use."""
-    newest = backups.newest_archive
+    newest = archives.newest
     if (newest or 0) > now - MAX_ARCHIVE_AGE_DAYS * DAY:
         return
     evidence = say(
@@ -81,7 +65,7 @@ def check_archives(
         evidence = say("The newest archive is from {date}.", date=format_date(newest))
     text = say("As an admin, approve an encrypted destination for panel archives.")
     command = "etcdpanel approve-destination NAME --archives"
-    if backups.approved_for_archives:
+    if archives.is_approved:
         text, command = say("Check the destinations."), "etcdpanel list-destinations"
     yield Finding(
         code=ItemCode.NO_PANEL_ARCHIVE,
@@ -93,52 +77,3 @@ def check_archives(
         ),
         subject=(newest,),
     )
-
-
-def _is_expected(facts: ClusterFacts) -> bool:
-    """Return False for a local test cluster, and while the first backup is due."""
-    backups = facts.backups
-    if backups.newest_verified or backups.failure:
-        return True
-    is_new = facts.now - facts.created_at < DAY
-    has_usable = backups.destinations > len(backups.unusable)
-    if is_new and has_usable and backups.interval_hours:
-        return False
-    return not facts.is_managed or is_exposed(facts)
-
-
-def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Remedy]:
-    backups = facts.backups
-    if backups.failure:
-        cause, advice = backups.failure
-        return cause, panel_remedy(facts.name, advice, RemedyKind.SNAPSHOT_CLUSTER)
-    if not backups.destinations:
-        evidence = say(
-            "There is no backup destination outside the panel's disk. Snapshots of "
-            "this cluster: {count}.",
-            count=backups.snapshots,
-        )
-        return evidence, Remedy(
-            text=say("Add a destination: an S3 bucket, or a folder on another disk."),
-            kind=RemedyKind.ADD_DESTINATION,
-            commands=("etcdpanel add-destination NAME ADDRESS",),
-        )
-    if len(backups.unusable) == backups.destinations:
-        return backups.unusable[0], Remedy(
-            text=say("Repair the destination, or add another one."),
-            kind=RemedyKind.ADD_DESTINATION,
-            commands=("etcdpanel list-destinations",),
-        )
-    if (backups.newest_copied or 0) <= since:
-        evidence = say(
-            "No snapshot taken since {date} has reached an off-site destination.",
-            date=facts.format_date(max(since, facts.created_at)),
-        )
-        text = say("Take a snapshot. If it is not copied, check the destinations.")
-        return evidence, panel_remedy(facts.name, text, RemedyKind.SNAPSHOT_CLUSTER)
-    evidence = say(
-        "The snapshot of {date} is stored off-site, but has not passed a test restore.",
-        date=facts.format_date(backups.newest_copied or 0),
-    )
-    text = say("Verify the newest snapshot. With a schedule, the panel does so daily.")
-    return evidence, panel_remedy(facts.name, text, RemedyKind.VERIFY_SNAPSHOT)

@@ -2,11 +2,13 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
+from clusters.core.advice.backups import BackupFacts
+from clusters.core.advice.finding import Finding
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import Evidence
 from clusters.core.hosts.failure_domains import DomainLoss
-from clusters.core.text import NOTHING, Text
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -21,24 +23,11 @@ class MemberFacts:
     is_leader: bool = False
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class BackupFacts:
-    """The off-site destinations, and when the newest snapshots there were taken.
+class ArchiveFacts(NamedTuple):
+    """Whether a destination is approved for the panel's archives, and the newest."""
 
-    `failure` is the cause and the advice if the last attempt to take one failed.
-    `unusable` has the cause for each destination that fails. `approved_for_archives`
-    and `newest_archive` are about archives of the panel itself.
-    """
-
-    destinations: int = 0
-    snapshots: int = 0
-    interval_hours: int = 0
-    newest_copied: float | None = None
-    newest_verified: float | None = None
-    unusable: tuple[Text, ...] = ()
-    failure: tuple[Text, Text] | None = None
-    approved_for_archives: bool = False
-    newest_archive: float | None = None
+    is_approved: bool = False
+    newest: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,15 +44,14 @@ class ClusterFacts:
     `endpoints` are those that the panel dials for an external cluster. `client_urls`
     and `peer_urls` are the URLs that its members advertise, or those to which a managed
     cluster is bound.
-    `issued_certificates` describes those that the panel issued to clients and
-    that expire soon. `is_changing` means that an operation is changing the members.
+    `is_changing` means that an operation is changing the members.
     `placement` is None if the members cannot be spread, or no spread could help.
     """
 
     name: str
     now: float
     format_date: Callable[[float], str]
-    created_at: float
+    backups: BackupFacts
     size: int
     version: str
     space: SpaceFacts
@@ -75,7 +63,7 @@ class ClusterFacts:
     endpoints: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()
     peer_urls: tuple[str, ...] = ()
-    issued_certificates: Text = NOTHING
+    certificates: tuple[Finding, ...] = ()
     placement: PlacementFacts | None = None
-    backups: BackupFacts = field(default_factory=BackupFacts)
+    archives: ArchiveFacts = field(default_factory=ArchiveFacts)
     evidence: Evidence = field(default_factory=Evidence)

@@ -31,6 +31,7 @@ class ItemCode(StrEnum):
     PEER_CERTIFICATE = "peer_certificate_expiring"
     NO_TLS = "no_tls"
     NO_AUTHENTICATION = "no_authentication"
+    BACKUP_PROBLEM = "backup_problem"
     NO_OFFSITE_BACKUP = "no_offsite_backup"
     V2_KEYS = "v2_keys"
     NO_PANEL_ARCHIVE = "no_panel_archive"

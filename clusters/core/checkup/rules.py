@@ -52,6 +52,7 @@ RULES = {
     ItemCode.NO_AUTHENTICATION: Rule(
         say("Authentication beyond loopback"), exposure.check_authentication
     ),
+    ItemCode.BACKUP_PROBLEM: Rule(say("Backup jobs"), backups.check_problems),
     ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),
     ItemCode.V2_KEYS: Rule(say("Keys of the v2 API"), backups.check_v2_keys),
     ItemCode.NO_PANEL_ARCHIVE: Rule(say("Panel archive"), backups.check_panel_archive),

@@ -716,6 +716,9 @@ OPERATIONS |= {
     "redo": _variant(
         "restore", title=lambda name: say("Redo the restore of {name}", name=name)
     ),
+    "analysis": _variant(
+        "snapshot", title=lambda name: say("Read {name} for an analysis", name=name)
+    ),
     "rename": _variant(
         "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
     ),
@@ -733,6 +736,8 @@ def get_variant(kind: str, request: Mapping[str, Any]) -> str:
     """Return the row of a stored operation, which for most is their kind."""
     if kind == "import_keys" and request.get("options", {}).get("rename"):
         return "rename"
+    if kind == "snapshot" and "analysis" in request:  # which is not a backup
+        return "analysis"
     rows = _RESTORE_VARIANTS.items() if kind == "restore" else ()
     return next((variant for field, variant in rows if request.get(field)), kind)
 

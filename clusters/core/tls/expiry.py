@@ -6,5 +6,6 @@ Pages and the check-up use these. They are also the defaults of the alert.
 NOTICE_DAYS = 30
 # A new CA needs new certificates for every client, which can take weeks.
 CA_NOTICE_FACTOR = 3
-CA_NOTICE_DAYS = CA_NOTICE_FACTOR * NOTICE_DAYS
 CRITICAL_DAYS = 7
+# A member's certificate is renewed when a third of its year is left.
+RENEWAL_DAYS = 120

@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 
 from django.urls import reverse
 
+from clusters.core.advice import backups, certificates
 from clusters.core.advice.finding import Finding, Remedy, RemedyKind
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.text import NOTHING, Text, say
@@ -59,6 +60,21 @@ class FindingView:
     evidence: tuple[str, ...]
     remedies: tuple[RemedyView, ...]
     operation: str
+
+    @property
+    def tab(self) -> str:
+        return finding_tab(self.code)
+
+
+def finding_tab(code: str) -> str:
+    """Return the tab that shows a finding besides the Overview, or ""."""
+    return (
+        "security"
+        if code in certificates.CODES
+        else "backups"
+        if code in backups.LABELS
+        else ""
+    )
 
 
 def finding_view(cluster_name: str, finding: Finding) -> FindingView:

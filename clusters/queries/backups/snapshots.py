@@ -3,7 +3,7 @@
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import Any
 
 from django.db.models import (
@@ -18,6 +18,7 @@ from django.db.models import (
 )
 from django.utils import timezone
 
+from clusters.core.advice.backups import is_verification_old
 from clusters.core.backups.manifest import (
     Manifest,
     describe_agreement,
@@ -34,11 +35,9 @@ from clusters.models.operation import FAILED_STATES, OperationKind
 from clusters.models.snapshot import IS_BACKUP, ORDER
 from clusters.queries.backups.expiry import expiry_times, explain_overdue
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.texts import translate, translate_stored
+from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
-# One snapshot a day is verified, and it was taken within the hour before.
-_MAX_BACKUP_AGE = timedelta(days=2)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -169,7 +168,7 @@ def newest_verified() -> Subquery:
 
 def is_old(taken_at: datetime) -> bool:
     """Return whether a snapshot is too old to count as a current backup."""
-    return timezone.now() - taken_at > _MAX_BACKUP_AGE
+    return is_verification_old(taken_at.timestamp(), timezone.now().timestamp())
 
 
 def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
@@ -188,16 +187,6 @@ def last_verification(cluster_uuid: str) -> VerificationView | None:
         seconds=max(int(row.manifest["proof"]["seconds"]), 1),
         is_old=is_old(row.taken_at),
     )
-
-
-def verification_failure(cluster_uuid: str) -> str:
-    """Return why the cluster's latest test restore failed, or "" if it did not."""
-    failed = _failed_verifications().filter(cluster__pk=cluster_uuid).last()
-    if failed is None:
-        return ""
-    since = failed.created_at.replace(microsecond=0)
-    passed = _verified(cluster_uuid).filter(proven_at__gte=since)
-    return "" if passed.exists() else translate_stored(failed.explanation)
 
 
 def _failed_verifications() -> QuerySet[Operation]:

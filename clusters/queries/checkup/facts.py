@@ -1,21 +1,20 @@
 """Load the facts for a cluster's check-up, in a constant number of queries."""
 
-from collections.abc import Iterable
 from dataclasses import replace
-from datetime import UTC, datetime
 
-from django.db.models import Count, Exists, Max, OuterRef, Q
 from django.utils import timezone
 
+from clusters.core.advice.certificates import judge_certificates
 from clusters.core.advice.finding import Finding
 from clusters.core.checkup.backups import check_archives
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.checkup.evidence import Evidence
 from clusters.core.checkup.facts import (
-    BackupFacts,
+    ArchiveFacts,
     ClusterFacts,
     MemberFacts,
     PlacementFacts,
 )
+from clusters.core.clock import format_date
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
@@ -23,21 +22,15 @@ from clusters.core.hosts.failure_domains import find_crowded_host
 from clusters.core.members.moves import MoveRequest, get_eligible_hosts
 from clusters.core.members.validation import ObservedMembers
 from clusters.core.spec import ClusterSpec, Role
-from clusters.core.text import NOTHING
 from clusters.core.tls_state import TlsMode
-from clusters.models import Cluster, Place, PlaceCopy, Snapshot
+from clusters.models import Cluster, Place
 from clusters.models.operation import READ_ONLY_KINDS
+from clusters.queries.advice.backups import all_destinations, load_backups, load_offsite
+from clusters.queries.advice.certificates import load_certificates
 from clusters.queries.advice.space import current_space_facts
 from clusters.queries.cluster_rows import active_operations, observed_facts
-from clusters.queries.health.certificate_warnings import certificate_warnings
-from clusters.queries.health.cluster_warnings import describe_failing_destination
-from clusters.queries.health.snapshot_failures import (
-    describe_failure,
-    snapshot_failures,
-)
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.rows import member_rows
-from clusters.queries.tls.expiry import certificate_expiry
 
 _NO_QUOTA = -1
 
@@ -51,11 +44,13 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         has_authentication := observed_facts(cluster).get("authentication")
     ) is not None:
         evidence = replace(evidence, has_authentication=has_authentication)
+    places = all_destinations()
+    ((_, backups),) = load_backups([cluster], places)
+    certificates = [one for _, one in load_certificates([cluster])]
     facts = ClusterFacts(
         name=cluster.name,
         now=timezone.now().timestamp(),
-        format_date=_format_date,
-        created_at=cluster.created_at.timestamp(),
+        format_date=format_date,
         size=cluster.size,
         version=cluster.version,
         is_managed=cluster.is_managed,
@@ -65,23 +60,21 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         and running.kind not in READ_ONLY_KINDS,
         space=current_space_facts(cluster),
         members=_members(cluster, spec),
-        backups=_backups(cluster),
+        backups=replace(backups, offsite=load_offsite(cluster)),
+        archives=_archives(places),
+        certificates=tuple(f for one in certificates for f in judge_certificates(one)),
         evidence=evidence,
     )
     if not cluster.is_managed:
         return _with_connection(facts, cluster)
-    facts = _with_definition(facts, spec)
-    return _with_certificates(facts, cluster) if spec.has_certificates else facts
+    return _with_definition(facts, spec)
 
 
 def find_archive_risk() -> Finding | None:
     """Apply the rule about the panel's archive, which needs no cluster."""
-    backups = _archives(Place.objects.filter(on_panel_disk=False))
-    return next(check_archives(backups, timezone.now().timestamp(), _format_date), None)
-
-
-def _format_date(moment: float) -> str:
-    return f"{datetime.fromtimestamp(moment, UTC):%Y-%m-%d}"
+    return next(
+        check_archives(_archives(all_destinations()), timezone.now().timestamp()), None
+    )
 
 
 def _members(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberFacts, ...]:
@@ -100,41 +93,10 @@ def _members(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberFacts, ...]:
     )
 
 
-def _backups(cluster: Cluster) -> BackupFacts:
-    copies = PlaceCopy.objects.filter(
-        snapshot=OuterRef("pk"), place__on_panel_disk=False
-    )
-    snapshots = Snapshot.taken.plausible().filter(
-        cluster_uuid=str(cluster.pk), deleted_at=None
-    )
-    found = snapshots.alias(is_copied=Exists(copies)).aggregate(
-        count=Count("pk"),
-        newest=Max("taken_at"),
-        copied=Max("taken_at", filter=Q(is_copied=True)),
-        verified=Max("taken_at", filter=Q(is_copied=True, proven_at__isnull=False)),
-    )
-    schedule = getattr(cluster, "snapshot_schedule", None)
-    newest = {str(cluster.pk): found["newest"]}
-    failed = snapshot_failures([cluster], newest).get(cluster.pk)
-    places = list(Place.objects.filter(on_panel_disk=False).order_by("name"))
-    return replace(
-        _archives(places),
-        failure=describe_failure(failed) if failed else None,
-        destinations=len(places),
-        unusable=tuple(describe_failing_destination(one) for one in places if one.code),
-        snapshots=found["count"],
-        interval_hours=schedule.hours if schedule else 0,
-        newest_copied=found["copied"] and found["copied"].timestamp(),
-        newest_verified=found["verified"] and found["verified"].timestamp(),
-    )
-
-
-def _archives(places: Iterable[Place]) -> BackupFacts:
-    approved = [one for one in places if one.approved_for_archives]
+def _archives(places: list[Place]) -> ArchiveFacts:
+    approved = [p for p in places if p.approved_for_archives and not p.on_panel_disk]
     archived = [one.archived_at.timestamp() for one in approved if one.archived_at]
-    return BackupFacts(
-        approved_for_archives=bool(approved), newest_archive=max(archived, default=None)
-    )
+    return ArchiveFacts(bool(approved), max(archived, default=None))
 
 
 def _with_connection(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
@@ -183,32 +145,3 @@ def _placement(spec: ClusterSpec) -> PlacementFacts | None:
     # No machine may get more members than the cluster can lose.
     has_room = len(machines) * survived >= spec.size
     return PlacementFacts(crowded=crowded) if has_room else None
-
-
-def _with_certificates(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
-    expiry = certificate_expiry(cluster.name)
-    servers = tuple(
-        Certificate(
-            name=row.member,
-            fingerprint=row.serial,
-            expires_at=row.expires_at.timestamp(),
-        )
-        for row in expiry.members
-    )
-    authorities = tuple(
-        Certificate(
-            name=row.first_to_expire,
-            fingerprint=row.fingerprint,
-            expires_at=row.expires_at.timestamp(),
-        )
-        for row in expiry.authorities
-        if row.is_issuer
-    )
-    warnings = {found.code: found.text for _, found in certificate_warnings([cluster])}
-    return replace(
-        facts,
-        issued_certificates=warnings.get("client_certificate_expiring", NOTHING),
-        evidence=replace(
-            facts.evidence, server_certificates=servers, authorities=authorities
-        ),
-    )

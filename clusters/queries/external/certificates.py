@@ -1,17 +1,14 @@
 """The certificates of an external cluster: the panel's and its members'."""
 
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 from django.utils import timezone
 
-from clusters.core.alerts.rules import RuleName
+from clusters.core.advice.certificates import expires_soon
 from clusters.core.checkup.evidence import Certificate, Evidence
-from clusters.core.tls.expiry import CA_NOTICE_DAYS, NOTICE_DAYS
 from clusters.models import CheckupEvidence, ExternalCluster
-from clusters.models.alert import AlertState
 from clusters.models.credentials import LoginLostError
-from clusters.queries.alerts.listing import AlertFilter, AlertRow, alerts_by_urgency
 
 # A CA bundle can hold all of a system's CAs.
 _MAX_SHOWN = 10
@@ -55,16 +52,12 @@ class ServedCertificates:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoredCertificates:
-    """The first trusted CAs, the number of further ones, and the client's chain.
-
-    `alerts` are those that fire because any of these, or a served one, expires.
-    """
+    """The first trusted CAs, the number of further ones, and the client's chain."""
 
     authorities: tuple[StoredCertificate, ...]
     more_authorities: int
     client: tuple[StoredCertificate, ...]
     served: ServedCertificates
-    alerts: tuple[AlertRow, ...]
 
 
 def served_certificates(name: str) -> ServedCertificates:
@@ -72,27 +65,24 @@ def served_certificates(name: str) -> ServedCertificates:
     if row is None:
         return ServedCertificates()
     evidence = Evidence.from_json(row.values)
-    cas = {ca.fingerprint: _link(ca, CA_NOTICE_DAYS) for ca in evidence.authorities}
+    cas = {ca.fingerprint: _link(ca, is_ca=True) for ca in evidence.authorities}
     members = tuple(
         MemberChain(
             one.name,
-            (_link(one, NOTICE_DAYS), *(cas[ca] for ca in one.issuers if ca in cas)),
+            (_link(one), *(cas[ca] for ca in one.issuers if ca in cas)),
         )
         for one in evidence.server_certificates
     )
     return ServedCertificates(members, evidence.unread_endpoints, row.collected_at)
 
 
-def _link(certificate: Certificate, notice_days: int) -> ChainLink:
-    expires_at, now = (
-        datetime.fromtimestamp(certificate.expires_at, UTC),
-        timezone.now(),
-    )
+def _link(certificate: Certificate, *, is_ca: bool = False) -> ChainLink:
+    at, now = certificate.expires_at, timezone.now().timestamp()
     return ChainLink(
         subject=certificate.subject,
-        expires_at=expires_at,
-        is_expired=expires_at <= now,
-        expires_soon=expires_at < now + timedelta(days=notice_days),
+        expires_at=datetime.fromtimestamp(at, UTC),
+        is_expired=at <= now,
+        expires_soon=expires_soon(at, now, is_ca=is_ca),
     )
 
 
@@ -104,15 +94,11 @@ def stored_certificates(name: str) -> StoredCertificates:
     except LoginLostError:
         settings = None
     cas = _describe(settings.ca) if settings else ()
-    expiring = AlertFilter(
-        state=AlertState.FIRING, cluster=name, rule=RuleName.CERTIFICATE_EXPIRING
-    )
     return StoredCertificates(
         authorities=cas[:_MAX_SHOWN],
         more_authorities=len(cas[_MAX_SHOWN:]),
         client=_describe(settings.certificate) if settings else (),
         served=served_certificates(name),
-        alerts=alerts_by_urgency(expiring),
     )
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from clusters.core.advice.backups import failing_destination
 from clusters.core.errors import Problem
 from clusters.core.external import warnings
 from clusters.core.external.examination import Examination
@@ -12,8 +13,8 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Text
 from clusters.models import Place
 from clusters.models.examinations import find_clusters_with_id
+from clusters.queries.advice.backups import destination_failure
 from clusters.queries.backups.destinations import DestinationRow, destination_list
-from clusters.queries.health.cluster_warnings import describe_failing_destination
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,6 +67,8 @@ def _destination_notes() -> Iterator[Finding]:
         yield Finding(
             code="destination_failing",
             level=FindingLevel.WARN,
-            text=describe_failing_destination(destination),
+            text=failing_destination(
+                destination.name, destination_failure(destination)
+            ).summary,
             advice=Text.from_json(destination.cure),
         )

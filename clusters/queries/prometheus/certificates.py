@@ -17,7 +17,7 @@ from clusters.models import (
     TlsDelivery,
 )
 from clusters.models.checkup import CheckupEvidence
-from clusters.queries.health.certificate_warnings import CLIENT_NOTICE
+from clusters.queries.advice.certificates import CLIENT_NOTICE
 from clusters.queries.prometheus.gauges import gauge
 
 _CA, _SERVER, _CLIENT = "ca", "server", "client"

@@ -6,13 +6,13 @@ from enum import StrEnum
 
 from django.utils import timezone
 
+from clusters.core.advice.certificates import expires_soon
 from clusters.core.text import Text, say
 from clusters.core.tls.client_certificates import trusted_by_any
 from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, TlsDelivery
 from clusters.models.member_files import RENEW_BEFORE
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.health.certificate_warnings import CA_NOTICE
 from clusters.queries.texts import translate, translate_stored
 
 
@@ -52,7 +52,8 @@ class AuthorityRow:
 
     @property
     def expires_soon(self) -> bool:
-        return self.expires_at < timezone.now() + CA_NOTICE
+        now = timezone.now().timestamp()
+        return expires_soon(self.expires_at.timestamp(), now, is_ca=True)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -23,7 +23,6 @@ from clusters.queries.backups.destinations import (
     deletion_warnings,
 )
 from clusters.queries.backups.external import backup_warnings
-from clusters.queries.backups.snapshots import verification_failure
 from clusters.queries.texts import translate
 from clusters.web.backups.recorded_changes import recent_mass_deletes
 from clusters.web.parameters import text_param
@@ -54,7 +53,6 @@ def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
         "undo": undo if undo and undo.can_undo else None,
-        "failed_test": verification_failure(cluster),
         "backup_warnings": partial(backup_warnings, cluster),  # only if external
         "mass_deletes": partial(recent_mass_deletes, cluster),  # only if recorded
         "verified": queries.last_verification(cluster),

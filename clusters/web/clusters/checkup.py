@@ -22,9 +22,6 @@ _NOTICES: dict[str, frozenset[str]] = {
     ItemCode.RELEASE_DATA_LOSS: DATA_LOSS_ADVISORIES,
     ItemCode.RELEASE_UNSUPPORTED: SUPPORT_ADVISORIES,
     ItemCode.QUOTA: set(SHORTAGE_LABELS),
-    ItemCode.SERVER_CERTIFICATE: frozenset({"renewal_failed", "renewal_overdue"}),
-    ItemCode.CLIENT_CERTIFICATE: frozenset({"client_certificate_expiring"}),
-    ItemCode.CA: frozenset({"ca_expiring", "ca_expired"}),
 }
 
 
@@ -44,7 +41,9 @@ def card_context(cluster: ClusterPage) -> dict[str, Any]:
         *(warning.code for warning in cluster.warnings),
         *(mark.code for mark in marks),
     }
-    repeated = [i for i in report.open_items if shown & _NOTICES.get(i.code, set())]
+    repeated = [
+        i for i in report.open_items if shown & _NOTICES.get(i.code, {i.finding})
+    ]
     return {
         "cluster": replace(cluster, marks=marks),
         "checkup": report,

@@ -5,6 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.advice.backups import BackupFacts, Destination, Event, Offsite
+from clusters.core.advice.certificates import CertificateFacts, judge_certificates
 from clusters.core.advice.finding import Severity
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import (
@@ -14,13 +16,14 @@ from clusters.core.checkup.evidence import (
     update_history,
 )
 from clusters.core.checkup.facts import (
-    BackupFacts,
+    ArchiveFacts,
     ClusterFacts,
     MemberFacts,
     PlacementFacts,
 )
-from clusters.core.checkup.results import DAY, ItemCode
+from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.clock import DAY
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.migration.options import read_options
@@ -47,21 +50,26 @@ def members(*versions, size=MIB, in_use=MIB):
     )
 
 
+def backups(copied=None, verified=None, **given):
+    usual = {"created_at": NOW - 30 * DAY, "destinations": [Destination(name="nas")]}
+    return BackupFacts(
+        name="shop", now=NOW, offsite=Offsite(copied, verified), **usual | given
+    )
+
+
 def checkup(evidence=None, *, compacts=False, allows_maintenance=False, **given):
     """Run the check-up on a sound managed cluster with these differences."""
     sound = ClusterFacts(
         name="shop",
         now=NOW,
         format_date=str,
-        created_at=NOW - 30 * DAY,
         size=3,
         version="3.6.17",
         members=members(),
         space=None,
         client_urls=("https://127.0.0.1:2379",),
-        backups=BackupFacts(
-            destinations=1, newest_verified=NOW - DAY, newest_archive=NOW - DAY
-        ),
+        backups=backups(verified=NOW - DAY),
+        archives=ArchiveFacts(newest=NOW - DAY),
         evidence=replace(EVIDENCE, **evidence or {}),
     )
     facts = replace(sound, **given)
@@ -77,7 +85,10 @@ def checkup(evidence=None, *, compacts=False, allows_maintenance=False, **given)
         may_maintain=facts.is_managed or allows_maintenance,
         risk=describe_risk((m.version for m in facts.members), len(facts.members)),
     )
-    return run_checkup(replace(facts, space=space))
+    read = CertificateFacts(name="shop", now=NOW, evidence=facts.evidence)
+    return run_checkup(
+        replace(facts, certificates=tuple(judge_certificates(read)), space=space)
+    )
 
 
 def severities(result):
@@ -103,7 +114,9 @@ def test_a_sound_cluster_passes_every_rule():
 
 
 def test_a_new_loopback_cluster_gets_only_suggestions():
-    result = checkup(created_at=NOW, backups=BackupFacts(), client_urls=(LOCAL,))
+    result = checkup(
+        backups=backups(created_at=NOW, destinations=()), client_urls=(LOCAL,)
+    )
     assert "ca_expiring" not in result.passed
     assert severities(result) == {
         "no_offsite_backup": "info",
@@ -240,12 +253,13 @@ def test_certificates(field, code, notice):
 
 
 @pytest.mark.parametrize(
-    ("days", "title"), [(5, "expires in 5 days"), (-1, "has expired")]
+    ("days", "title"),
+    [(5, "expires in 5 days, on 2027-01-20"), (-1, "expired on 2027-01-14")],
 )
 def test_the_title_says_when_a_certificate_expires(days, title):
     evidence = {"server_certificates": (certificate(days),), "has_kubernetes": False}
     item = checkup(evidence, is_managed=False).items[ItemCode.SERVER_CERTIFICATE]
-    assert str(item.text) == f"A server certificate {title}"
+    assert str(item.text) == f"A server certificate (m0) {title}."
     assert "kubeadm" not in str(item.advice)
 
 
@@ -336,11 +350,11 @@ def test_plain_peer_urls_count():
 @pytest.mark.parametrize(
     ("backups", "action"),
     [
-        (BackupFacts(), "add_destination"),
-        (BackupFacts(destinations=1), "snapshot_cluster"),
-        (BackupFacts(destinations=1, newest_copied=NOW), "verify_snapshot"),
+        (backups(destinations=()), "add_destination"),
+        (backups(), "snapshot_cluster"),
+        (backups(copied=NOW), "verify_snapshot"),
         (
-            BackupFacts(destinations=1, newest_verified=NOW - 8 * DAY),
+            backups(verified=NOW - 8 * DAY),
             "snapshot_cluster",
         ),
     ],
@@ -351,15 +365,17 @@ def test_the_backup_item_names_the_missing_step(backups, action):
 
 
 def test_a_failing_destination_does_not_lower_the_backup_item():
-    failing = BackupFacts(destinations=1, interval_hours=1, unusable=(say("Full."),))
-    result = checkup(backups=failing, is_managed=False, created_at=NOW)
+    full = Destination(name="nas", failure=Event(NOW, say("Full.")))
+    failing = backups(destinations=[full], interval_hours=1, created_at=NOW)
+    result = checkup(backups=failing, is_managed=False)
     item = result.items[ItemCode.NO_OFFSITE_BACKUP]
-    assert (item.severity, item.evidence) == ("warning", failing.unusable)
+    assert item.severity == "warning"
+    assert str(item.evidence[0]).endswith("nas is failing. Full.")
 
 
 def test_archives_that_have_stopped_are_a_warning():
-    backups = BackupFacts(approved_for_archives=True, newest_archive=NOW - 3 * DAY)
-    item = checkup(backups=backups).items["no_panel_archive"]
+    archives = ArchiveFacts(is_approved=True, newest=NOW - 3 * DAY)
+    item = checkup(archives=archives).items["no_panel_archive"]
     assert item.severity == "warning"
     assert item.remedies[0].commands == ("etcdpanel list-destinations",)
 

@@ -252,7 +252,8 @@ def test_pages_show_reason_expiry_and_a_failed_test(
     world.refuse("try_snapshot", code="restore_failed")
     done = finish(actions.verify_snapshot(ACTOR, row.pk))
     page = admin_client.get("/clusters/a/").text
-    assert f"The last test restore failed. {done.explanation}" in page
+    assert "The last test restore failed." in page
+    assert done.explanation in page
     assert "No snapshot has been verified" not in page
     assert queries.snapshot_row(row.pk).proof_failed
 

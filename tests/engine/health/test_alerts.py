@@ -70,9 +70,9 @@ def test_certificates_of_a_managed_cluster(form, observe):
     assert not observe()
     key, soon = ("firing", "certificate_expiring"), Now() + timedelta(days=20)
     ClientCertificate.objects.update(expires_at=soon)
-    assert "client certificate app" in str(observe()[key].cause)
+    assert "client certificate (app)" in str(observe()[key].cause)
     CertificateAuthority.objects.update(expires_at=Now() + timedelta(days=80))
-    assert "CA expires" in str(observe()[key].cause)
+    assert "expires in 80 days" in str(observe()[key].cause)
     TlsDelivery.objects.update(expires_at=Now() + timedelta(days=2))
     event = observe()[key]
     assert "etcd1, etcd2, etcd3" in str(event.cause)

@@ -331,8 +331,8 @@ def test_an_expiring_client_certificate_is_a_warning_until_it_is_replaced(cluste
         issue_certificate(ACTOR, "a", name=name)
         expires_at = timezone.now() + timedelta(days=days)
         ClientCertificate.objects.filter(name=name).update(expires_at=expires_at)
-    assert " job, app " in warnings()["client_certificate_expiring"].what
+    assert "(job, app)" in warnings()["client_certificate_expiring"].what
     revoke_certificate(ACTOR, "a", ClientCertificate.objects.get(name="job").serial)
-    assert "certificate app is" in warnings()["client_certificate_expiring"].what
+    assert "certificate (app)" in warnings()["client_certificate_expiring"].what
     issue_certificate(ACTOR, "a", name="app")
     assert not warnings()

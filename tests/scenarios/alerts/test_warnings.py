@@ -170,7 +170,7 @@ def test_a_client_certificate_expires_soon(panel, on_call, name):
     on_call.await_repeat(alert)
     issue(panel, name, "shop")
     on_call.await_resolved(alert)
-    assert "The client certificate shop is valid only until" in alert["cause"]
+    assert "A client certificate (shop) expires in 10 days" in alert["cause"]
     assert "Issue a new certificate" in alert["next_step"]
 
 

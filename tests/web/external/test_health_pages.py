@@ -106,14 +106,11 @@ def test_the_security_tab_shows_the_alert_and_each_members_chain(visitor):
         started_at=now,
         due_at=now,
     )
-    store_alert("certificate_expiring", "k8s", cause="The CA is old.")
-    store_alert("slow_disk", "k8s", cause="The disk is slow.")
     text = card("member-certificates")
     assert "cp1 expires soon" in text
     assert "CN=<b>ca expired valid until 1970-01-01" in text
     assert "b:1 No certificate could be read." in text
-    assert "The CA is old." in card("firing-alerts")
-    assert "The disk is slow." not in card("firing-alerts")
+    assert "expired on 1970-01-01." in visitor.get("/clusters/k8s/security/").text
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,5 @@
 """The rules about operations that have failed or were left paused."""
 
-from dataclasses import replace
 from datetime import datetime
 
 from django.db.models import Exists, OuterRef, Q, QuerySet
@@ -9,7 +8,7 @@ from clusters.core.alerts.conditions import Absence, Condition, join_sentences
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation, RolloutTurn, Snapshot
+from clusters.models import Cluster, Operation, RolloutTurn
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import (
     ACTIVE_STATES,
@@ -21,13 +20,9 @@ from clusters.models.operation import (
     Via,
 )
 from clusters.models.rollout import RolloutState
-from clusters.queries.alerts.conditions.context import Context, cluster_condition
+from clusters.queries.alerts.conditions.context import Context
 
-_FAILED, _PAUSED, _VERIFICATION = RULES = (
-    RuleName.OPERATION_FAILED,
-    RuleName.OPERATION_PAUSED,
-    RuleName.BACKUP_VERIFICATION_FAILED,
-)
+_FAILED, _PAUSED = RULES = (RuleName.OPERATION_FAILED, RuleName.OPERATION_PAUSED)
 
 
 def find_operation_conditions(context: Context) -> None:
@@ -36,10 +31,7 @@ def find_operation_conditions(context: Context) -> None:
         _report_active(context, operation)
     for failed in _open_failures(context.first_evaluated_at):
         cluster = clusters.get(failed.cluster_name) if failed.cluster_id else None
-        if failed.kind == OperationKind.PROVE and cluster is not None:
-            _report_verification(context, failed, cluster)
-        else:
-            _report_failure(context, failed, cluster)
+        _report_failure(context, failed, cluster)
     for turn in _stopped_rollouts():
         _report_rollout(context, turn)
 
@@ -98,8 +90,6 @@ def _condition(
 def _report_active(context: Context, operation: Operation) -> None:
     # Only its result shows whether a retry helps.
     context.findings.mark(Absence.UNKNOWN, _key(operation), _FAILED)
-    if operation.kind == OperationKind.PROVE:
-        context.findings.mark(Absence.UNKNOWN, str(operation.cluster_id), _VERIFICATION)
     if operation.paused_at is None:
         return
     cause = join_sentences(
@@ -124,33 +114,14 @@ def _open_failures(since: datetime) -> QuerySet[Operation]:
     changed = later.filter(state=OperationState.SUCCEEDED).exclude(
         kind__in=READ_ONLY_KINDS
     )
-    # Only a successful verification supersedes a failed one.
     is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
     is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
-    verified = Snapshot.taken.filter(
-        cluster_name=OuterRef("cluster_name"), proven_at__gt=OuterRef("finished_at")
-    )
     return (
-        rows.filter(~Exists(retried), finished_at__gte=since)
-        .filter(
-            (is_verification & ~Exists(verified))
-            | (~is_verification & ~Exists(changed))
-        )
-        .exclude(is_backup)  # backup_overdue reports it
+        rows.filter(~Exists(retried), ~Exists(changed), finished_at__gte=since)
+        .exclude(is_backup | is_verification)  # they are findings about backups
         .defer("plan", "evidence")
     )
-
-
-def _report_verification(context: Context, failed: Operation, cluster: Cluster) -> None:
-    cause = say(
-        "The test restore of a snapshot failed at {when} UTC. {why}",
-        when=f"{failed.finished_at or failed.created_at:%Y-%m-%d %H:%M}",
-        why=Text.from_json(failed.explanation),
-    )
-    advice = Text.from_json(failed.advice) or say("Take a new snapshot and verify it.")
-    condition = cluster_condition(_VERIFICATION, cluster, (cause, advice))
-    context.findings.add(replace(condition, path=f"/operations/{failed.pk}/"))
 
 
 def _report_failure(

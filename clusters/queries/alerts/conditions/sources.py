@@ -38,6 +38,7 @@ COSTLY_SOURCES = (
     Source(space.find_space_shortages, space.RULES),
     Source(performance.find_slowness, performance.RULES),
     Source(certificates.find_expiring_certificates, certificates.RULES),
+    # After the certificates, whose alert replaces the one about a late renewal.
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
     Source(migrations.find_written_sources, migrations.RULES),

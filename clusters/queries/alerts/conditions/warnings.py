@@ -11,9 +11,11 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from clusters.core.advice.backups import FAILED_TEST, failing_destination
 from clusters.core.advice.finding import Finding
 from clusters.core.alerts.conditions import (
     Absence,
+    AlertKey,
     Condition,
     join_first_sentences,
     list_names,
@@ -30,9 +32,11 @@ from clusters.core.health import superseded
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Place, SupersededMember
+from clusters.models import Cluster, SupersededMember
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind
+from clusters.queries.advice.backups import all_destinations, destination_failure
+from clusters.queries.advice.views import finding_tab
 from clusters.queries.alerts.conditions.context import (
     SERVING_STATES,
     Context,
@@ -42,15 +46,15 @@ from clusters.queries.alerts.conditions.context import (
 )
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.health.cluster_warnings import (
-    describe_failing_destination,
     find_warnings,
 )
 from clusters.queries.health.superseded import superseded_warnings
 
-_BACKUP, _DESTINATION, _ATTENTION = RULES = (
+_BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION = RULES = (
     RuleName.BACKUP_OVERDUE,
     RuleName.DESTINATION_FAILING,
     RuleName.NEEDS_ATTENTION,
+    RuleName.BACKUP_VERIFICATION_FAILED,
 )
 # Other rules read the same data themselves.
 COVERED_ELSEWHERE = frozenset(
@@ -58,6 +62,7 @@ COVERED_ELSEWHERE = frozenset(
         "operation_paused",
         "host_unusable",
         "client_certificate_expiring",
+        "server_certificate_expiring",
         "ca_expiring",
         "ca_expired",
         "destination_failing",
@@ -75,7 +80,6 @@ _STORAGE_RULES = {
     CLOCK_JUMPED: _ATTENTION,
 }
 _BACKUP_CODES = ("backup_failed", "backup_overdue")
-_DELIVERY_CODES = frozenset({"renewal_failed", "renewal_overdue", "tls_files_overdue"})
 _ISSUE_CODES = (IssueCode.DEFINITION_OUTDATED, IssueCode.AUTH_ON)
 # An operation causes these for a while.
 _DRIFT_CODES = ("unknown_members", "no_restart")
@@ -91,6 +95,7 @@ def find_warning_conditions(context: Context) -> None:
         found[warning.code][cluster].append(warning)
     _report_storage(context, found)
     _report_backups(context, found)
+    _report_tests(context, found.pop(FAILED_TEST, {}))
     _report_destinations(context, found["copy_overdue"])
     handled = {*_STORAGE_RULES, *_BACKUP_CODES, *_ISSUE_CODES, "copy_overdue"}
     for code in found.keys() - handled - COVERED_ELSEWHERE - PLANNED:
@@ -156,13 +161,23 @@ def _describe(warnings: Sequence[Finding]) -> tuple[Text, Text]:
     ].advice
 
 
-_destinations = compiled_once(Place.objects.all)
+def _report_tests(context: Context, failed: Mapping[Cluster, list[Finding]]) -> None:
+    for one in context.running.values():
+        if one.kind == OperationKind.PROVE:
+            context.findings.mark(Absence.UNKNOWN, str(one.cluster_id), _VERIFICATION)
+    for cluster, (found,) in failed.items():
+        if found.at >= context.first_evaluated_at.timestamp():
+            alert = cluster_condition(_VERIFICATION, cluster, _describe([found]))
+            context.findings.add(replace(alert, path=f"/operations/{found.operation}/"))
 
 
 def _report_destinations(
     context: Context, late: Mapping[Cluster, Sequence[Finding]]
 ) -> None:
-    for destination in _destinations():
+    for destination in all_destinations():
+        failing = failing_destination(
+            destination.name, destination_failure(destination)
+        )
         key = f"destination:{destination.name}"
         missing = {
             cluster: warning
@@ -174,9 +189,8 @@ def _report_destinations(
             rule=_DESTINATION,
             key=key,
             subject=destination.name,
-            cause=describe_failing_destination(destination),
-            next_step=Text.from_json(destination.cure)
-            or say("Check the link to the destination and the panel's worker."),
+            cause=failing.summary,
+            next_step=failing.advice,
             path="/destinations/",
         )
         if destination.code:
@@ -197,14 +211,9 @@ def _report_other(
     context: Context, cluster: Cluster, warnings: Sequence[Finding]
 ) -> None:
     code = warnings[0].code
-    is_delivery, is_log = code in _DELIVERY_CODES, code.startswith("change_log")
-    condition = cluster_condition(
-        _ATTENTION,
-        cluster,
-        _describe(warnings),
-        tab="security" if is_delivery else "backups" if is_log else "",
-        detail=code,
-    )
+    tab, texts = finding_tab(code), _describe(warnings)
+    is_delivery, is_log = tab == "security", code.startswith("change_log")
+    condition = cluster_condition(_ATTENTION, cluster, texts, tab=tab, detail=code)
     if code in _HOLD_SECONDS:
         condition = replace(condition, hold_seconds=_HOLD_SECONDS[code])
     # Files cannot be delivered to a host that is down, which has its own alert.
@@ -213,7 +222,12 @@ def _report_other(
     )
     # A cluster that does not serve cannot be recorded, and has its own alert.
     is_idle = is_log and context.state_of(cluster) not in SERVING_STATES
-    if is_idle or (is_delivery and has_outage):
+    expiry = AlertKey(RuleName.CERTIFICATE_EXPIRING, f"{cluster.pk}/members")
+    is_covered = code.startswith("renewal") and expiry in context.findings.conditions
+    if is_covered and context.is_enabled(RuleName.CERTIFICATE_EXPIRING):
+        reason = say("The alert about expiring certificates reports it from now on.")
+        context.findings.end(AlertKey(_ATTENTION, condition.key), reason)
+    elif is_idle or (is_delivery and has_outage):
         context.findings.mark(Absence.SUPPRESSED, condition.key, _ATTENTION)
     else:
         context.findings.add(condition)

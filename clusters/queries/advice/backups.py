@@ -1,0 +1,166 @@
+"""Load the facts about backups. More clusters need no more queries."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
+from typing import Any
+
+from django.db.models import Exists, Max, OuterRef, Q, QuerySet, Subquery
+from django.utils import timezone
+
+from clusters.core.advice.backups import (
+    COPY_GRACE,
+    MAX_LAG_SECONDS,
+    BackupFacts,
+    Destination,
+    Event,
+    Offsite,
+)
+from clusters.core.backups.change_log import GAP_CAUSES, GapReason
+from clusters.core.text import Text
+from clusters.models import (
+    ChangeRecorder,
+    ChangeSegment,
+    Cluster,
+    Installation,
+    Operation,
+    Place,
+    Snapshot,
+)
+from clusters.models.compiled import compiled_once
+from clusters.models.folder_identity import ForeignFolderError
+from clusters.models.operation import ACTIVE_STATES, FAILED_STATES, OperationKind
+
+all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
+
+
+def backup_annotations() -> dict[str, Subquery]:
+    """Return annotations that save `load_backups` queries of its own.
+
+    They must not depend on the time, because `find_cluster` compiles them once.
+    """
+    names = "foreign_folder_location", "foreign_folder_seen_at", "snapshot_warnings"
+    return {
+        "has_backup_failure": Exists(_failures().filter(cluster=OuterRef("pk"))),
+        **{name: Subquery(Installation.objects.values(name)) for name in names},
+    }
+
+
+def load_backups(
+    clusters: Sequence[Cluster], places: Sequence[Place]
+) -> Iterator[tuple[Cluster, BackupFacts]]:
+    now = timezone.now()
+    by_key = {str(c.pk): c for c in clusters}
+    schedules = {
+        key: c.snapshot_schedule
+        for key, c in by_key.items()
+        if hasattr(c, "snapshot_schedule")
+    }
+    recorded = [key for key, one in schedules.items() if one.continuous]
+    newest = _newest(list(by_key if places else schedules), deleted_at=None)
+    limit, keys = now - timedelta(seconds=COPY_GRACE), list(by_key) if places else []
+    due = _newest(keys, deleted_at=None, is_here=True, taken_at__lt=limit)
+    destinations = [_destination(one, by_key, list(due), recorded) for one in places]
+    events: dict[str, dict[str, Any]] = defaultdict(dict)
+    for pk, name, event in _events(clusters, recorded):
+        events[str(pk)][name] = event
+    for key, cluster in by_key.items():
+        storage = vars(cluster).get("snapshot_warnings") or {}
+        facts = BackupFacts(
+            name=cluster.name,
+            uuid=key,
+            now=now.timestamp(),
+            created_at=cluster.created_at.timestamp(),
+            interval_hours=schedules[key].hours if key in schedules else 0,
+            newest=newest.get(key, 0),
+            due_for_copy=due.get(key, 0),
+            storage=[code for code, affected in storage.items() if key in affected],
+            destinations=destinations,
+            **events[key],
+        )
+        yield cluster, facts
+
+
+def load_offsite(cluster: Cluster) -> Offsite:
+    rows = Snapshot.taken.plausible().filter(cluster_uuid=str(cluster.pk))
+    found = rows.filter(deleted_at=None, copies__place__on_panel_disk=False).aggregate(
+        copied=Max("taken_at"), verified=Max("taken_at", filter=~Q(proven_at=None))
+    )
+    return Offsite(**{name: at and at.timestamp() for name, at in found.items()})
+
+
+def destination_failure(place: Place) -> Event:
+    return Event(0, Text.from_json(place.reason), Text.from_json(place.cure))
+
+
+def _newest(keys: Sequence[str], **where: object) -> dict[str, float]:
+    """Return when each cluster's newest matching snapshot was taken."""
+    if not keys:
+        return {}
+    rows = Snapshot.taken.plausible().filter(cluster_uuid__in=keys, **where)
+    found = rows.values_list("cluster_uuid").annotate(Max("taken_at"))
+    return {key: at.timestamp() for key, at in found}
+
+
+def _destination(
+    place: Place, clusters: Mapping[str, Cluster], due: list[str], recorded: list[str]
+) -> Destination:
+    late, newer = set[str](), set[str]()
+    if recorded:
+        late = _uuids(ChangeSegment.pending_uploads(place, MAX_LAG_SECONDS))
+    if place.approved_for_keys:
+        newer = _uuids(place.key_copies.filter(is_foreign=True)) & clusters.keys()
+    return Destination(
+        name=place.name,
+        created_at=place.created_at.timestamp(),
+        is_offsite=not place.on_panel_disk,
+        failure=destination_failure(place) if place.code else None,
+        copied=_newest(due, copies__place=place),
+        late_changes=late.intersection(recorded),
+        newer_keys={key for key in newer if not clusters[key].taken_over_by},
+    )
+
+
+def _uuids(rows: QuerySet[Any]) -> set[str]:
+    return set(rows.order_by().values_list("cluster_uuid", flat=True).distinct())
+
+
+def _events(
+    clusters: Sequence[Cluster], recorded: Sequence[str]
+) -> Iterator[tuple[object, str, Event]]:
+    """Yield each event with its cluster's ID and its field, the oldest first."""
+    for row in map(vars, clusters):
+        if row.get("foreign_folder_location") and (at := row["foreign_folder_seen_at"]):
+            error = ForeignFolderError(row["foreign_folder_location"])
+            event = Event(at.timestamp(), error.text, error.advice)
+            yield row["id"], "foreign_folder", event
+    ids = frozenset(c.pk for c in clusters if vars(c).get("has_backup_failure"))
+    for failed in _open_failures(ids) if ids else ():
+        why, do = Text.from_json(failed.explanation), Text.from_json(failed.advice)
+        is_test = failed.kind == OperationKind.PROVE
+        at = (is_test and failed.finished_at) or failed.created_at
+        event = Event(at.timestamp(), why, do, str(failed.pk))
+        yield failed.cluster_id, "failed_test" if is_test else "failure", event
+    for log in ChangeRecorder.objects.filter(pk__in=recorded) if recorded else ():
+        why, do = Text.from_json(log.reason), Text.from_json(log.advice)
+        until = log.confirmed_at or log.created_at.timestamp()
+        yield log.pk, "recorded", Event(until, why, do)
+        if log.gap_at:
+            why = GAP_CAUSES[GapReason(log.gap_reason)]
+            yield log.pk, "gap", Event(log.gap_at.timestamp(), why)
+
+
+def _failures() -> QuerySet[Operation]:
+    rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
+    return rows.filter(kind__in=(OperationKind.SNAPSHOT, OperationKind.PROVE))
+
+
+@compiled_once
+def _open_failures(ids: frozenset[Any]) -> QuerySet[Operation]:
+    """Leave out the test restores that a later one has superseded."""
+    own, is_test = Q(cluster_name=OuterRef("cluster_name")), Q(kind=OperationKind.PROVE)
+    ended = Operation.objects.filter(own, is_test).exclude(state__in=ACTIVE_STATES)
+    retried = Exists(ended.filter(created_at__gt=OuterRef("created_at")))
+    passed = Exists(Snapshot.taken.filter(own, proven_at__gt=OuterRef("finished_at")))
+    rows = _failures().filter(~is_test | (~retried & ~passed), cluster__in=ids)
+    return rows.defer("plan", "evidence").order_by("created_at")

@@ -1,0 +1,240 @@
+"""In each situation, all interfaces name the same finding and the same first remedy."""
+
+import json
+import re
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+from typing import NamedTuple
+
+import pytest
+from django.utils import timezone
+
+from clusters import actions
+from clusters.core.backups.change_log import GapReason
+from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.text import say
+from clusters.models import (
+    CertificateAuthority,
+    ChangeRecorder,
+    CheckupEvidence,
+    ClientCertificate,
+    Cluster,
+    ExternalCluster,
+    Installation,
+    SnapshotSchedule,
+    TlsDelivery,
+)
+from clusters.queries.advice.views import finding_tab
+from tests import builders
+from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
+from tests.engine.conftest import ACTOR
+from tests.engine.external.surveys import NAMES, answers_of, check_with
+from tests.web.health import test_cluster_warnings as warned
+
+DISK_FULL = say("The disk is full.").as_json()
+FAILING = {"failures": 2, "failure": {"why": DISK_FULL, "advice": None}}
+
+
+class Situation(NamedTuple):
+    """`arrange` changes the cluster "a" of the fixture that `cluster` names."""
+
+    cluster: str
+    arrange: Callable[[Cluster], object]
+    finding: str
+    remedy: str
+    alert: str
+    severity: str = "warning"
+
+
+@pytest.fixture
+def plain(db):
+    return checked_cluster()
+
+
+@pytest.fixture
+def tls(form):
+    cluster = form(tls=True)
+    SnapshotSchedule.objects.all().delete()
+    check(cluster)
+    return cluster
+
+
+@pytest.fixture
+def external(db):
+    check_with("a", answers_of(NAMES[:3], serving=3))
+    ExternalCluster.objects.update(endpoints=["https://127.0.0.1:22379"])
+    return Cluster.objects.get()
+
+
+def after(days):
+    return timezone.now() + timedelta(days=days)
+
+
+def served(kind, days, cluster):
+    one = Certificate(name="cp1", fingerprint="f", expires_at=after(days).timestamp())
+    values, now = Evidence(**{kind: (one,)}).as_json(), timezone.now()
+    CheckupEvidence.objects.create(
+        cluster=cluster, values=values, generation=1, started_at=now, due_at=now
+    )
+
+
+def unrenewed(days, _cluster):
+    TlsDelivery.objects.update(expires_at=after(days))
+
+
+def undelivered(days, _cluster):
+    TlsDelivery.objects.update(expires_at=after(days), pending_since=ago(), **FAILING)
+
+
+def old_ca(days, _cluster):
+    at = after(days)
+    for model in (CertificateAuthority, TlsDelivery):
+        model.objects.update(expires_at=at)
+
+
+def old_client(_cluster):
+    actions.issue_certificate(ACTOR, "a", name="app")
+    ClientCertificate.objects.update(expires_at=after(2))
+
+
+def failed_test(_cluster):
+    builders.snapshot_row(is_proven=False)
+    builders.end(builders.operation_row(kind="prove"), "failed", explanation=DISK_FULL)
+
+
+def recorded(cluster, lag=0, **columns):
+    SnapshotSchedule.objects.create(cluster=cluster, continuous=True)
+    builders.snapshot_row(hours=0)
+    at = ago(seconds=lag).timestamp()
+    ChangeRecorder.objects.create(pk=cluster.pk, confirmed_at=at, **columns)
+
+
+def gap(cluster):
+    recorded(cluster, gap_at=ago(), gap_reason=GapReason.COMPACTED)
+
+
+def stored(code, cluster):
+    found = {code: {str(cluster.pk): 0}}
+    Installation.objects.update_or_create(defaults={"snapshot_warnings": found})
+
+
+def wrong_folder(_cluster):
+    seen = {"foreign_folder_location": "worker:/mnt", "foreign_folder_seen_at": ago()}
+    Installation.objects.update_or_create(defaults=seen)
+
+
+EXPIRY, OTHER, BACKUP = "certificate_expiring", "needs_attention", "backup_overdue"
+SHOW, SNAPSHOT, PLACES = "show_certificates", "snapshot_cluster", "list_destinations"
+SITUATIONS = [
+    Situation(
+        "external",
+        partial(served, "server_certificates", 1),
+        "server_certificate_expiring",
+        "manual",
+        EXPIRY,
+        "critical",
+    ),
+    Situation(
+        "external",
+        partial(served, "client_certificates", 20),
+        "client_certificate_expiring",
+        "change_connection",
+        EXPIRY,
+    ),
+    Situation(
+        "external", partial(served, "authorities", 80), "ca_expiring", "manual", EXPIRY
+    ),
+    Situation("tls", partial(unrenewed, 100), "renewal_overdue", SHOW, OTHER),
+    Situation("tls", partial(unrenewed, 20), "renewal_overdue", SHOW, EXPIRY),
+    Situation(
+        "tls", partial(undelivered, 2), "renewal_failed", SHOW, EXPIRY, "critical"
+    ),
+    Situation("tls", partial(undelivered, 300), "tls_files_overdue", SHOW, OTHER),
+    Situation("tls", partial(old_ca, 20), "ca_expiring", "rotate_ca", EXPIRY),
+    Situation(
+        "tls", partial(old_ca, -1), "ca_expired", "rotate_ca", EXPIRY, "critical"
+    ),
+    Situation(
+        "tls", old_client, "client_certificate_expiring", "list_certificates", EXPIRY
+    ),
+    Situation("plain", warned.backup_failed, "backup_failed", SNAPSHOT, BACKUP),
+    Situation("plain", warned.backup_overdue, "backup_overdue", SNAPSHOT, BACKUP),
+    Situation(
+        "plain",
+        failed_test,
+        "backup_verification_failed",
+        SNAPSHOT,
+        "backup_verification_failed",
+    ),
+    Situation(
+        "plain",
+        warned.destination_failing,
+        "destination_failing",
+        PLACES,
+        "destination_failing",
+    ),
+    Situation(
+        "plain", warned.copy_overdue, "copy_overdue", PLACES, "destination_failing"
+    ),
+    Situation("plain", partial(recorded, lag=90), "change_log_lag", "manual", OTHER),
+    Situation("plain", gap, "change_log_gap", "manual", OTHER),
+    Situation(
+        "plain", partial(stored, "snapshots_full"), "snapshots_full", "manual", BACKUP
+    ),
+    Situation(
+        "plain", partial(stored, "clock_jumped"), "clock_jumped", "manual", OTHER
+    ),
+    Situation("plain", wrong_folder, "snapshot_folder_mismatch", "manual", BACKUP),
+]
+
+
+@pytest.fixture
+def cluster(row, request, transactional_db):
+    """Request this before any user: a cached cluster replaces all rows."""
+    return request.getfixturevalue(row.cluster)
+
+
+@pytest.mark.parametrize(
+    "row", SITUATIONS, ids=lambda row: f"{row.cluster}-{row.finding}-{row.alert}"
+)
+def test_all_interfaces_agree(row, cluster, monkeypatch, visitor, admin_client):
+    alerts = Evaluations(monkeypatch)
+    assert warned.command("list_clusters", "--check")[0] == 0
+    alerts.after()
+    row.arrange(cluster)
+
+    answer = admin_client.get("/api/v1/clusters/a/").json()
+    (found,) = answer["findings"]
+    text, remedy = found["text"], found["remedies"][0]
+    assert (found["code"], found["severity"]) == (row.finding, row.severity)
+    assert remedy["kind"] == row.remedy
+    (listed,) = admin_client.get("/api/v1/clusters/").json()["results"]
+    assert listed["findings"] == [found]
+
+    for tab in ("", f"{finding_tab(row.finding)}/".lstrip("/")):
+        page = visitor.get(f"/clusters/a/{tab}")
+        assert re.findall(r'data-finding="(\w+)" data-remedy="(\w+)"', page.html) == [
+            (row.finding, row.remedy)
+        ]
+        assert text in page.text
+        assert remedy["text"] in page.text
+    assert found["label"] in visitor.get("/").root.id("clusters").text
+    assert admin_client.get(remedy["link"] or "/").status_code == 200
+
+    shown = warned.command("show_cluster", "a")[1]
+    assert text in shown
+    assert remedy["text"] in shown
+    code, out = warned.command("list_clusters", "--check", "--json")
+    assert (code, json.loads(out)[0]["findings"]) == (5, [found])
+
+    items = admin_client.get("/api/v1/clusters/a/checkup/").json()["items"]
+    (item,) = (one for one in items if one["finding"] == row.finding)
+    assert (item["title"], item["severity"]) == (text, row.severity)
+    assert (item["fix"], item["remedies"]) == (remedy["text"], found["remedies"])
+
+    alerts.lasting(900)
+    (alert,) = alerts.events
+    assert (alert.rule, alert.severity) == (row.alert, row.severity)
+    assert text in str(alert.cause)
+    assert str(alert.next_step) == remedy["text"]
