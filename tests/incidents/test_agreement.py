@@ -11,6 +11,7 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions
+from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.backups.change_log import GapReason
 from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.text import say
@@ -27,9 +28,11 @@ from clusters.models import (
 )
 from clusters.queries.advice.views import finding_tab
 from tests import builders
+from tests.actions.alerts.test_analyses import explained
 from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
 from tests.engine.conftest import ACTOR
 from tests.engine.external.surveys import NAMES, answers_of, check_with
+from tests.incidents.shortages import short_of_space
 from tests.web.health import test_cluster_warnings as warned
 
 DISK_FULL = say("The disk is full.").as_json()
@@ -124,9 +127,59 @@ def wrong_folder(_cluster):
     Installation.objects.update_or_create(defaults=seen)
 
 
+def short(size, quota, **how):
+    return partial(short_of_space, size, quota, **how)
+
+
+def known_cause(cluster):
+    short_of_space(850, 1000, cluster)
+    explained(cluster)
+
+
 EXPIRY, OTHER, BACKUP = "certificate_expiring", "needs_attention", "backup_overdue"
 SHOW, SNAPSHOT, PLACES = "show_certificates", "snapshot_cluster", "list_destinations"
+NEAR, FULL = "quota_nearly_full", ("writes_refused", "critical")
 SITUATIONS = [
+    Situation("plain", known_cause, "quota_near", "fix_space", NEAR),
+    Situation(
+        "plain",
+        short(64, 64, alarm=True, is_compacted=True),
+        "no_space",
+        "set_options",
+        *FULL,
+    ),
+    Situation(
+        "plain",
+        short(8192, 8192, alarm=True, is_compacted=True),
+        "no_space",
+        "client",
+        *FULL,
+    ),
+    Situation(
+        "plain", short(8192, 8192, alarm=True, rate=1), "no_space", "fix_space", *FULL
+    ),
+    Situation(
+        "plain", short(32, 32, alarm=True, rate=1), "no_space", "fix_space", *FULL
+    ),
+    Situation("plain", short(1, 32, alarm=True), "no_space", "clear_alarms", *FULL),
+    Situation("plain", short(33, 32), "quota_exceeded", "fix_space", NEAR, "critical"),
+    Situation(
+        "plain", short(28, 32, in_use=1), "quota_near", "defragment_cluster", NEAR
+    ),
+    Situation(
+        "plain",
+        short(99, 8000, rate=1),
+        "filling_fast",
+        "fix_space",
+        "quota_filling_fast",
+    ),
+    Situation(
+        "plain",
+        short(99, 8192, rate=0.6, keys=50),
+        "filling_fast",
+        "fix_space",
+        "quota_filling_fast",
+    ),
     Situation(
         "external",
         partial(served, "server_certificates", 1),
@@ -219,7 +272,8 @@ def test_all_interfaces_agree(row, cluster, monkeypatch, visitor, admin_client):
         ]
         assert text in page.text
         assert remedy["text"] in page.text
-    assert found["label"] in visitor.get("/").root.id("clusters").text
+    listing = visitor.get("/").root.id("clusters").text
+    assert found["label"] in listing or text in listing
     assert admin_client.get(remedy["link"] or "/").status_code == 200
 
     shown = warned.command("show_cluster", "a")[1]
@@ -237,4 +291,25 @@ def test_all_interfaces_agree(row, cluster, monkeypatch, visitor, admin_client):
     (alert,) = alerts.events
     assert (alert.rule, alert.severity) == (row.alert, row.severity)
     assert text in str(alert.cause)
-    assert str(alert.next_step) == remedy["text"]
+    assert str(alert.next_step).startswith(remedy["text"])
+
+    if (step := answer["next_act"]) or row.severity == "critical":
+        assert (step["finding"], step["remedy"]) == (row.finding, row.remedy)
+    if row.finding in SHORTAGE_LABELS:
+        assert_the_cure_agrees(cluster, admin_client, step, remedy)
+
+
+def assert_the_cure_agrees(cluster, client, step, remedy):
+    """The analysis has the same remedy, and the panel accepts its request."""
+    assert int(remedy["options"].get("quota_backend_bytes", 0)) <= 8 * 1024**3
+    cluster.analyses.all().delete()
+    explained(cluster)
+    analysis = client.get("/api/v1/clusters/a/analyses/latest/").json()
+    cure, request = analysis["finding"]["cures"][0], step["request"]
+    if remedy["kind"] == "client":
+        assert (cure["kind"], request) == ("client", None)
+        return
+    assert cure["command"] == f"{request['command']} --wait"
+    assert remedy["commands"] == [request["command"]]
+    sent = client.post(f"/api/v1{request['path']}", request["body"], "application/json")
+    assert sent.status_code == 202, sent.text

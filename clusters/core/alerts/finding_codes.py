@@ -1,9 +1,9 @@
 """The findings and health issues that an alert can stand for."""
 
-from clusters.core.advice import backups, certificates
+from clusters.core.advice import backups, certificates, space
 from clusters.core.alerts.rules import RuleName
 
-_SPACE = ("no_space", "quota_exceeded", "quota_near", "filling_fast")
+_SPACE = tuple(space.SHORTAGE_LABELS)
 # By an alert's rule and the detail in its key. Any other detail is itself the code.
 _CODES: dict[tuple[str, str], tuple[str, ...]] = {
     (RuleName.QUOTA_NEARLY_FULL, ""): _SPACE,

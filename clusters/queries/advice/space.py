@@ -4,6 +4,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
 
+from django.utils import timezone
+
 from clusters.core.advice.finding import Finding
 from clusters.core.advice.space import NOTABLE_SHARE, judge_space
 from clusters.core.advice.space_facts import SpaceFacts
@@ -17,7 +19,7 @@ from clusters.queries.advice.analyses import (
     RecentFinding,
     recent_findings,
 )
-from clusters.queries.health.summaries import IS_FRESH
+from clusters.queries.health.summaries import STALE_AFTER
 
 # An alert repeats its analysis at least every 6 hours.
 _EVIDENCE_LIFETIME = timedelta(hours=7)
@@ -56,13 +58,14 @@ def load_space_facts(clusters: Iterable[Cluster]) -> dict[Cluster, SpaceFacts]:
 def current_space_facts(cluster: Cluster) -> SpaceFacts:
     """Return one cluster's facts; a check that is too old tells nothing of growth."""
     facts = load_space_facts([cluster])[cluster]
-    return facts if vars(cluster).get("is_fresh") else replace(facts, growth=Growth())
+    is_fresh = facts.size and timezone.now() - cluster.observation.seen_at < STALE_AFTER
+    return facts if is_fresh else replace(facts, growth=Growth())
 
 
 def recommended_options(name: str) -> Mapping[str, str]:
     """Return the options of the first remedy, if the cluster has a finding."""
     rows = Cluster.objects.filter(name=name).select_related("observation", "external")
-    for cluster in rows.annotate(is_fresh=IS_FRESH):
+    for cluster in rows:
         if finding := judge_space(current_space_facts(cluster)):
             return finding.remedies[0].options
     return {}
