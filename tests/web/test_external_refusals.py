@@ -16,6 +16,8 @@ from django.core.management import load_command_class
 from django.urls import resolve, reverse
 from django.utils import timezone
 
+from clusters import queries
+from clusters.core.errors import ConflictError
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.refusals import (
     MAINTENANCE_NOT_ALLOWED,
@@ -122,6 +124,12 @@ def cluster_commands():
         first = command.create_parser("manage.py", name)._get_positional_actions()[:1]
         if [action.help for action in first] == ["name of the cluster"]:
             yield name, shlex.split(re.split("[<>|]", command.examples[0])[0])[1:]
+
+
+def test_a_space_fix_is_refused_with_the_command_that_applies(cluster):
+    with pytest.raises(ConflictError) as refused:
+        queries.member_change(NAME, queries.ChangeRequest(kind="fix_space"))
+    assert "free-space" in str(refused.value.advice)
 
 
 def test_only_these_operations_apply_to_external_clusters():

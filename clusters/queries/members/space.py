@@ -1,6 +1,7 @@
 """Validate and build the request that fixes a space shortage."""
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
 from clusters.core.errors import Problem, field_problem
@@ -19,14 +20,21 @@ from clusters.core.reconfiguration.space import (
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import CheckupEvidence
+from clusters.models.operation import OperationKind
+from clusters.queries.advice.space import recommended_options
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 
 
 def with_recommended_options(name: str, request: ChangeRequest) -> ChangeRequest:
     """Fill in the options of a space fix that neither names nor keeps any."""
-    del name
-    return request
+    if (
+        request.kind != OperationKind.FIX_SPACE
+        or request.options
+        or request.keep_options
+    ):
+        return request
+    return replace(request, options=recommended_options(name))
 
 
 def validate_space_fix(context: ChangeContext) -> Iterator[Problem]:
@@ -59,6 +67,9 @@ def build_space_request(
     get_order = get_restart_order if target == spec.options else get_rollout_order
     return (), {
         "members": get_order(spec, context.observed),
+        # A retry sets the same options, though compaction changes the recommendation.
+        "options": dict(context.change_request.options),
+        "keep_options": not context.change_request.options,
         "options_then": dict(target),
         **context.safety_snapshot,
     }

@@ -2,11 +2,14 @@
 
 import pytest
 
-from clusters import queries
+from clusters import actions, queries
+from clusters.actions.members.changes import get_change_request
 from clusters.core.checkup.evidence import Evidence
 from clusters.models import Cluster, Host, Operation
 from clusters.queries import ChangeRequest
+from clusters.queries.members import space
 from tests import builders
+from tests.engine.conftest import ACTOR
 
 PAGE = "/clusters/demo/fix-space/"
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
@@ -86,3 +89,24 @@ def test_the_prefilled_page_needs_only_its_button(visitor, demo):
     )
     assert not page.root.all("input", name="accept")
     assert confirm(visitor, page) == {QUOTA: 3 * 1024**3, RETENTION: "5m"}
+
+
+@pytest.mark.parametrize(
+    ("query", "expected"), [("", {RETENTION: "5m"}), (f"?options.{QUOTA}=2GiB", {})]
+)
+def test_the_page_sets_the_options_that_it_showed(
+    visitor, demo, monkeypatch, query, expected
+):
+    monkeypatch.setattr(space, "recommended_options", lambda _: {RETENTION: "5m"})
+    page = visitor.get(PAGE + query)
+    monkeypatch.setattr(space, "recommended_options", lambda _: {QUOTA: "3GiB"})
+    assert confirm(visitor, page) == expected
+
+
+def test_recommended_options_are_the_default_and_are_stored_for_a_retry(
+    demo, monkeypatch
+):
+    monkeypatch.setattr(space, "recommended_options", lambda _: {RETENTION: "5m"})
+    assert codes(keep_options=True) == ["history_lost"]
+    operation = actions.change_members(ACTOR, "demo", ChangeRequest(kind="fix_space"))
+    assert get_change_request(operation).options == {RETENTION: "5m"}
