@@ -80,7 +80,8 @@ def free_disk_space(path: str) -> int | None:
 def read_json(path: Path) -> dict[str, Any]:
     """Read a JSON object from a file; empty if it is missing or invalid."""
     try:
-        content = json.loads(path.read_bytes())
+        with path.open("rb", buffering=0) as file:  # a buffer costs three system calls
+            content = json.loads(file.read())
     except (OSError, ValueError):
         return {}
     return content if isinstance(content, dict) else {}

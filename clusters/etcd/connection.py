@@ -54,7 +54,9 @@ class Connection(ABC):
         self, members: Sequence[str], timeout: float
     ) -> dict[str, MemberReport]:
         """Probe the members concurrently, each with its own timeout."""
-        with ThreadPoolExecutor(max_workers=max(len(members), 1)) as threads:
+        if len(members) <= 1:
+            return {member: self.probe(member, timeout) for member in members}
+        with ThreadPoolExecutor(max_workers=len(members)) as threads:
             reports = threads.map(lambda member: self.probe(member, timeout), members)
             return dict(zip(members, reports, strict=True))
 

@@ -34,7 +34,7 @@ def compiled_once(
     The queryset may depend only on the arguments, which must be hashable, and on the
     result of `key`. Use `Now()` for the current time: one from Python would be frozen.
     It must not prefetch rows. One statement serves all values of a UUID or a frozenset
-    of UUIDs, so `build` may only compare these with UUID columns.
+    of UUIDs, so `build` may only compare these, or their `str`, with columns.
 
     With `converts=False`, values are as the database driver returns them.
     """
@@ -102,21 +102,26 @@ class _Statement(Generic[_Row]):
         columns = [column for column, *_ in self._compiler.select]
         converters = self._compiler.get_converters(columns) if converts else {}
         vars(self._compiler).update(get_converters=lambda _: converters)
-        numbers = {self._adapt(one): n for n, one in enumerate(placeholders)}
+        forms: tuple[Callable[[UUID], object], ...] = (self._adapt, str)
+        numbers = {
+            form(one): (number, form)
+            for number, one in enumerate(placeholders)
+            for form in forms
+        }
         self._slots = {
             position: numbers[value]
             for position, value in enumerate(self._parameters)
             if isinstance(value, (UUID, str)) and value in numbers
         }
-        if len(set(self._slots.values())) < len(placeholders):
+        if len({number for number, _ in self._slots.values()}) < len(placeholders):
             raise ValueError("A UUID argument is not compared with a UUID column.")
 
     def execute(self, ids: Sequence[UUID]) -> list[_Row]:
         if not self._sql:
             return []
         parameters = list(self._parameters)
-        for position, number in self._slots.items():
-            parameters[position] = self._adapt(ids[number])
+        for position, (number, form) in self._slots.items():
+            parameters[position] = form(ids[number])
 
         def get_compiler(using: str) -> object:
             own = copy.copy(self._compiler)

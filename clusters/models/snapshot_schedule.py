@@ -66,14 +66,17 @@ class SnapshotSchedule(models.Model):
         return str(self.cluster)
 
     def find_due_time(self) -> datetime | None:
-        """Return when the next snapshot is due, or None for at once.
+        """Return when the next snapshot is due, or None for at once."""
+        snapshots = Snapshot.taken.plausible().filter(cluster_uuid=str(self.cluster.pk))
+        return self.get_due_time(snapshots.aggregate(at=models.Max("taken_at"))["at"])
+
+    def get_due_time(self, last: datetime | None) -> datetime | None:
+        """Return the same, given the time of the last snapshot.
 
         The first is due one interval after a create, and at once after a connect or a
         takeover.
         """
         cluster = self.cluster
-        snapshots = Snapshot.taken.plausible().filter(cluster_uuid=str(cluster.pk))
-        last = snapshots.aggregate(at=models.Max("taken_at"))["at"]
         if cluster.epoch:
             last = last if last and last >= cluster.created_at else None
         elif last is None and cluster.is_managed:

@@ -101,14 +101,15 @@ def test_a_targets_empty_snapshot_postpones_no_test_restore(moved, store, monkey
     builders.cluster_row("old", first_port=21_000)
     store_migration("old", "a")
     Snapshot.objects.filter(pk=empty.pk).update(proven_at=timezone.now())
-    schedule, tested = SnapshotSchedule(cluster=Cluster.objects.get(name="a")), []
+    SnapshotSchedule.objects.get_or_create(cluster=Cluster.objects.get(name="a"))
+    tested = []
     monkeypatch.setattr(
         scheduler, "_build_verification_request", lambda _, row: tested.append(row)
     )
-    scheduler._verify_one([schedule])
+    scheduler.start_due_verification()
     own = store_after_cut_over(store, empty)
 
-    scheduler._verify_one([schedule])
+    scheduler.start_due_verification()
 
     assert tested == [own]
 

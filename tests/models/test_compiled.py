@@ -74,8 +74,20 @@ def test_one_statement_serves_all_uuids(db, compilations):
     assert read(frozenset({d.pk, *(uuid4() for _ in range(2000))}), a.pk) == [d]
 
 
-def test_a_uuid_that_is_used_as_text_is_refused(db):
-    read = compiled_once(lambda pk: named(str(pk)))
+def test_one_statement_serves_uuids_that_are_stored_as_text(db, compilations):
+    ids = [uuid4(), uuid4()]
+    hosts = [
+        Host.objects.create(name=f"h{n}", kind="docker", engine_id=str(pk))
+        for n, pk in enumerate(ids)
+    ]
+    read = compiled_once(lambda pk: Host.objects.filter(engine_id=str(pk)))
+    compilations.clear()
+    assert [read(pk) for pk in ids] == [[host] for host in hosts]
+    assert compilations == [Host]
+
+
+def test_a_uuid_that_is_part_of_a_text_is_refused(db):
+    read = compiled_once(lambda pk: named(f"{pk}/"))
     with pytest.raises(ValueError, match="not compared with a UUID column"):
         read(uuid4())
 

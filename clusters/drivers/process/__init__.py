@@ -58,7 +58,12 @@ from clusters.drivers.process.relocation import (
     relocate_flags,
 )
 from clusters.drivers.process.volumes import inspect_volume
-from clusters.drivers.releases.binaries import Binary, find_binaries, format_search_path
+from clusters.drivers.releases.binaries import (
+    Binary,
+    find_binaries,
+    find_binary,
+    format_search_path,
+)
 from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.restore_support import (
     DATABASE_PATH,
@@ -390,7 +395,7 @@ class ProcessDriver:
         return find_binaries([*self._extra_dirs, *self._releases.folders()])
 
     def _binary(self, version: Version | None) -> Binary | None:
-        return next((b for b in self._binaries() if b.version == version), None)
+        return find_binary([*self._extra_dirs, *self._releases.folders()], version)
 
     def _require_binary(self, version: str) -> Binary:
         binary = self._binary(Version.parse(version))

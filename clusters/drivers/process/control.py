@@ -23,6 +23,7 @@ import psutil
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import say
 from clusters.disk import read_json, write_json
+from clusters.drivers.process.folders import join
 from clusters.drivers.process.lock import (
     check_lock_current,
     check_not_preempted,
@@ -55,7 +56,7 @@ class ProcessStatus:
 
 def get_status(folder: Path) -> ProcessStatus:
     """Return the member's process status, from its PID file and command line."""
-    record = read_json(folder / "pid.json")
+    record = read_json(join(folder, "pid.json"))
     argv, pid = record.get("argv"), record.get("pid")
     if not argv:
         return ProcessStatus(None, was_started=False)
@@ -63,7 +64,7 @@ def get_status(folder: Path) -> ProcessStatus:
         orphan = _find_by_command_line(argv, folder)
         since = _format_timestamp(orphan.create_time()) if orphan else ""
         return ProcessStatus(orphan, was_started=orphan is not None, started_at=since)
-    process = _find_live_process(pid)
+    process = _find_process(pid)
     if process is not None and _is_member_process(process, record, folder):
         return ProcessStatus(process, was_started=True, started_at=record["started_at"])
     exit_record = _read_exit_record(folder, record)
@@ -219,12 +220,11 @@ def _shell_exit_code(code: int) -> int:
     return _SIGNAL_EXIT_BASE - code if code < 0 else code
 
 
-def _find_live_process(pid: int) -> psutil.Process | None:
+def _find_process(pid: int) -> psutil.Process | None:
     try:
-        process = psutil.Process(pid)
+        return psutil.Process(pid)
     except psutil.Error:
         return None
-    return process if _is_alive(process) else None
 
 
 def _is_alive(process: psutil.Process) -> bool:
@@ -243,7 +243,7 @@ def _is_member_process(
     The command line is unique because it names the member's data folder. The start time
     decides only if the command line is unreadable: some systems hide it, and it is
     empty just after a fork. The start time is not used otherwise because setting the
-    clock shifts it.
+    clock shifts it. A zombie has no command line.
     """
     try:
         argv = process.cmdline()
@@ -253,6 +253,8 @@ def _is_member_process(
         return False
     if argv:
         return bool(argv == record["argv"]) and not _has_other_cwd(process, folder)
+    if not _is_alive(process):
+        return False
     drift: float = abs(process.create_time() - record["started"])
     return drift <= _CLOCK_TOLERANCE
 
@@ -272,7 +274,7 @@ def _has_other_cwd(process: psutil.Process, folder: Path) -> bool:
     A member's working directory is its own folder, and follows a rename.
     """
     try:
-        return not Path(process.cwd()).samefile(folder)
+        return not os.path.samefile(process.cwd(), folder)  # noqa: PTH121 (faster)
     except (psutil.Error, OSError):  # inaccessible, or removed while running
         return False
 

@@ -8,9 +8,11 @@ import os
 import re
 import secrets
 import shutil
+import stat
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +29,12 @@ _PRIVATE_MODE = 0o700
 _STALE_SECONDS = 2 * 24 * 3600
 
 
+@lru_cache(maxsize=4096)
+def join(folder: Path, *names: str) -> Path:
+    """Return a path that every health check reads: building it costs as much."""
+    return folder.joinpath(*names)
+
+
 class FolderStore:
     """The folders of one kind, each described by a JSON metadata file."""
 
@@ -41,7 +49,7 @@ class FolderStore:
     def path(self, name: str) -> Path:
         if _NAME.fullmatch(name) is None:
             raise _invalid_name_error(name)
-        return self._root / name
+        return join(self._root, name)
 
     def names(self) -> list[str]:
         try:
@@ -55,13 +63,15 @@ class FolderStore:
 
     def is_directory(self, name: str) -> bool:
         """Return whether the name is a real directory and not a symbolic link."""
-        path = self.path(name)
-        return path.is_dir() and not path.is_symlink()
+        try:
+            return stat.S_ISDIR(os.lstat(self.path(name)).st_mode)
+        except (FileNotFoundError, NotADirectoryError):
+            return False
 
     def read_metadata(self, name: str) -> dict[str, Any]:
         """Return a folder's metadata, or {} if the panel did not create it."""
         return (
-            read_json(self.path(name) / self._metadata_file)
+            read_json(join(self.path(name), self._metadata_file))
             if self.is_directory(name)
             else {}
         )

@@ -10,6 +10,7 @@ from clusters.core.observed import ObservedVolume
 from clusters.core.text import Text, quote, say
 from clusters.disk import current_user
 from clusters.drivers.base import WAL_DIR
+from clusters.drivers.process.folders import join
 from clusters.drivers.process.relocation import DATA_FOLDER
 
 
@@ -17,7 +18,7 @@ def inspect_volume(folder: Path, labels: Mapping[str, str]) -> ObservedVolume:
     """Return a volume with its labels and the state of its data."""
     name = folder.name
     try:
-        holds_data = _has_wal_files(folder / DATA_FOLDER / WAL_DIR)
+        holds_data = _has_wal_files(join(folder, DATA_FOLDER, WAL_DIR))
     except OSError as error:
         error_text = say(
             "Its data exists but cannot be read ({path}: {why}).",

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from django.db import IntegrityError, transaction
-from django.db.models import Q, QuerySet
+from django.db.models import Max, Q, QuerySet, prefetch_related_objects
 from django.utils import timezone
 
 from clusters.core.backups.change_log import EXPECTED_GAPS, get_etcd_id, get_reason
@@ -153,36 +153,40 @@ def continue_first_backup(finished: uuid.UUID) -> bool:
         state=OperationState.SUCCEEDED,
         kind__in=(OperationKind.CONNECT, OperationKind.SNAPSHOT),
     )
-    own = list(
-        _schedules().filter(
-            cluster__in=operations.values("cluster"), cluster__external__isnull=False
-        )
+    own = _schedules().filter(
+        cluster__in=operations.values("cluster"), cluster__external__isnull=False
     )
-    return bool(own and (_start_snapshots(own, timezone.now()) or _verify_one(own)))
+    now = timezone.now()
+    return bool(own and (_start_snapshots(list(own), now) or _verify_one(own)))
 
 
 def _start_snapshots(schedules: list[SnapshotSchedule], now: datetime) -> int:
-    due = [row.cluster for row in schedules if _is_due(row, now)]
+    due, kind = _find_due_clusters(schedules, now), OperationKind.SNAPSHOT
     reason = say("A snapshot is due.")
     return sum(
-        _start_operation(cluster, OperationKind.SNAPSHOT, {}, reason) for cluster in due
+        _start_operation(cluster, kind, {}, reason)
+        for cluster in due
+        if _is_serving(cluster) and _may_try(cluster, kind, now)
     )
 
 
 def start_due_verification() -> int:
     """Start at most one verification at a time: each briefly runs its own etcd."""
-    return _verify_one(_all_schedules())
+    return _verify_one(_schedules())
 
 
-def _verify_one(schedules: list[SnapshotSchedule]) -> int:
+def _verify_one(schedules: QuerySet[SnapshotSchedule]) -> int:
+    now, local = timezone.now(), _current_snapshots().filter(is_here=True)
+    owners = set(local.order_by().values_list("cluster_uuid", flat=True).distinct())
+    if not owners:
+        return 0
     active = Operation.objects.filter(kind=OperationKind.PROVE, state__in=ACTIVE_STATES)
     # One on another worker's machine may wait for as long as that worker is absent.
     if active.exclude(routing.foreign_operations()).exists():
         return 0
-    now = timezone.now()
-    verified = _find_verified_clusters(now)
-    local = _current_snapshots().filter(is_here=True)
-    for row in (row for row in schedules if str(row.cluster.pk) not in verified):
+    unverified = owners - _find_verified_clusters(now)
+    ids = [pk for pk in schedules.values_list("pk", flat=True) if str(pk) in unverified]
+    for row in schedules.filter(pk__in=ids):
         newest = local.filter(cluster_uuid=str(row.cluster.pk)).first()
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
@@ -209,17 +213,24 @@ def _build_verification_request(
 
 
 def _schedules() -> QuerySet[SnapshotSchedule]:
-    return SnapshotSchedule.objects.select_related("cluster__observation")
+    return SnapshotSchedule.objects.select_related("cluster")
 
 
 _all_schedules = compiled_once(_schedules)
 
 
-def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
-    cluster, due = schedule.cluster, schedule.find_due_time()
-    if due is not None and now < due:
-        return False
-    return _is_serving(cluster) and _may_try(cluster, OperationKind.SNAPSHOT, now)
+def _find_due_clusters(
+    schedules: list[SnapshotSchedule], now: datetime
+) -> list[Cluster]:
+    owners = Snapshot.taken.plausible().values_list("cluster_uuid")
+    last = dict(owners.annotate(Max("taken_at")))
+    due = [
+        row.cluster
+        for row in schedules
+        if (row.get_due_time(last.get(str(row.pk))) or now) <= now
+    ]
+    prefetch_related_objects(due, "observation")
+    return due
 
 
 def _find_verified_clusters(now: datetime) -> set[str]:

@@ -52,9 +52,12 @@ def are_health_checks_behind() -> bool:
     return bool(_any_overdue())
 
 
-def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:
+def claim_due(
+    limit: int, interval: float, overdue_by: float = 0.0, *, early_by: float = 0.0
+) -> list[Claim]:
     """Claim up to `limit` clusters, requested ones first, then the longest overdue.
 
+    If any is due, the batch is filled with those that are due within `early_by`.
     A time later than any claim could have set is due too: the clock was set back.
     """
     latest = interval + 2 * MAX_INTERVAL_SECONDS
@@ -62,7 +65,7 @@ def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Clai
     if not _any_due(overdue_by, latest):
         return []
     with transaction.atomic():
-        rows = _lock_due(overdue_by, latest, limit)
+        rows = _lock_due(overdue_by - early_by, latest, limit)
         Cluster.objects.filter(pk__in=[pk for pk, _ in rows]).update(
             next_check_at=Now() + timedelta(seconds=interval)
         )

@@ -1,7 +1,13 @@
 """Find members whose data differs from the rest, which etcd does not notice."""
 
+from typing import Any
+from uuid import UUID
+
+from django.db.models import QuerySet
+
 from clusters.core.backups.manifest import Manifest, get_divergent_members
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind, OperationState
 
 # After these operations, a member has a different copy of the data.
@@ -20,9 +26,7 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
 
     Every snapshot compares the members: hourly with the default schedule.
     """
-    snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    rows = snapshots.values_list("manifest", "taken_at")
-    manifest, taken_at = rows.first() or (None, None)
+    manifest, taken_at = next(iter(_newest(cluster.pk)), (None, None))
     divergent = get_divergent_members(Manifest.from_json(manifest)) if manifest else ()
     if not divergent:
         return ()
@@ -33,3 +37,9 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
         finished_at__gt=taken_at,
     )
     return () if since.exists() else divergent
+
+
+@compiled_once
+def _newest(cluster_id: UUID) -> QuerySet[Snapshot, Any]:
+    snapshots = Snapshot.taken.filter(cluster_uuid=str(cluster_id), deleted_at=None)
+    return snapshots.values_list("manifest", "taken_at")[:1]

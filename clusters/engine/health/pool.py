@@ -8,7 +8,7 @@ from functools import partial
 from itertools import takewhile
 from operator import attrgetter
 
-from django.db import connection
+from django.db import connections
 
 from clusters.engine.health.threads import logged_errors
 
@@ -25,12 +25,16 @@ class Limits:
     Python runs one thread at a time, so with too many active checks their probes would
     time out although the members respond. A job is active for `active_seconds`, or less
     if it calls `deactivate`; after that it is assumed to be waiting.
+
+    With `staggers`, threads start one poll apart, so short jobs share the first. A new
+    thread costs about as much as such a job, and so does switching between many.
     """
 
     running_per_key: int
     active_per_key: int
     active: int
     active_seconds: float
+    staggers: bool = False
 
 
 def deactivate(after: float) -> None:
@@ -70,7 +74,8 @@ class KeyedThreadPool:
             ahead = takewhile(attrgetter("is_urgent"), queue)
             position = len(list(ahead)) if is_urgent else len(queue)
             queue.insert(position, _Entry(key, job, is_urgent))
-            self._changed.notify()
+            if not (self._limits.staggers and self._running):
+                self._changed.notify()
             if not self._is_dispatching:
                 threading.Thread(target=self._dispatch, daemon=True).start()
                 self._is_dispatching = True
@@ -110,7 +115,8 @@ class KeyedThreadPool:
             # First, so that the job stays queued if no thread can be started.
             threading.Thread(target=self._work, args=[entry], daemon=True).start()
             self._begin(entry)
-            return
+            if not self._limits.staggers:
+                return
         ended = self._ended
         if not self._changed.wait(_POLL_SECONDS) and ended == self._ended:
             self._clock += _POLL_SECONDS
@@ -145,7 +151,7 @@ class KeyedThreadPool:
             try:
                 with logged_errors():
                     entry.job()
-                connection.close()
+                connections.close_all()  # unlike `connection`, it creates none
             except BaseException:
                 self._end(entry, continues=False)
                 raise

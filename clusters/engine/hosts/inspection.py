@@ -14,7 +14,7 @@ from clusters.core.observed import (
     ObservedVolume,
     RunState,
 )
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, HostKind
 from clusters.drivers.base import Driver, ListingDriver, networks_of
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.job import Backends
@@ -84,6 +84,16 @@ def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHo
             image=found.image,
             volumes=found.volumes,
             instances=found.instances,
+        )
+    if spec.host_kind == HostKind.PROCESS:  # threads cost more than its local reads
+        instances = (driver.find_instance(spec.instance(one)) for one in members)
+        volumes = (driver.find_volume(spec.volume(one)) for one in members)
+        return ObservedHost(
+            name=host,
+            facts=HostFacts(usable=True),
+            image=driver.find_image(spec.version),
+            volumes={one.name: one for one in volumes if one},
+            instances={one.name: one for one in instances if one},
         )
     with ThreadPoolExecutor(max_workers=_MAX_CONCURRENT_CALLS) as threads:
         try:

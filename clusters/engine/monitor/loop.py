@@ -51,7 +51,7 @@ SUSPECT_HOST_SECONDS = 2.0
 # The key is a cluster's set of hosts. One pool runs the quick checks of healthy
 # clusters, the other everything else, where a check of a hung cluster waits for 3 s.
 HEALTHY_POOL = Limits(
-    running_per_key=32, active_per_key=8, active=12, active_seconds=0.2
+    running_per_key=32, active_per_key=8, active=12, active_seconds=0.2, staggers=True
 )
 GENERAL_POOL = Limits(
     running_per_key=48, active_per_key=3, active=4, active_seconds=2.0
@@ -74,6 +74,9 @@ _COUNT_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 60.0
 # Claims are limited to spread the checks over the interval and over the workers.
 _MIN_BATCH = 10
+# A small batch costs nearly as many queries as a full one. In a small panel it also
+# includes the clusters that are due within this share of the interval.
+_EARLY_SHARE = 0.1
 # A tick claims this multiple of its even share, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
 # Periodic full checks that may run at once, unless quick checks are behind. Further
@@ -169,7 +172,9 @@ class Monitor:
         backlog = queued + self._count_first_checks()
         spare = _MIN_BATCH + int(_BATCH_HEADROOM * share) - backlog
         limit = max(spare, _MIN_BATCH // 5)  # requests are claimed first
-        claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
+        until_due = self._interval - TICK_SECONDS / 2
+        early_by = _EARLY_SHARE * self._interval if share < _MIN_BATCH else 0
+        claimed = claims.claim_due(limit, until_due, early_by=early_by)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return

@@ -70,17 +70,23 @@ def apply_retention(
     )
     room = max_bytes - measure_logs()
     over = {o.key for o in select_over_cap(remaining, room, now.timestamp(), exempt)}
-    copies = PlaceCopy.objects.filter(snapshot__key__in=over)
-    copied = set(copies.values_list("snapshot__key", flat=True))
-    lost = _spare_newest_data(over - copied)
-    rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
-    rows.filter(key__in=copied).update(is_here=False, is_settled=False)
-    deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
-    deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
+    lost = _remove(expired, over) if expired or over else set()
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
     full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
     losses = {CAPPED: capped, SHORTENED: shortened}
     _record_warnings(full, losses, has_clock_jumped=bool(clock.suspended))
+
+
+def _remove(expired: set[str], over: set[str]) -> set[str]:
+    """Mark the rows; return those `over` the cap that were deleted without a copy."""
+    copies = PlaceCopy.objects.filter(snapshot__key__in=over)
+    copied = set(copies.values_list("snapshot__key", flat=True))
+    lost, now = _spare_newest_data(over - copied), timezone.now()
+    rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
+    rows.filter(key__in=copied).update(is_here=False, is_settled=False)
+    deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
+    deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
+    return lost
 
 
 def _spare_newest_data(keys: set[str]) -> set[str]:

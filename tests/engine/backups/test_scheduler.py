@@ -4,6 +4,8 @@ from datetime import timedelta
 from functools import partial
 
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import actions, queries
@@ -13,6 +15,7 @@ from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from tests import stored_snapshots
+from tests.builders import cluster_row
 from tests.engine.conftest import ACTOR
 
 HOUR = timedelta(hours=1)
@@ -47,6 +50,18 @@ def test_first_snapshot_is_due_after_an_hour(cluster, home):
     Cluster.objects.update(created_at=timezone.now() - HOUR)
     assert scheduler.start_due_snapshots() == 1
     assert scheduler.start_due_snapshots() == 0
+
+
+def test_clusters_with_nothing_due_add_no_queries(cluster, home):
+    def count_queries():
+        with CaptureQueriesContext(connection) as captured:
+            assert scheduler.start_due_snapshots() == 0
+            assert scheduler.start_due_verification() == 0
+        return len(captured)
+
+    before = count_queries()
+    SnapshotSchedule.objects.get_or_create(cluster=cluster_row("b", first_port=21_000))
+    assert count_queries() == before
 
 
 def test_next_snapshot_is_due_an_hour_after_the_last(old, finish):

@@ -602,6 +602,18 @@ def test_a_cluster_keeps_the_monitor_awake_and_its_full_check_is_announced(clust
     assert checked.is_set()
 
 
+def test_a_cluster_is_claimed_early_only_together_with_a_due_one(db):
+    for number, name in enumerate("abc"):
+        cluster_row(name, first_port=21_000 + 100 * number)
+    rows = Cluster.objects
+    rows.update(next_check_at=Now() + timedelta(hours=1))
+    rows.filter(name="c").update(next_check_at=Now() + timedelta(hours=3))
+    assert claims.claim_due(10, 86_400, early_by=7200) == []
+    rows.filter(name="b").update(next_check_at=Now() - timedelta(seconds=1))
+    claimed = claims.claim_due(10, 86_400, early_by=7200)
+    assert [rows.get(pk=one.cluster_id).name for one in claimed] == ["b", "a"]
+
+
 def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):
     full = calls_of(monkeypatch, full_check, "observe_cluster")
     monkeypatch.setattr(claims, "MAX_INTERVAL_SECONDS", 3600)

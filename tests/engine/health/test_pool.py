@@ -16,16 +16,37 @@ def release():
     event.set()
 
 
-def pool_with(active_seconds):
+def pool_with(active_seconds, **limits):
     return KeyedThreadPool(
         Limits(
-            running_per_key=3, active_per_key=1, active=2, active_seconds=active_seconds
+            running_per_key=3,
+            active_per_key=1,
+            active=2,
+            active_seconds=active_seconds,
+            **limits,
         )
     )
 
 
-def test_a_key_that_hangs_leaves_room_for_the_others(release):
-    pool, started = pool_with(3600), []
+def test_jobs_that_end_within_one_poll_share_a_thread(release, monkeypatch):
+    monkeypatch.setattr("clusters.engine.health.pool._POLL_SECONDS", TIMEOUT_SECONDS)
+    pool, threads = pool_with(3600, staggers=True), []
+
+    def note_thread():
+        threads.append(threading.current_thread())
+        release.wait(TIMEOUT_SECONDS)
+
+    for key in "abcde":
+        pool.submit(key, note_thread)
+    until(lambda: threads)
+    release.set()
+    assert pool.wait(TIMEOUT_SECONDS)
+    assert threads == threads[:1] * 5
+
+
+@pytest.mark.parametrize("staggers", [False, True])
+def test_a_key_that_hangs_leaves_room_for_the_others(release, staggers):
+    pool, started = pool_with(3600, staggers=staggers), []
 
     def hang(key):
         started.append(key)
