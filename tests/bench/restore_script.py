@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.bench.readiness import await_all
+from tests.bench.tools import run_tool
 from tests.ports import free_ports
 
 REVISION_MARGIN = 1_000_000_000
@@ -107,7 +108,4 @@ class ScriptedCluster:
         return self._run("etcdctl", f"--endpoints={endpoints}", *arguments)
 
     def _run(self, program: str, *arguments: str) -> str:
-        command = [str(self.etcd / program), *arguments]
-        return subprocess.run(
-            command, check=True, capture_output=True, text=True
-        ).stdout
+        return run_tool(self.etcd, program, *arguments)

@@ -5,13 +5,14 @@ does not count. The reference, `bare_checks`, runs meanwhile. CLUSTERS sets the 
 """
 
 import os
+import sqlite3
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import psutil
 
@@ -70,14 +71,23 @@ def _reference(ports: list[int]) -> Iterator[psutil.Process]:
             process.kill()
 
 
+def _count_checks(panel: Panel) -> int:
+    """Under writes, each stored check adds the time of a revision."""
+    with closing(sqlite3.connect(panel.home.database, timeout=60)) as database:
+        return database.execute("SELECT max(id) FROM clusters_revisiontime").fetchone()[
+            0
+        ]
+
+
 def _time_window(panel: Panel, reference: psutil.Process, size: int) -> Outcome:
     def read() -> dict[str, float]:
         return dict(cpu_seconds(panel), reference=sum(reference.cpu_times()[:2]))
 
-    before, began = read(), time.monotonic()
+    checks, before, began = _count_checks(panel), read(), time.monotonic()
     threading.Event().wait(WINDOW_SECONDS)
     used = {name: spent - before[name] for name, spent in read().items()}
     seconds = time.monotonic() - began
+    interval = size * seconds / (_count_checks(panel) - checks)
     percents = {name: 100 * spent / seconds for name, spent in used.items()}
     theirs = used.pop("reference")
     ours = sum(used.values())
@@ -94,7 +104,7 @@ def _time_window(panel: Panel, reference: psutil.Process, size: int) -> Outcome:
         count=1,
         notes=[
             ", ".join(f"{name} {share:.1f} %" for name, share in percents.items()),
-            f"{ours / theirs:.1f} × the reference",
+            f"{ours / theirs:.1f} × the reference; a check every {interval:.1f} s",
         ],
         raw=percents,
     )

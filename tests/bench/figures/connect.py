@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import threading
 import time
+from functools import partial
 from pathlib import Path
 
 from clusters.etcd.compat import open_client
@@ -22,6 +23,7 @@ from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.readiness import await_all
 from tests.bench.rest import TIMEOUT, PanelApi
+from tests.bench.tools import run_tool
 from tests.external_etcd import ExternalEtcd, running_etcd
 from tests.ports import free_ports
 
@@ -92,10 +94,7 @@ def follow_next(api: PanelApi, name: str, kind: str) -> None:
 
 
 def _by_script(binaries: Path, etcd: ExternalEtcd, folder: Path) -> pairs.Timed:
-    def run(program: str, *words: str) -> bytes:
-        command = [str(binaries / program), *words]
-        return subprocess.run(command, check=True, capture_output=True).stdout
-
+    run = partial(run_tool, binaries)
     folder.mkdir()
     file, data = str(folder / "snapshot.db"), f"--data-dir={folder}/data"
     client, peer = (f"127.0.0.1:{port}" for port in free_ports(2))

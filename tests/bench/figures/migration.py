@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from functools import partial
 from pathlib import Path
 
 from clusters.core.health.status import POLL_SECONDS
@@ -24,6 +25,7 @@ from tests.bench.figures.connect import MEGABYTES, fill, follow_next
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.rest import TIMEOUT, PanelApi
+from tests.bench.tools import run_tool
 from tests.external_etcd import ExternalEtcd, running_etcd
 from tests.ports import free_ports
 from tests.up.panels import until
@@ -126,9 +128,7 @@ def _write_to_copy(port: int, check: Callable[[], object] = bool) -> None:
 
 
 def _by_script(binaries: Path, etcd: ExternalEtcd, folder: Path) -> pairs.Timed:
-    def run(program: str, *words: str) -> None:
-        subprocess.run([binaries / program, *words], check=True, capture_output=True)
-
+    run = partial(run_tool, binaries)
     folder.mkdir()
     file, data = str(folder / "snapshot.db"), f"--data-dir={folder}/data"
     port, peer_port = free_ports(2)
