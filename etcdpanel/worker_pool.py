@@ -5,10 +5,11 @@ import signal
 import time
 from typing import Any
 
-from celery.signals import worker_process_shutdown
+from celery.signals import worker_process_init, worker_process_shutdown
 from celery.worker.autoscale import Autoscaler
 
 from clusters.core.jobs import POOL, jobs_of
+from etcdpanel.pooled_sqlite3.base import close_idle_connections, keep_connections
 
 # Not a multiple of a job's interval, so that the pool is seldom busy when it ends.
 QUIET_SECONDS = 17.0
@@ -58,3 +59,8 @@ class OnDemandAutoscaler(Autoscaler):
 def _exit_without_core_dump(exitcode: int, **_: Any) -> None:
     """The pool signals an ending process twice; a second SIGQUIT would dump core."""
     signal.signal(signal.SIGQUIT, lambda *_: os._exit(exitcode))
+
+
+# Celery disconnects after each task, and opening SQLite costs more than most of them.
+worker_process_init.connect(keep_connections)
+worker_process_shutdown.connect(close_idle_connections)

@@ -6,7 +6,7 @@ answer a poll that finds nothing. Only the SQL is kept, never a result.
 
 import copy
 from collections.abc import Callable, Hashable, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import islice
 from typing import Any, Generic, NamedTuple, TypeVar, TypeVarTuple
 from uuid import UUID, uuid4
@@ -102,6 +102,8 @@ class _Statement(Generic[_Row]):
         columns = [column for column, *_ in self._compiler.select]
         converters = self._compiler.get_converters(columns) if converts else {}
         vars(self._compiler).update(get_converters=lambda _: converters)
+        # The query no longer changes, so an execution needs no deep copy of it.
+        vars(self._rows.query).update(chain=partial(copy.copy, self._rows.query))
         forms: tuple[Callable[[UUID], object], ...] = (self._adapt, str)
         numbers = {
             form(one): (number, form)

@@ -4,7 +4,8 @@ Steps and health checks run in short-lived threads. A new connection parses the 
 schema, which takes longer than all queries of such a thread.
 
 Connections stay idle only while another thread is connected. So a process whose
-threads have all disconnected has no file open, as with Django's own backend.
+threads have all disconnected has no file open, as with Django's own backend, unless it
+calls `keep_connections`.
 """
 
 import os
@@ -27,6 +28,7 @@ class _Pool:
         self._lock = threading.Lock()
         self._idle: list[tuple[dict[str, Any], sqlite3.Connection]] = []
         self._users: WeakSet[DatabaseWrapper] = WeakSet()
+        self.stays_open = False
 
     def join(self, user: "DatabaseWrapper") -> None:
         with self._lock:
@@ -43,7 +45,7 @@ class _Pool:
         with self._lock:
             predates_fork = user not in self._users
             self._users.discard(user)
-            if not self._users:
+            if not (self._users or self.stays_open):
                 self._close_idle()
                 return False
             if predates_fork or not is_reusable or len(self._idle) >= MAX_IDLE:
@@ -63,16 +65,22 @@ class _Pool:
 _pool = _Pool()
 
 
+def keep_connections(**_: object) -> None:
+    """Keep idle connections even while no thread is connected."""
+    _pool.stays_open = True
+
+
+def close_idle_connections(**_: object) -> None:
+    _pool.clear()
+
+
 def _reset_after_fork() -> None:
     global _pool  # noqa: PLW0603 (a forked child has its own)
     _pool = _Pool()
 
 
 # A child must inherit no idle connection, because it does not inherit the file locks.
-os.register_at_fork(
-    before=lambda: _pool.clear(),  # noqa: PLW0108 (the pool of the forking process)
-    after_in_child=_reset_after_fork,
-)
+os.register_at_fork(before=close_idle_connections, after_in_child=_reset_after_fork)
 
 
 class DatabaseWrapper(LimitedConnections, base.DatabaseWrapper):

@@ -62,6 +62,15 @@ def test_the_last_thread_to_disconnect_closes_all_files(connect, tmp_path):
     assert [file.name for file in tmp_path.iterdir()] == ["a"]
 
 
+def test_a_pool_process_keeps_its_connection_until_it_ends(connect):
+    base.keep_connections()
+    raw = release(connect())
+    assert release(connect()) is raw
+    assert not is_closed(raw)
+    base.close_idle_connections()
+    assert is_closed(raw)
+
+
 def test_idle_connections_are_limited(connect):
     connect()
     wrappers = [connect() for _ in range(base.MAX_IDLE + 1)]

@@ -7,6 +7,7 @@ import math
 import re
 from collections import defaultdict
 from collections.abc import Mapping
+from functools import lru_cache
 from itertools import islice
 from typing import NamedTuple
 
@@ -217,13 +218,18 @@ def _summed_histogram(lines: _Lines) -> Histogram | None:
     return _histogram(list(buckets.items()))
 
 
+@lru_cache(maxsize=512)  # all pages have the same buckets
+def _bound(labels: str) -> float:
+    text = match[1] if (match := _BOUND.search(labels)) else ""
+    return math.inf if text == "+Inf" else _number(text)
+
+
 def _histogram(lines: _Lines) -> Histogram | None:
     if not 1 < len(lines) <= _MAX_BUCKETS:
         return None
     buckets = {}
     for labels, value in lines:
-        text = match[1] if (match := _BOUND.search(labels)) else ""
-        bound = math.inf if text == "+Inf" else _number(text)
+        bound = _bound(labels)
         if math.isnan(bound) or math.isnan(value) or bound in buckets:
             return None
         buckets[bound] = int(value)

@@ -5,6 +5,7 @@ a worker that dies costs each of its clusters one check. If a check outlasts the
 interval, another worker may start a second one; `results.store` keeps the newer.
 """
 
+import math
 import uuid
 from datetime import timedelta
 from typing import Any, NamedTuple
@@ -52,20 +53,17 @@ def are_health_checks_behind() -> bool:
     return bool(_any_overdue())
 
 
-def claim_due(
-    limit: int, interval: float, overdue_by: float = 0.0, *, early_by: float = 0.0
-) -> list[Claim]:
+def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:
     """Claim up to `limit` clusters, requested ones first, then the longest overdue.
 
-    If any is due, the batch is filled with those that are due within `early_by`.
     A time later than any claim could have set is due too: the clock was set back.
     """
-    latest = interval + 2 * MAX_INTERVAL_SECONDS
+    latest = math.ceil(interval) + 2 * MAX_INTERVAL_SECONDS  # few values to compile
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
     if not _any_due(overdue_by, latest):
         return []
     with transaction.atomic():
-        rows = _lock_due(overdue_by - early_by, latest, limit)
+        rows = _lock_due(overdue_by, latest, limit)
         Cluster.objects.filter(pk__in=[pk for pk, _ in rows]).update(
             next_check_at=Now() + timedelta(seconds=interval)
         )

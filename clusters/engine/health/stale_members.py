@@ -64,6 +64,8 @@ def remove_stale_members(host: Host, driver: Driver, listing: Listing | None) ->
         for member in stale
         if member.instance and not _try_remove(member, member.instance, host, driver)
     ]
+    if not host.superseded.exists():
+        return
     enabled = host.superseded.filter(state__in=NOT_DISABLED)
     enabled.exclude(volume__in=remaining).update(state=SupersededState.UNREAD)
     host.superseded.exclude(volume__in=volumes | {m.volume for m in stale}).delete()

@@ -74,9 +74,9 @@ _COUNT_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 60.0
 # Claims are limited to spread the checks over the interval and over the workers.
 _MIN_BATCH = 10
-# A small batch costs nearly as many queries as a full one. In a small panel it also
-# includes the clusters that are due within this share of the interval.
-_EARLY_SHARE = 0.1
+# A small batch costs nearly as many queries and threads as a large one. With this many
+# clusters, checks are therefore due at only two moments of each interval.
+_GROUPED_COUNTS = range(_MIN_BATCH + 1, 101)
 # A tick claims this multiple of its even share, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
 # Periodic full checks that may run at once, unless quick checks are behind. Further
@@ -166,21 +166,24 @@ class Monitor:
         return True
 
     def _start_due_clusters(self) -> None:
-        share = self._cluster_count * TICK_SECONDS / self._interval
+        step, until_due = TICK_SECONDS, self._interval - TICK_SECONDS / 2
+        max_periodic = MAX_PERIODIC_CHECKS
+        if self._cluster_count in _GROUPED_COUNTS:
+            step, max_periodic = self._interval / 2, 2 * max_periodic
+            until_due = self._interval - time.time() % step  # the same in all workers
+        share = self._cluster_count * step / self._interval
         # A monitor that falls behind leaves the rest to other workers.
         queued = self._healthy_pool.backlog()
         backlog = queued + self._count_first_checks()
         spare = _MIN_BATCH + int(_BATCH_HEADROOM * share) - backlog
         limit = max(spare, _MIN_BATCH // 5)  # requests are claimed first
-        until_due = self._interval - TICK_SECONDS / 2
-        early_by = _EARLY_SHARE * self._interval if share < _MIN_BATCH else 0
-        claimed = claims.claim_due(limit, until_due, early_by=early_by)
+        claimed = claims.claim_due(limit, until_due)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
         self._periodic &= self._running
         is_behind = len(claimed) == limit and claims.are_health_checks_behind()
-        self._max_periodic = 0 if queued or is_behind else MAX_PERIODIC_CHECKS
+        self._max_periodic = 0 if queued or is_behind else max_periodic
         for due in self._definitions.load(waiting):
             self._start(due, is_requested=due.cluster.pk in requested)
 

@@ -1,8 +1,10 @@
 """The monitor confirms healthy clusters cheaply, and isolates those that hang."""
 
 import threading
+import time
 from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 from django.db import connection
@@ -602,16 +604,18 @@ def test_a_cluster_keeps_the_monitor_awake_and_its_full_check_is_announced(clust
     assert checked.is_set()
 
 
-def test_a_cluster_is_claimed_early_only_together_with_a_due_one(db):
-    for number, name in enumerate("abc"):
-        cluster_row(name, first_port=21_000 + 100 * number)
-    rows = Cluster.objects
-    rows.update(next_check_at=Now() + timedelta(hours=1))
-    rows.filter(name="c").update(next_check_at=Now() + timedelta(hours=3))
-    assert claims.claim_due(10, 86_400, early_by=7200) == []
-    rows.filter(name="b").update(next_check_at=Now() - timedelta(seconds=1))
-    claimed = claims.claim_due(10, 86_400, early_by=7200)
-    assert [rows.get(pk=one.cluster_id).name for one in claimed] == ["b", "a"]
+def test_checks_of_a_medium_panel_are_grouped_and_none_is_postponed(db, monkeypatch):
+    monitor, due = loop.Monitor(1), set()
+    monitor._cluster_count = 50
+    claimed = calls_of(monkeypatch, claims, "claim_due")
+    for now in (100 + tick / 2 for tick in range(10)):
+        monkeypatch.setattr(loop, "time", Mock(wraps=time, time=lambda now=now: now))
+        monitor._start_due_clusters()
+        limit, until_due = claimed[-1]
+        assert limit >= 25
+        assert until_due <= claims.MIN_INTERVAL_SECONDS
+        due.add(now + until_due)
+    assert due == {105, 107.5}
 
 
 def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):
