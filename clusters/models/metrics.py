@@ -6,8 +6,9 @@ rows that were written while their cluster was being deleted.
 """
 
 import uuid
-from collections.abc import Collection
-from typing import ClassVar
+from collections.abc import Collection, Mapping
+from datetime import datetime
+from typing import Any, ClassVar
 
 from django.db import models
 from django.db.models.functions import Now
@@ -84,6 +85,14 @@ class MetricChunk(models.Model):
         return f"{self.member_name} {self.start}"
 
 
+def current_members(
+    recent: Mapping[str, Any], interval: float, now: datetime
+) -> list[Mapping[str, Any]]:
+    """Return the stored values of the members whose last sample is not outdated."""
+    at, max_age = now.timestamp(), Schedule(interval=interval).max_age
+    return [one for one in recent.values() if abs(at - one["sampled_at"]) <= max_age]
+
+
 def key_rates(cluster_ids: Collection[uuid.UUID]) -> dict[uuid.UUID, float]:
     """Return the net new keys per second of each cluster that has current values."""
     rows = MetricScrape.objects.filter(cluster__in=cluster_ids)
@@ -91,12 +100,8 @@ def key_rates(cluster_ids: Collection[uuid.UUID]) -> dict[uuid.UUID, float]:
     for pk, now, recent, interval in rows.values_list(
         "pk", Now(), "recent", "interval"
     ):
-        max_age = Schedule(interval=interval).max_age
-        rates = (
-            member.get("new_keys_per_second")
-            for member in recent.values()
-            if abs(now.timestamp() - member["sampled_at"]) <= max_age
-        )
+        members = current_members(recent, interval, now)
+        rates = (member.get("new_keys_per_second") for member in members)
         if (rate := cluster_value(Series.KEYS, rates)) is not None:
             found[pk] = rate
     return found

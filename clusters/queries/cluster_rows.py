@@ -21,6 +21,7 @@ from clusters.core.text import say
 from clusters.core.tls_state import TlsState
 from clusters.models import Cluster, Member, Operation
 from clusters.models.compiled import compiled_once
+from clusters.models.load_facts import has_lease_gain
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.advice.backups import backup_annotations
 from clusters.queries.advice.views import FindingView, finding_view
@@ -134,6 +135,7 @@ def _annotated() -> QuerySet[Cluster]:
     )
     return rows.annotate(
         is_fresh=IS_FRESH,
+        has_lease_gain=has_lease_gain(),
         has_superseded=has_superseded_members(),
         **backup_annotations(),
     )

@@ -7,14 +7,10 @@ from uuid import UUID
 from django.db.models import F, Max
 
 from clusters.actions.analysis import AUTOMATIC_INTERVAL, request_automatic_analysis
+from clusters.core.advice.load import MANY_WATCHERS, SLOW_WATCHERS
 from clusters.core.alerts.conditions import AlertKey, Condition
 from clusters.core.alerts.rules import RuleName
-from clusters.core.analysis.finding import (
-    CAUSE_UNKNOWN,
-    MANY_WATCHERS,
-    NOTHING_STANDS_OUT,
-    SLOW_WATCHERS,
-)
+from clusters.core.analysis.finding import CAUSE_UNKNOWN, NOTHING_STANDS_OUT
 from clusters.core.analysis.results import Finding
 from clusters.core.text import say
 from clusters.models import Alert, Analysis, Cluster

@@ -6,6 +6,13 @@ from dataclasses import dataclass, replace
 from operator import attrgetter
 
 from clusters.core.advice.forecast import MIN_NEW_SHARE
+from clusters.core.advice.load import (
+    MANY_LEASES,
+    MANY_WATCHERS,
+    SLOW_WATCHERS,
+    LoadFacts,
+    judge_load,
+)
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import AFTER_DELETES, is_filled_by_keys
 from clusters.core.alerts.conditions import join_sentences
@@ -22,42 +29,32 @@ from clusters.core.analysis.results import (
     CureKind,
     Finding,
     HistoryRow,
+    LeaseEvidence,
     Row,
     RowKind,
 )
 from clusters.core.analysis.wording import (
     count_keys,
-    describe_duration,
     format_rate,
     name_row,
 )
 from clusters.core.checkup.results import format_bytes
 from clusters.core.checkup.storage import MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA
 from clusters.core.health.growth import HOUR
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, say
 
 OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free_pages"
 FREQUENT_WRITES, NEW_KEYS = "frequent_writes", "new_keys"
-MANY_LEASES, CAUSE_UNKNOWN = "many_leases", "cause_unknown"
-MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
+CAUSE_UNKNOWN = "cause_unknown"
 NOTHING_STANDS_OUT = "nothing_stands_out"
 _FROM_WRITES = (FREQUENT_WRITES, NEW_KEYS)
 _SAME_CAUSE = {(FREQUENT_WRITES, OLD_REVISIONS), (NEW_KEYS, CURRENT_KEYS)}
 
-_MANY_KEYS, _MANY_WRITES, _MANY_WATCHERS, _MANY_SLOW_WATCHERS = 100_000, 5, 300, 5
-_MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 24 * HOUR
-# Each kube-apiserver watches every resource, and grants leases for events.
-_KUBERNETES_FACTOR = 10
+_MANY_KEYS, _MANY_WRITES = 100_000, 5
 _MIN_LEASED_SHARE = 0.1
 # Rare writes are named too if they add this share of the quota in an hour.
 _LARGE_HOURLY_SHARE = 0.25
-_REVOKE_LEASES = join_sentences(
-    say(
-        "The client that grants the leases must revoke them or use a short TTL. "
-        "Revoking a lease deletes its keys."
-    ),
-    AFTER_DELETES,
-)
+_NOT_SCRAPED = LoadFacts()
 _NO_ROW = HistoryRow(kind=RowKind.OTHER_KEYS, bytes=0)
 
 
@@ -69,20 +66,25 @@ class _Cause:
     message: Text
     row: Row = _NO_ROW
     bytes: float = 0
+    advice: Text = NOTHING
 
 
-def find_cause(result: AnalysisResult, facts: SpaceFacts) -> AnalysisResult:
+def find_cause(
+    result: AnalysisResult, facts: SpaceFacts, scraped: LoadFacts = _NOT_SCRAPED
+) -> AnalysisResult:
     """Set the finding and the evidence. Viewers see both, so slow requests are unused.
 
     The priority is: a shortage of space, leases, stored data, watchers, and harmless
     writes. Watchers are also added to any finding that precedes them.
     """
     load = get_load(result, facts)
-    is_urgent, evidence = load.is_short, load.facts.analysis
-    cause, leases = _find_space_cause(result, load), _find_leases(result, load)
+    clients = _with_measurements(scraped, result, load)
+    is_urgent = load.is_short
+    evidence = replace(load.facts.analysis, leases=clients.stored)
+    cause, leases = _find_space_cause(result, load), _select_leases(clients, load)
     if leases and (not is_urgent or _is_leased(cause, leases)):
         cause = leases
-    finding = watchers = _find_watchers(result, load)
+    finding = watchers = _select_watchers(clients)
     if cause and watchers and not is_urgent and cause.code in _FROM_WRITES:
         finding = replace(watchers, cause=cause.message)
     elif cause:
@@ -111,7 +113,7 @@ def _conclude(
     least = -1 if may_be_leased else _MIN_LEASED_SHARE * load.facts.size
     if leases and leases is not cause and leases.bytes > least:
         text = join_sentences(text, leases.message)
-        cures.append(Cure(kind=CureKind.CLIENT, message=_REVOKE_LEASES))
+        cures.append(Cure(kind=CureKind.CLIENT, message=leases.advice))
     if result.size is None and result.write_period is None:
         text = say("No member answered. In the last snapshot: {cause}", cause=text)
     return Finding(
@@ -200,7 +202,7 @@ def _describe_current(load: Load, size: int) -> _Cause:
     stored, keys = sum(r.current_bytes for r in rows), sum(r.keys for r in rows)
     text = say(
         "{share} of the database is {keys} in {subject}, with {size} bytes each on "
-        "average.",
+        "average, including partly filled pages.",
         share=_percent(stored / size),
         keys=count_keys(keys),
         subject=subject,
@@ -247,34 +249,38 @@ def _find_written(load: Load) -> _Cause | None:
     return _Cause(FREQUENT_WRITES, text, row, hourly)
 
 
-def _find_leases(result: AnalysisResult, load: Load) -> _Cause | None:
-    """Return very many leases, or long ones that are many or hold many keys."""
-    snapshot = result.snapshot if load.has_snapshot else None
-    count = snapshot.leases if snapshot else 0
-    count = count if result.leases is None else result.leases
-    is_many = count >= _MANY_LEASES * (
-        _KUBERNETES_FACTOR if load.facts.is_kubernetes else 1
+def _with_measurements(
+    scraped: LoadFacts, result: AnalysisResult, load: Load
+) -> LoadFacts:
+    stored = LeaseEvidence()
+    if load.has_snapshot and result.snapshot:
+        stored = LeaseEvidence(
+            count=result.snapshot.leases,
+            longest_seconds=result.snapshot.longest_lease_seconds,
+            keys=max((row.leased_keys for row in load.history), default=0),
+        )
+    return replace(
+        scraped,
+        leases=stored.count if result.leases is None else result.leases,
+        stored=stored,
+        watchers=result.watchers,
+        slow_watchers=result.slow_watchers,
+        is_kubernetes=load.facts.is_kubernetes,
     )
-    leases = say_count(count, "{count} lease", "{count} leases", count=f"{count:,}")
-    top = max(load.history, key=attrgetter("leased_keys"), default=_NO_ROW)
-    # The snapshot tells about these leases only if it has about as many.
-    if not (snapshot and count and count / 2 <= snapshot.leases <= 2 * count):
-        text = say("The cluster has {leases}.", leases=leases)
-        return _Cause(MANY_LEASES, text) if is_many else None
-    is_long = snapshot.longest_lease_seconds >= _LONG_LEASE
-    if not (is_many or (is_long and max(count, top.leased_keys) >= _MANY_LONG_LEASES)):
+
+
+def _select_leases(clients: LoadFacts, load: Load) -> _Cause | None:
+    """Return the finding about leases, with the keys that they hold."""
+    if (found := judge_load(clients).get(MANY_LEASES)) is None:
         return None
-    text = say(
-        "The cluster has {leases}, with a TTL of up to {duration}.",
-        leases=leases,
-        duration=describe_duration(snapshot.longest_lease_seconds),
-    )
-    if not top.leased_keys:
-        return _Cause(MANY_LEASES, text)
+    if not (clients.stored.keys and clients.stored.describes(clients.leases or 0)):
+        return _Cause(MANY_LEASES, found.text, advice=found.advice)
+    top = max(load.history, key=attrgetter("leased_keys"))
     keys = count_keys(top.leased_keys)
     held = say("Leases hold {keys} in {subject}.", keys=keys, subject=name_row(top))
     leased_bytes = top.current_bytes * top.leased_keys / max(top.keys, 1)
-    return _Cause(MANY_LEASES, join_sentences(text, held), top, leased_bytes)
+    text = join_sentences(found.text, held)
+    return _Cause(MANY_LEASES, text, top, leased_bytes, found.advice)
 
 
 def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
@@ -285,26 +291,17 @@ def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
     return cause.code in {CURRENT_KEYS, NEW_KEYS} and 2 * row.leased_keys > row.keys
 
 
-def _find_watchers(result: AnalysisResult, load: Load) -> Finding | None:
-    watchers, slow = result.watchers or 0, result.slow_watchers or 0
-    code, text, advice = SLOW_WATCHERS, NOTHING, NOTHING
-    if watchers >= _MANY_WATCHERS * (
-        _KUBERNETES_FACTOR if load.facts.is_kubernetes else 1
+def _select_watchers(clients: LoadFacts) -> Finding | None:
+    judged = judge_load(clients)
+    if not (
+        found := [judged[c] for c in (MANY_WATCHERS, SLOW_WATCHERS) if c in judged]
     ):
-        text = say("The cluster has {count} watchers.", count=f"{watchers:,}")
-        advice = say(
-            "If your clients do not need that many, find the one that never cancels "
-            "its watches: the number drops when it restarts."
-        )
-        code = MANY_WATCHERS
-    if slow >= _MANY_SLOW_WATCHERS:
-        text = join_sentences(
-            text, say("{count} watchers are behind.", count=f"{slow:,}")
-        )
-        faster = say("Slow clients must read their events faster, or watch fewer keys.")
-        advice = join_sentences(advice, faster)
-    cure = Cure(kind=CureKind.CLIENT, message=advice)
-    return Finding(code=code, message=text, cures=(cure,)) if text else None
+        return None
+    cure = Cure(
+        kind=CureKind.CLIENT, message=join_sentences(*(f.advice for f in found))
+    )
+    text = join_sentences(*(one.text for one in found))
+    return Finding(code=found[0].code, message=text, cures=(cure,))
 
 
 def _calm(result: AnalysisResult, load: Load) -> Finding:
@@ -331,7 +328,7 @@ def _calm(result: AnalysisResult, load: Load) -> Finding:
 
 def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:
     if cause.code == MANY_LEASES:
-        yield _REVOKE_LEASES
+        yield cause.advice
         return
     if cause.code in {OLD_REVISIONS, FREQUENT_WRITES} and load.facts.is_kubernetes:
         yield say(

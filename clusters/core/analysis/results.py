@@ -155,6 +155,19 @@ class Finding:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class LeaseEvidence:
+    """The leases in a snapshot, and the most `keys` that they hold in one row."""
+
+    count: int = 0
+    longest_seconds: int = 0
+    keys: int = 0
+
+    def describes(self, current: int) -> bool:
+        """Return whether the cluster still has about as many leases."""
+        return 0 < current / 2 <= self.count <= 2 * current
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class SpaceEvidence:
     """What an analysis adds to the facts about space, in bytes and bytes per second.
 
@@ -166,6 +179,7 @@ class SpaceEvidence:
     rate: float = 0
     new_key_rate: float = 0
     new_key_size: float = 0
+    leases: LeaseEvidence = LeaseEvidence()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from clusters.core.advice.backups import BackupFacts
 from clusters.core.advice.finding import Finding
+from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.hosts.failure_domains import DomainLoss
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,9 +32,9 @@ class ArchiveFacts(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlacementFacts:
-    """A host with several voters that the quorum depends on, if any."""
+    """The finding of `judge_placement`, or None if the members are spread."""
 
-    crowded: DomainLoss | None = None
+    finding: Finding | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -64,6 +64,7 @@ class ClusterFacts:
     client_urls: tuple[str, ...] = ()
     peer_urls: tuple[str, ...] = ()
     certificates: tuple[Finding, ...] = ()
+    load: LoadFacts = field(default_factory=LoadFacts)
     placement: PlacementFacts | None = None
     archives: ArchiveFacts = field(default_factory=ArchiveFacts)
     evidence: Evidence = field(default_factory=Evidence)

@@ -118,16 +118,8 @@ def _unseen_members(facts: ClusterFacts) -> Results:
 def check_placement(facts: ClusterFacts) -> Results:
     if facts.is_changing:
         yield Unchecked(CHANGING)
-    elif facts.placement and (loss := facts.placement.crowded):
-        text = say("Spread the members over the usable hosts. They move one at a time.")
-        yield Finding(
-            code=ItemCode.SHARED_HOST,
-            severity=Severity.INFO,
-            text=say("The quorum depends on the host {host}", host=loss.name),
-            evidence=(loss.text,),
-            remedies=(panel_remedy(facts.name, text, RemedyKind.SPREAD_CLUSTER),),
-            subject=(loss.name,),
-        )
+    elif facts.placement and facts.placement.finding:
+        yield facts.placement.finding
 
 
 def check_size(facts: ClusterFacts) -> Results:

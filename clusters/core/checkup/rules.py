@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from clusters.core.advice.finding import Finding
+from clusters.core.advice.load import judge_load
 from clusters.core.checkup import backups, certificates, exposure, membership, storage
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import ItemCode, Results, Unchecked
@@ -25,6 +26,10 @@ class Checkup(NamedTuple):
     passed: tuple[ItemCode, ...]
 
 
+def _load_rule(topic: Text, code: ItemCode) -> Rule:
+    return Rule(topic, lambda facts: filter(None, [judge_load(facts.load).get(code)]))
+
+
 RULES = {
     ItemCode.RELEASE_DATA_LOSS: Rule(say("Data-loss bugs"), membership.check_data_loss),
     ItemCode.RELEASE_UNSUPPORTED: Rule(
@@ -38,6 +43,9 @@ RULES = {
     ItemCode.NO_COMPACTION: Rule(say("Compaction"), storage.check_compaction),
     ItemCode.FRAGMENTATION: Rule(say("Fragmentation"), storage.check_fragmentation),
     ItemCode.QUOTA: Rule(say("Quota"), storage.check_quota),
+    ItemCode.MANY_LEASES: _load_rule(say("Leases"), ItemCode.MANY_LEASES),
+    ItemCode.MANY_WATCHERS: _load_rule(say("Watchers"), ItemCode.MANY_WATCHERS),
+    ItemCode.SLOW_WATCHERS: _load_rule(say("Slow watchers"), ItemCode.SLOW_WATCHERS),
     ItemCode.SERVER_CERTIFICATE: Rule(
         say("Server certificate expiry"), certificates.check_server_certificates
     ),
@@ -86,8 +94,14 @@ def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
         # The panel renews a managed member's with its server certificate.
         has_tls = any(url.startswith("https:") for url in facts.peer_urls)
         return has_tls and not facts.is_managed
-    if code == ItemCode.SHARED_HOST:
-        return facts.placement is not None
+    optional = {
+        ItemCode.SHARED_HOST: facts.placement,
+        ItemCode.MANY_LEASES: facts.load.leases,
+        ItemCode.MANY_WATCHERS: facts.load.watchers,
+        ItemCode.SLOW_WATCHERS: facts.load.slow_watchers,
+    }
+    if code in optional:
+        return optional[code] is not None
     if code == ItemCode.NO_PANEL_ARCHIVE:
         return facts.is_managed and not facts.is_store
     if code in _ONLY_WITH_TLS:

@@ -86,9 +86,11 @@ def domain_losses(
     )
 
 
-def find_crowded_host(spec: ClusterSpec) -> DomainLoss | None:
-    """Return the loss of a host with several voters that the quorum depends on."""
-    fatal = (loss for loss in domain_losses(spec, {}) if not loss.keeps_quorum)
+def find_crowded_domain(
+    spec: ClusterSpec, zones: Mapping[str, str]
+) -> DomainLoss | None:
+    """Return a host, or else a zone, with several voters that the quorum depends on."""
+    fatal = (loss for loss in domain_losses(spec, zones) if not loss.keeps_quorum)
     return next((loss for loss in fatal if len(loss.members) > 1), None)
 
 

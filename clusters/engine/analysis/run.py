@@ -23,11 +23,13 @@ from clusters.engine import routing
 from clusters.engine.analysis import snapshots
 from clusters.engine.analysis.clients import count_clients
 from clusters.engine.analysis.history import read_history
+from clusters.engine.analysis.kubernetes import refresh_kubernetes
 from clusters.engine.analysis.slow_requests import find_slow_requests
 from clusters.engine.analysis.writes import measure_writes
 from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.models import Analysis, CheckupEvidence, Observation, Snapshot
 from clusters.models.analysis import NONE, AnalysisState
+from clusters.models.load_facts import read_load_facts
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.space_facts import build_space_facts
 
@@ -98,6 +100,7 @@ class _Run:
         for done, (part, collect) in enumerate(parts.items()):
             self._store(stage="sampling", progress=_SAMPLED * done / len(parts))
             self._result = _merge(self._result, _attempt(part, collect))
+        refresh_kubernetes(self._cluster)
         if self._row.snapshot != NONE:
             self._store(stage="snapshot", progress=_SAMPLED, result=self._conclude())
             history = _attempt("history", self._read_history)
@@ -152,7 +155,9 @@ class _Run:
         self, result: AnalysisResult, health: ClusterHealthFacts
     ) -> AnalysisResult:
         evidence = CheckupEvidence.read(self._cluster)
-        return find_cause(result, build_space_facts(self._cluster, health, evidence))
+        space = build_space_facts(self._cluster, health, evidence)
+        (scraped,) = read_load_facts([self._cluster.pk]).values()
+        return find_cause(result, space, scraped)
 
     def _store(self, **values: object) -> None:
         rows = Analysis.pending().filter(pk=self._row.pk)

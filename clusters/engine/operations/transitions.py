@@ -18,7 +18,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
-from clusters.core.hosts.failure_domains import find_crowded_host
+from clusters.core.hosts.failure_domains import find_crowded_domain
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import TRY_AGAIN
 from clusters.core.operations.transitions import (
@@ -322,7 +322,7 @@ def _advise_spread(row: Operation) -> Text:
     if row.kind != OperationKind.RECOVER or not row.request.get("places"):
         return NOTHING
     spec = get_planned_spec(row)
-    if spec.capabilities.local or (crowded := find_crowded_host(spec)) is None:
+    if spec.capabilities.local or (crowded := find_crowded_domain(spec, {})) is None:
         return NOTHING
     advice = say(
         "Its quorum now depends on the host {host}. Once other hosts are usable, run "

@@ -12,24 +12,20 @@ from clusters.core.checkup.facts import (
     ArchiveFacts,
     ClusterFacts,
     MemberFacts,
-    PlacementFacts,
 )
 from clusters.core.clock import format_date
-from clusters.core.etcd.topology import failures_survived
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
-from clusters.core.hosts.failure_domains import find_crowded_host
-from clusters.core.members.moves import MoveRequest, get_eligible_hosts
-from clusters.core.members.validation import ObservedMembers
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Place
+from clusters.models.load_facts import read_load_facts
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.queries.advice.backups import all_destinations, load_backups, load_offsite
 from clusters.queries.advice.certificates import load_certificates
+from clusters.queries.advice.placement import load_placement
 from clusters.queries.advice.space import current_space_facts
 from clusters.queries.cluster_rows import active_operations, observed_facts
-from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.rows import member_rows
 
 _NO_QUOTA = -1
@@ -47,6 +43,8 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     places = all_destinations()
     ((_, backups),) = load_backups([cluster], places)
     certificates = [one for _, one in load_certificates([cluster])]
+    space = current_space_facts(cluster)
+    (load,) = read_load_facts([cluster.pk]).values()
     facts = ClusterFacts(
         name=cluster.name,
         now=timezone.now().timestamp(),
@@ -58,7 +56,8 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         is_changing=cluster.is_managed
         and running is not None
         and running.kind not in READ_ONLY_KINDS,
-        space=current_space_facts(cluster),
+        space=space,
+        load=replace(load, stored=space.analysis.leases),
         members=_members(cluster, spec),
         backups=replace(backups, offsite=load_offsite(cluster)),
         archives=_archives(places),
@@ -67,7 +66,8 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     )
     if not cluster.is_managed:
         return _with_connection(facts, cluster)
-    return _with_definition(facts, spec)
+    placement = load_placement(cluster, spec)
+    return _with_definition(replace(facts, placement=placement), spec)
 
 
 def find_archive_risk() -> Finding | None:
@@ -128,20 +128,5 @@ def _with_definition(facts: ClusterFacts, spec: ClusterSpec) -> ClusterFacts:
         facts,
         client_urls=tuple(client_urls),
         peer_urls=tuple(peer_urls),
-        placement=_placement(spec),
         evidence=replace(facts.evidence, quota=quota, requires_certificate=True),
     )
-
-
-def _placement(spec: ClusterSpec) -> PlacementFacts | None:
-    survived = failures_survived(spec.size)
-    if spec.serves or spec.capabilities.local or not survived:
-        return None
-    if (crowded := find_crowded_host(spec)) is None:
-        return PlacementFacts()
-    hosts = host_candidates()
-    request = MoveRequest(spec=spec, candidates=hosts, observed=ObservedMembers())
-    machines = {hosts[name].machine for name in get_eligible_hosts(request)}
-    # No machine may get more members than the cluster can lose.
-    has_room = len(machines) * survived >= spec.size
-    return PlacementFacts(crowded=crowded) if has_room else None

@@ -10,7 +10,6 @@ from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import failures_left, failures_survived, quorum
 from clusters.core.health.issue import IssueCode
-from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
@@ -19,6 +18,7 @@ from clusters.core.spec import ClusterSpec, HostKind, OldData
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.queries.advice.placement import load_placement
 from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
@@ -140,12 +140,12 @@ class ClusterPage(ClusterRow):
 
     @property
     def should_spread(self) -> bool:
-        """Return whether a healthy cluster's quorum depends on one host or zone."""
-        is_crowded = any(
-            len(loss.members) > 1 and not loss.keeps_quorum for loss in self.host_losses
-        )
-        is_healthy = self.verdict.state == ClusterState.HEALTHY
-        return self.can_spread and is_healthy and is_crowded
+        """Return whether the cluster has the finding `shared_host`."""
+        if not self.can_spread:
+            return False
+        cluster = find_cluster(self.name)
+        found = load_placement(cluster, cluster.to_spec(cluster.members.all()))
+        return bool(found and found.finding)
 
 
 def cluster_members(name: str) -> tuple[MemberRow, ...]:

@@ -24,6 +24,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Operation
 from clusters.queries.advice.backups import all_destinations, load_backups
 from clusters.queries.advice.certificates import load_certificates
+from clusters.queries.advice.load import load_warnings
 from clusters.queries.advice.space import find_shortages
 from clusters.queries.health.superseded import superseded_warnings
 from clusters.queries.texts import translate
@@ -81,6 +82,7 @@ def find_warnings(
         *_superseded_members(remaining),
         *_certificates_and_backups(remaining),
         *_unfinished_tls_changes(remaining, running),
+        *load_warnings(remaining),
     )
 
 

@@ -45,7 +45,7 @@ CASES = {
         (
             "96 % of the database is old revisions of /app/state, which is written 50 "
             "times a second. The database is growing fast, because a client keeps "
-"rewriting keys. Full in about 1 minute at this pace."
+            "rewriting keys. Full in about 1 minute at this pace."
         ),
     ),
     "hot key without a snapshot": (
@@ -91,7 +91,7 @@ CASES = {
         ("current_keys", "/jobs/", "client"),
         (
             "97 % of the database is 1,000,000 keys in /jobs/, with 94 bytes each on "
-            "average."
+            "average, including partly filled pages."
         ),
     ),
     "a million keys without a common prefix": (
@@ -102,7 +102,7 @@ CASES = {
     "large values": (
         result(stored("/blobs/", current=1700 * MB, keys=1700)),
         ("current_keys", "/blobs/", "compaction client"),
-        "with 1,048,576 bytes each on average. The database is nearly full",
+        "including partly filled pages. The database is nearly full",
     ),
     "current keys and some history in a full cluster": (
         result(stored("/a/", current=130 * MB, old=55 * MB, keys=99), quota=190 * MB),
@@ -112,9 +112,7 @@ CASES = {
     "new keys": (
         result(written("/jobs/", 1000, 100, new=1000), size=MB),
         ("new_keys", "/jobs/", "client"),
-        (
-            "/jobs/ gains 1,000 keys a second, which adds 611.4 MB an hour."
-        ),
+        ("/jobs/ gains 1,000 keys a second, which adds 611.4 MB an hour."),
     ),
     "new keys beside a hot key": (
         result(written(), written("/jobs/", 10, new=10), size=MB),
@@ -242,7 +240,9 @@ def test_the_finding_names_the_cause(name):
     kinds = " ".join(cure.kind for cure in found.finding.cures)
     assert words in str(found.finding.message)
     assert (found.finding.code, found.finding.prefix, kinds) == expected
-    assert replace(found, finding=None, evidence=None, seconds_until_full=None) == measured
+    assert (
+        replace(found, finding=None, evidence=None, seconds_until_full=None) == measured
+    )
 
 
 @pytest.mark.parametrize(

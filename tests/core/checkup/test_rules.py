@@ -8,6 +8,7 @@ import pytest
 from clusters.core.advice.backups import BackupFacts, Destination, Event, Offsite
 from clusters.core.advice.certificates import CertificateFacts, judge_certificates
 from clusters.core.advice.finding import Severity
+from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.evidence import (
     Certificate,
@@ -67,6 +68,7 @@ def checkup(evidence=None, *, compacts=False, allows_maintenance=False, **given)
         version="3.6.17",
         members=members(),
         space=None,
+        load=LoadFacts(leases=0, watchers=0, slow_watchers=0),
         client_urls=("https://127.0.0.1:2379",),
         backups=backups(verified=NOW - DAY),
         archives=ArchiveFacts(newest=NOW - DAY),

@@ -100,7 +100,7 @@ def parts(monkeypatch):
             compactable_bytes=2048,
         )
 
-    def find_cause(result, facts):
+    def find_cause(result, facts, _scraped):
         clients = [row.client for row in result.slow_requests]
         cure = Cure(kind=CureKind.CLIENT, message=quote("Raise it."), command="raise a")
         finding = Finding(
@@ -116,6 +116,7 @@ def parts(monkeypatch):
         "find_slow_requests": lambda _: AnalysisResult(slow_requests=(SLOW,)),
         "read_history": read_history,
         "find_cause": find_cause,
+        "refresh_kubernetes": lambda _: None,
     }.items():
         monkeypatch.setattr(run, name, function)
     return seen

@@ -5,7 +5,7 @@ import pytest
 from clusters import actions, queries
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
-from clusters.models import Cluster, Snapshot
+from clusters.models import Cluster, Host, Snapshot
 from clusters.queries.checkup.report import checkup_report
 from tests.engine.backups.test_restore import write_keys
 from tests.engine.conftest import ACTOR
@@ -122,3 +122,24 @@ def test_a_recovery_onto_one_host_advises_a_spread(snapshot, spread, world, fini
     assert (item.commands, item.severity) == (("etcdpanel spread-cluster a",), "info")
     assert finish(request_move()).state == "succeeded"
     assert "shared_host" not in items()
+
+
+@pytest.mark.parametrize("domain", ["host m1", "zone east"])
+def test_a_crowded_cluster_is_advised_a_spread_that_is_accepted(
+    form_on_machines, finish, domain
+):
+    form_on_machines(6, 1 if domain == "host m1" else 3)
+    Host.objects.filter(name__in=THREE).update(zone="east")
+    others = Host.objects.exclude(name__in=THREE if "zone" in domain else ["m1"])
+    observe()
+    others.update(is_drained=True)
+    assert not queries.cluster_page("a").should_spread
+    others.update(is_drained=False)
+
+    page, item = queries.cluster_page("a"), checkup_report("a").item("shared_host")
+    assert (page.should_spread, page.warnings) == (True, ())
+    assert item.title == f"The quorum depends on the {domain}"
+    accept = tuple(item.commands[0].split(" --accept ")[1:])
+    assert finish(request_move(accept=accept)).state == "succeeded"
+    observe()
+    assert "shared_host" in {rule.code for rule in checkup_report("a").passed}

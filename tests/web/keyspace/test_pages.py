@@ -278,7 +278,7 @@ def test_a_lease_is_found_and_has_its_revoke_command(visitor, etcd):
     page = visitor.get(f"{BASE}leases/?keys=without&min_ttl=86400&sort=-ttl")
     assert names(page) == [f"{leaked.id:016x}"]
     assert "/help/guides/keys/#find-and-revoke-leases" in page.html
-    command = follow(visitor, page.root, "Revoke…").root.id("revoke-command").text
+    command = follow(visitor, page.root, "Revoke lease…").root.id("revoke-command").text
     assert re.fullmatch(
         rf"etcdctl --endpoints=\S+ lease revoke {leaked.id:016x}", command
     )

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from django.db.models import Q
 
+from clusters.core.advice.load import MANY_WATCHERS, LoadFacts, judge_load
 from clusters.core.alerts.conditions import Absence, Condition
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.issue import IssueCode
@@ -93,12 +94,9 @@ def _report_watchers(
     if not counts:
         context.findings.mark(Absence.NO_DATA, str(cluster.pk), rule.name)
     elif sum(counts) >= rule.limit:
-        cause = say("The cluster has {count} watchers.", count=f"{sum(counts):,}")
-        advice = say(
-            "If your clients do not need that many, find the one that never cancels "
-            "its watches: the number drops when it restarts."
-        )
-        texts, tab = (cause, advice), analysis_tab(cluster)
+        facts = LoadFacts(watchers=sum(counts), watcher_limit=rule.limit)
+        found = judge_load(facts)[MANY_WATCHERS]
+        texts, tab = (found.text, found.advice), analysis_tab(cluster)
         context.findings.add(
             cluster_condition(rule.name, cluster, texts, tab=tab, needs_analysis=True)
         )

@@ -1,0 +1,103 @@
+"""Judge the leases and watchers that clients hold."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from clusters.core.advice.finding import Finding, Remedy, RemedyKind, Severity
+from clusters.core.advice.space_remedies import AFTER_DELETES
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.analysis.results import LeaseEvidence
+from clusters.core.analysis.wording import describe_duration, format_rate
+from clusters.core.text import say, say_count
+
+MANY_LEASES, LEASES_GROWING = "many_leases", "leases_growing"
+MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
+
+_MANY_WATCHERS, _MANY_SLOW_WATCHERS = 300, 5
+_MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 86_400
+# Each kube-apiserver watches every resource, and grants leases for events.
+_KUBERNETES_FACTOR = 10
+_REVOKE = say(
+    "The client that grants the leases must revoke them or use a short TTL. "
+    "Revoking a lease deletes its keys."
+)
+_CANCEL = say(
+    "If your clients do not need that many, find the one that never cancels its "
+    "watches: the number drops when it restarts."
+)
+_READ_FASTER = say("Slow clients must read their events faster, or watch fewer keys.")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LoadFacts:
+    """A cluster's counts; None is unknown. `stored` is from an analysis.
+
+    While the leases grow steadily, they have gained `lease_gain`, at `lease_rate` per
+    second. `watcher_limit` is the threshold of an alert.
+    """
+
+    leases: int | None = None
+    lease_gain: int = 0
+    lease_rate: float = 0
+    stored: LeaseEvidence = field(default_factory=LeaseEvidence)
+    watchers: int | None = None
+    slow_watchers: int | None = None
+    watcher_limit: float | None = None
+    is_kubernetes: bool = False
+
+
+def judge_load(facts: LoadFacts) -> dict[str, Finding]:
+    """Return the findings by subject. That of MANY_LEASES may be LEASES_GROWING."""
+    factor = _KUBERNETES_FACTOR if facts.is_kubernetes else 1
+    leases = _judge_leases(facts, _MANY_LEASES * factor)
+    watchers = _judge_watchers(facts, facts.watcher_limit or _MANY_WATCHERS * factor)
+    return ({MANY_LEASES: leases} if leases else {}) | {w.code: w for w in watchers}
+
+
+def _judge_leases(facts: LoadFacts, limit: int) -> Finding | None:
+    """Find very many leases, or long ones that are many or hold many keys."""
+    count = facts.leases or 0
+    longest = facts.stored.longest_seconds if facts.stored.describes(count) else 0
+    are_long = longest >= _LONG_LEASE
+    if count < limit and not (
+        are_long and max(count, facts.stored.keys) >= _MANY_LONG_LEASES
+    ):
+        return None
+    leases = say_count(count, "{count} lease", "{count} leases", count=f"{count:,}")
+    advice = join_sentences(_REVOKE, AFTER_DELETES)
+    remedies = (Remedy(text=advice, kind=RemedyKind.LIST_LEASES),)
+    if min(facts.lease_gain, count) >= limit:
+        text = say(
+            "A client may be leaking leases: the cluster has {leases}, and steadily "
+            "gains {rate} a minute.",
+            leases=leases,
+            rate=format_rate(60 * facts.lease_rate),
+        )
+        label = say("leases growing")
+        return Finding(code=LEASES_GROWING, label=label, text=text, remedies=remedies)
+    text = say("The cluster has {leases}.", leases=leases)
+    if longest:
+        text = say(
+            "The cluster has {leases}, with a TTL of up to {duration}.",
+            leases=leases,
+            duration=describe_duration(longest),
+        )
+    return Finding(
+        code=MANY_LEASES, severity=Severity.INFO, text=text, remedies=remedies
+    )
+
+
+def _judge_watchers(facts: LoadFacts, limit: float) -> Iterator[Finding]:
+    if (count := facts.watchers or 0) >= limit:
+        yield Finding(
+            code=MANY_WATCHERS,
+            severity=Severity.INFO,
+            text=say("The cluster has {count} watchers.", count=f"{count:,}"),
+            remedies=(Remedy(text=_CANCEL, kind=RemedyKind.CLIENT),),
+        )
+    if (count := facts.slow_watchers or 0) >= _MANY_SLOW_WATCHERS:
+        yield Finding(
+            code=SLOW_WATCHERS,
+            text=say("{count} watchers are behind.", count=f"{count:,}"),
+            remedies=(Remedy(text=_READ_FASTER, kind=RemedyKind.CLIENT),),
+        )
