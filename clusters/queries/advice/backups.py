@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
 from typing import Any
+from uuid import UUID
 
 from django.db.models import Exists, Max, OuterRef, Q, QuerySet, Subquery
 from django.utils import timezone
@@ -127,7 +128,7 @@ def _uuids(rows: QuerySet[Any]) -> set[str]:
 
 def _events(
     clusters: Sequence[Cluster], recorded: Sequence[str]
-) -> Iterator[tuple[object, str, Event]]:
+) -> Iterator[tuple[UUID | None, str, Event]]:
     """Yield each event with its cluster's ID and its field, the oldest first."""
     for row in map(vars, clusters):
         if row.get("foreign_folder_location") and (at := row["foreign_folder_seen_at"]):
@@ -141,7 +142,8 @@ def _events(
         at = (is_test and failed.finished_at) or failed.created_at
         event = Event(at.timestamp(), why, do, str(failed.pk))
         yield failed.cluster_id, "failed_test" if is_test else "failure", event
-    for log in ChangeRecorder.objects.filter(pk__in=recorded) if recorded else ():
+    logs = list(map(UUID, recorded))
+    for log in ChangeRecorder.objects.filter(pk__in=logs) if logs else ():
         why, do = Text.from_json(log.reason), Text.from_json(log.advice)
         until = log.confirmed_at or log.created_at.timestamp()
         yield log.pk, "recorded", Event(until, why, do)
@@ -156,7 +158,7 @@ def _failures() -> QuerySet[Operation]:
 
 
 @compiled_once
-def _open_failures(ids: frozenset[Any]) -> QuerySet[Operation]:
+def _open_failures(ids: frozenset[UUID]) -> QuerySet[Operation]:
     """Leave out the test restores that a later one has superseded."""
     own, is_test = Q(cluster_name=OuterRef("cluster_name")), Q(kind=OperationKind.PROVE)
     ended = Operation.objects.filter(own, is_test).exclude(state__in=ACTIVE_STATES)

@@ -182,7 +182,7 @@ def test_certificates_and_history_are_read_from_a_grpc_only_port(
             "k3s", lambda report: "no_compaction" in codes(report.passed)
         )
         assert CheckupEvidence.objects.get().values["history"]["oldest"] == 3
-        assert "in 20 days" in report.item("server_certificate_expiring").evidence[0]
+        assert "in 20 days" in report.item("server_certificate_expiring").title
         assert report.item("client_certificate_expiring").severity == "warning"
         assert codes(report.passed) >= {"no_tls", "no_authentication", "ca_expiring"}
         assert codes(report.unchecked) == {"quota", "v2_keys"}

@@ -30,6 +30,7 @@ from clusters.models import (
     Cluster,
     Host,
     MemberCertificate,
+    SnapshotSchedule,
     TlsDelivery,
 )
 from clusters.models.authorities import create_authority
@@ -38,6 +39,7 @@ from clusters.pki.inspection import describe
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.tls.delivery import pending_members
 from tests.aged_certificates import age, make_due
+from tests.alert_evaluation import Evaluations, active_alerts, check, override
 from tests.engine.conftest import ACTOR
 
 MEMBERS = ("etcd1", "etcd2", "etcd3")
@@ -336,3 +338,17 @@ def test_an_expiring_client_certificate_is_a_warning_until_it_is_replaced(cluste
     assert "certificate (app)" in warnings()["client_certificate_expiring"].what
     issue_certificate(ACTOR, "a", name="app")
     assert not warnings()
+
+
+@pytest.mark.parametrize(
+    ("is_enabled", "rule"), [(True, "certificate_expiring"), (False, "needs_attention")]
+)
+def test_a_late_renewal_has_one_alert_at_a_time(cluster, monkeypatch, is_enabled, rule):
+    SnapshotSchedule.objects.all().delete()
+    override("certificate_expiring", is_enabled=is_enabled)
+    alerts = Evaluations(monkeypatch)
+    for days, expected in ((100, "needs_attention"), (20, rule)):
+        TlsDelivery.objects.update(expires_at=timezone.now() + timedelta(days=days))
+        check(cluster)
+        alerts.lasting(300)
+        assert active_alerts() == [(expected, "firing")]

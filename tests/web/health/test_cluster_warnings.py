@@ -5,12 +5,16 @@ from io import StringIO
 
 import pytest
 from django.core.management import call_command
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import queries
 from clusters.core.text import say
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import Cluster, Observation, Place, PlaceCopy, SnapshotSchedule
 from tests import builders
+from tests.alert_evaluation import checked_cluster
 from tests.size_trends import hot_key_facts
 
 
@@ -94,7 +98,7 @@ def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause
     assert warning["label"] in visitor.get("/").text
     assert warning["what"] in visitor.get("/clusters/a/").text
     in_admin = admin_client.get(f"/admin/clusters/cluster/{cluster.pk}/change/")
-    assert warning["what"] in in_admin.text
+    assert warning["what"] in " ".join(in_admin.text.split())
     assert warning["what"] in command("show_cluster", "a")[1]
     code, out = command("list_clusters", "--check")
     assert code == 5
@@ -135,3 +139,33 @@ def test_a_cluster_with_an_alarm_is_labelled_no_writes(
         assert "badge tone-bad" in page.html
     summary = admin_client.get("/api/v1/clusters/a/").json()["verdict"]
     assert (summary["state"], summary["code"]) == ("degraded", code)
+
+
+def test_an_analysis_is_not_shown_as_a_backup(cluster, visitor):
+    builders.end(builders.operation_row(kind="snapshot", request={"analysis": "1"}))
+    page = visitor.get("/clusters/a/")
+    assert "None yet" in page.root.id("last-backup").text
+    assert "Read a for an analysis" in page.text
+    assert "Take a snapshot of a" not in page.text
+
+
+def test_a_verified_backup_lacks_only_its_copy(cluster, visitor):
+    builders.snapshot_row()
+    item = visitor.get("/clusters/a/").root.id("checkup-no_offsite_backup").text
+    assert "No recent backup is stored off-site" in item
+    assert "verified" not in item
+
+
+def test_more_clusters_with_findings_need_no_more_queries(docker):
+    destination(approved_for_keys=True)
+    counts = []
+    for name in "abc":
+        row = checked_cluster(name, tls=INITIAL_TLS.as_json())
+        SnapshotSchedule.objects.create(cluster=row, continuous=True)
+        builders.snapshot_row(name, hours=7)
+        builders.end(builders.operation_row(name, "prove"), "failed")
+        with CaptureQueriesContext(connection) as made:
+            rows, _ = queries.cluster_list()
+        assert {len(one.findings) for one in rows} == {3}
+        counts.append(len(made))
+    assert counts == [counts[0]] * 3
