@@ -210,6 +210,7 @@ STEP_DEFINITIONS = (
         (all_up,),
         lambda w: ["keep", "raise"] if w.quota == w.first_quota else ["keep"],
         weight=lambda w: 20 if w.is_full else 3,
+        interruptions=ROLLING,
         promises_writes=True,
     ),
     StepDefinition(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),

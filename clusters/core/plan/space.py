@@ -61,7 +61,8 @@ def plan_fix_space(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
             *(replace(step, cause=undo) for step in safety_snapshot_steps(spec)),
             *_compact_steps(spec),
             *_defragment_steps(replace(spec, named=tuple(running))),
-            *round_steps(spec, observed),
+            # The leader has handed over to the first member, which now comes last.
+            *round_steps(replace(spec, named=spec.named[::-1]), observed),
             verify_writes(spec),
         )
     )

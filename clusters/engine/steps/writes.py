@@ -212,7 +212,9 @@ def _is_all_reclaimed(job: Job, reports: Reports) -> bool:
         return any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
     # During a space fix, a client may have filled the database with new history.
     revision = max((report.revision for report in reports.values()), default=0)
-    steps = StepRecord.objects.filter(operation=job.operation, kind=StepKind.COMPACT)
+    steps = StepRecord.objects.filter(
+        operation__pk=job.operation, kind=StepKind.COMPACT
+    )
     return any(step.result.get("revision") == revision for step in steps)
 
 

@@ -43,7 +43,7 @@ def validate_space_fix(context: ChangeContext) -> Iterator[Problem]:
         text = say("Either give options or keep the current ones, not both.")
         yield field_problem("keep_options", "option_conflict", text)
         return
-    has_kubernetes = CheckupEvidence.read(find_cluster(spec.name)).has_kubernetes
+    has_kubernetes = bool(CheckupEvidence.read(find_cluster(spec.name)).has_kubernetes)
     if errors := tuple(
         space_option_problems(spec, request.options, has_kubernetes=has_kubernetes)
     ):
