@@ -4,12 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusters.core.advice.backups import NO_OFFSITE, judge_backups
-from clusters.core.advice.finding import (
-    Finding,
-    Remedy,
-    RemedyKind,
-    Severity,
-)
+from clusters.core.advice.finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts
 from clusters.core.checkup.results import ItemCode, Results, Unchecked

@@ -1,9 +1,7 @@
 """Rules about certificates that expire."""
 
 from clusters.core.advice.certificates import CODES
-from clusters.core.advice.finding import (
-    Finding,
-)
+from clusters.core.advice.finding import Finding
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import Results, Unchecked
 from clusters.core.text import say

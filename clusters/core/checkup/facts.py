@@ -1,6 +1,5 @@
 """The input of the check-up's rules. Times are Unix timestamps, sizes are bytes."""
 
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -50,7 +49,6 @@ class ClusterFacts:
 
     name: str
     now: float
-    format_date: Callable[[float], str]
     backups: BackupFacts
     size: int
     version: str

@@ -8,7 +8,6 @@ from clusters.core.advice.finding import Finding
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import Text, say
 
-DAY = 86_400
 NO_ANSWER = say("No member reported this at the last check.")
 BEHIND_PROXY = say("A gRPC proxy hides the members. Give an endpoint for each.")
 CHANGING = say("An operation is changing the cluster.")

@@ -5,11 +5,7 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.core.advice.finding import (
-    Finding,
-    Remedy,
-    Severity,
-)
+from clusters.core.advice.finding import Finding, Remedy, Severity
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_remedies import defragment, limit_history
@@ -17,13 +13,13 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.checkup.results import (
-    DAY,
     NO_ANSWER,
     ItemCode,
     Results,
     Unchecked,
     format_bytes,
 )
+from clusters.core.clock import DAY, format_date
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.text import NOTHING, Text, say
@@ -134,7 +130,7 @@ def _compaction_item(facts: ClusterFacts, history: History) -> Finding:
             "The compact revision has been {oldest} since {date}, while the revision "
             "grew from {first} to {last}.",
             oldest=history.oldest,
-            date=facts.format_date(history.since),
+            date=format_date(history.since),
             first=history.revision_since,
             last=history.revision,
         )

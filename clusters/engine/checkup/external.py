@@ -10,7 +10,7 @@ from clusters.core.checkup.evidence import (
     find_unsupported_flags,
     parse_flags,
 )
-from clusters.core.checkup.results import DAY
+from clusters.core.clock import DAY
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.external.settings import ConnectionSettings

@@ -68,13 +68,9 @@ class FindingView:
 
 def finding_tab(code: str) -> str:
     """Return the tab that shows a finding besides the Overview, or ""."""
-    return (
-        "security"
-        if code in certificates.CODES
-        else "backups"
-        if code in backups.LABELS
-        else ""
-    )
+    if code in certificates.CODES:
+        return "security"
+    return "backups" if code in backups.LABELS else ""
 
 
 def finding_view(cluster_name: str, finding: Finding) -> FindingView:

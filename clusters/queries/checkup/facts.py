@@ -8,12 +8,7 @@ from clusters.core.advice.certificates import judge_certificates
 from clusters.core.advice.finding import Finding
 from clusters.core.checkup.backups import check_archives
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.checkup.facts import (
-    ArchiveFacts,
-    ClusterFacts,
-    MemberFacts,
-)
-from clusters.core.clock import format_date
+from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts, MemberFacts
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.spec import ClusterSpec, Role
@@ -48,7 +43,6 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     facts = ClusterFacts(
         name=cluster.name,
         now=timezone.now().timestamp(),
-        format_date=format_date,
         size=cluster.size,
         version=cluster.version,
         is_managed=cluster.is_managed,

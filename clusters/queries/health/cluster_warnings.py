@@ -12,11 +12,7 @@ from django.db.models import Q
 
 from clusters.core.advice.backups import judge_backups
 from clusters.core.advice.certificates import judge_certificates
-from clusters.core.advice.finding import (
-    Finding,
-    RemedyKind,
-    build_warning,
-)
+from clusters.core.advice.finding import Finding, RemedyKind, build_warning
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.members.tls_notes import describe_unfinished
@@ -76,14 +72,16 @@ def find_warnings(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> WarningIterator:
     remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
-    yield from (
-        *_paused_operations(clusters, running),
-        *_unusable_hosts(remaining),
-        *_superseded_members(remaining),
-        *_certificates_and_backups(remaining),
-        *_unfinished_tls_changes(remaining, running),
-        *load_warnings(remaining),
-    )
+    yield from _paused_operations(clusters, running)
+    for cluster in remaining:
+        own = _own_warnings(cluster, running.get(cluster.name))
+        yield from ((cluster, one) for one in own)
+    yield from _superseded_members(remaining)
+    for cluster, certificates in load_certificates(remaining):
+        yield from ((cluster, one) for one in judge_certificates(certificates))
+    for cluster, backups in load_backups(remaining, all_destinations()):
+        yield from ((cluster, one) for one in judge_backups(backups))
+    yield from load_warnings(remaining)
 
 
 def _is_being_deleted(operation: Operation | None) -> bool:
@@ -101,18 +99,19 @@ def _paused_operations(
             yield cluster, build_warning("operation_paused", label, what, do)
 
 
-def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
-    for cluster in clusters:
-        facts = (
-            cluster.observation.cluster_facts if vars(cluster).get("is_fresh") else {}
-        )
-        for stored in facts.get("host_warnings", ()):
-            label, what, do = (
-                Text.from_json(stored[key]) for key in ("label", "what", "do")
-            )
-            has_no_access = stored["code"] == IssueCode.AUTH_ON
-            kind = RemedyKind.CHANGE_CONNECTION if has_no_access else RemedyKind.MANUAL
-            yield cluster, build_warning(stored["code"], label, what, do, kind)
+def _own_warnings(cluster: Cluster, operation: Operation | None) -> Iterator[Finding]:
+    """Yield those that the health check stored, and an unfinished TLS change."""
+    facts = cluster.observation.cluster_facts if vars(cluster).get("is_fresh") else {}
+    for stored in facts.get("host_warnings", ()):
+        label, what, do = (Text.from_json(stored[k]) for k in ("label", "what", "do"))
+        has_no_access = stored["code"] == IssueCode.AUTH_ON
+        kind = RemedyKind.CHANGE_CONNECTION if has_no_access else RemedyKind.MANUAL
+        yield build_warning(stored["code"], label, what, do, kind)
+    if operation is None or "tls_then" not in operation.request:
+        members = cluster.members.all()
+        has_tls = cluster.tls or any(member.tls for member in members)
+        if has_tls and (found := describe_unfinished(cluster.to_spec(members))):
+            yield found
 
 
 def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
@@ -124,26 +123,7 @@ def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
             yield affected[row.cluster_id], found
 
 
-def _certificates_and_backups(clusters: Sequence[Cluster]) -> WarningIterator:
-    for cluster, certificates in load_certificates(clusters):
-        yield from ((cluster, one) for one in judge_certificates(certificates))
-    for cluster, backups in load_backups(clusters, all_destinations()):
-        yield from ((cluster, one) for one in judge_backups(backups))
-
-
 def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
     """Return a host's warnings, which also cover the members of deleted clusters."""
     found = superseded_warnings(Q(host=host))
     return tuple(warning_view(warning) for _, warning in found)
-
-
-def _unfinished_tls_changes(
-    clusters: Sequence[Cluster], running: Mapping[str, Operation]
-) -> WarningIterator:
-    for cluster in clusters:
-        operation, members = running.get(cluster.name), cluster.members.all()
-        if operation is not None and "tls_then" in operation.request:
-            continue
-        has_tls = cluster.tls or any(member.tls for member in members)
-        if has_tls and (found := describe_unfinished(cluster.to_spec(members))):
-            yield cluster, found

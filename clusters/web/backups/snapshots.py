@@ -16,6 +16,7 @@ from django.views.decorators.http import (
 
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
+from clusters.core.advice.backups import FAILED_TEST
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import NotFoundError
 from clusters.queries.backups.destinations import (
@@ -32,9 +33,11 @@ from clusters.web.responses import get_actor, handle_panel_errors, is_partial_re
 _CARD_LIMIT = 10
 
 
-def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
+def card_context(
+    page: queries.ClusterPage, *, only_newest: bool = False
+) -> dict[str, Any]:
     """Return the template context of a cluster's newest snapshots and schedule."""
-    cluster = queries.cluster_uuid(name)
+    name, cluster = page.name, queries.cluster_uuid(page.name)
     rows, _more = queries.snapshot_list(
         cluster_uuid=cluster,
         limit=1 if only_newest else _CARD_LIMIT,
@@ -53,6 +56,7 @@ def card_context(name: str, *, only_newest: bool = False) -> dict[str, Any]:
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
         "undo": undo if undo and undo.can_undo else None,
+        "failed_test": any(one.code == FAILED_TEST for one in page.findings),
         "backup_warnings": partial(backup_warnings, cluster),  # only if external
         "mass_deletes": partial(recent_mass_deletes, cluster),  # only if recorded
         "verified": queries.last_verification(cluster),

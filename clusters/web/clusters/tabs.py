@@ -126,7 +126,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
         "topology": build_topology(cluster.members, broken_links(cluster.name)),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
         "migration": find_migration(cluster.name),
-        **snapshots.card_context(cluster.name, only_newest=True),
+        **snapshots.card_context(cluster, only_newest=True),
         **checkup.card_context(cluster),
         **cluster_cards.firing_context(cluster),
     }
@@ -153,7 +153,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "destinations": queries.destination_list(),
         "attempt": next((o for o in cluster.operations if o.kind == "snapshot"), None),
-        **snapshots.card_context(cluster.name),
+        **snapshots.card_context(cluster),
         **recorded_changes.timeline_context(cluster.name),
     }
 

@@ -63,7 +63,6 @@ def checkup(evidence=None, *, compacts=False, allows_maintenance=False, **given)
     sound = ClusterFacts(
         name="shop",
         now=NOW,
-        format_date=str,
         size=3,
         version="3.6.17",
         members=members(),
@@ -117,7 +116,9 @@ def test_a_sound_cluster_passes_every_rule():
 
 def test_a_new_loopback_cluster_gets_only_suggestions():
     result = checkup(
-        backups=backups(created_at=NOW, destinations=()), client_urls=(LOCAL,)
+        archives=ArchiveFacts(),
+        backups=backups(created_at=NOW, destinations=()),
+        client_urls=(LOCAL,),
     )
     assert "ca_expiring" not in result.passed
     assert severities(result) == {

@@ -12,6 +12,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 
 from clusters.core.advice.backups import FAILED_TEST, failing_destination
+from clusters.core.advice.certificates import CLIENT, SERVER
 from clusters.core.advice.finding import Finding
 from clusters.core.alerts.conditions import (
     Absence,
@@ -21,13 +22,7 @@ from clusters.core.alerts.conditions import (
     list_names,
 )
 from clusters.core.alerts.rules import RuleName
-from clusters.core.backups.storage_warnings import (
-    CAPPED,
-    CLOCK_JUMPED,
-    FULL,
-    SHORTENED,
-    SUSPENDED,
-)
+from clusters.core.backups.storage_warnings import FULL, MESSAGES
 from clusters.core.health import superseded
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -45,9 +40,7 @@ from clusters.queries.alerts.conditions.context import (
     host_scope,
 )
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.health.cluster_warnings import (
-    find_warnings,
-)
+from clusters.queries.health.cluster_warnings import find_warnings
 from clusters.queries.health.superseded import superseded_warnings
 
 _BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION = RULES = (
@@ -57,27 +50,15 @@ _BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION = RULES = (
     RuleName.BACKUP_VERIFICATION_FAILED,
 )
 # Other rules read the same data themselves.
-COVERED_ELSEWHERE = frozenset(
-    {
-        "operation_paused",
-        "host_unusable",
-        "client_certificate_expiring",
-        "server_certificate_expiring",
-        "ca_expiring",
-        "ca_expired",
-        "destination_failing",
-    }
-)
+COVERED_ELSEWHERE = {"operation_paused", "host_unusable", "destination_failing"}
+COVERED_ELSEWHERE |= {SERVER, CLIENT, "ca_expiring", "ca_expired"}
 # Stages in which a user may leave a cluster on purpose, while clients are switched.
 PLANNED = frozenset({"tls_unfinished", "rotation_unfinished"})
 # Problems of the panel's snapshot folder: one alert lists all their clusters.
 _STORAGE_RULES = {
+    **dict.fromkeys(MESSAGES, _ATTENTION),
     FULL: _BACKUP,
     "snapshot_folder_mismatch": _BACKUP,
-    CAPPED: _ATTENTION,
-    SHORTENED: _ATTENTION,
-    SUSPENDED: _ATTENTION,
-    CLOCK_JUMPED: _ATTENTION,
 }
 _BACKUP_CODES = ("backup_failed", "backup_overdue")
 _ISSUE_CODES = (IssueCode.DEFINITION_OUTDATED, IssueCode.AUTH_ON)
