@@ -106,6 +106,27 @@ _MIB, _GIB = 1024**2, 1024**3
 DISK_NEEDED = 512 * _MIB
 
 
+def format_bytes(count: int) -> str:
+    return f"{format_in_unit(count, count)} {get_unit_name(count)}"
+
+
+def format_rate(rate: float) -> str:
+    """Round to a whole number, or to two digits if that is more exact."""
+    whole = f"{rate:,.0f}"
+    return whole if len(whole) > 1 else f"{rate:#.2g}"
+
+
+def describe_duration(seconds: float) -> Text:
+    """Round to the largest unit of which there are at least two."""
+    if seconds >= 2 * 86_400:
+        return say("{count} days", count=f"{seconds / 86_400:,.0f}")
+    if seconds >= 2 * 3600:
+        return say("{count} hours", count=round(seconds / 3600))
+    if seconds >= 2 * 60:
+        return say("{count} minutes", count=round(seconds / 60))
+    return say("{count} seconds", count=max(round(seconds), 2))
+
+
 def format_in_unit(count: int, reference: int) -> str:
     """Format bytes with at most one decimal, in the unit that suits `reference`."""
     return f"{count / _unit_bytes(reference):.1f}".removesuffix(".0")

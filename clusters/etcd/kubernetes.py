@@ -3,7 +3,7 @@
 import time
 from contextlib import closing
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.checkup.kubernetes import detect_kubernetes
 from clusters.core.etcd.access import MemberAccess
 from clusters.etcd.deadline import seconds_left

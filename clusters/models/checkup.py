@@ -4,12 +4,12 @@ from typing import ClassVar
 
 from django.db import models
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.models.cluster import Cluster
 
 
 class CheckupEvidence(models.Model):
-    """The values that a worker last collected, as a core.checkup.evidence.Evidence.
+    """The values that a worker last collected, as a core.advice.evidence.Evidence.
 
     `generation` is that of the cluster at `started_at`, the latest attempt.
     """

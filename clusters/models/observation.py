@@ -1,6 +1,7 @@
 """The last observed state of a cluster, member, host or discovery store."""
 
 import uuid
+from datetime import timedelta
 from typing import Any, ClassVar, cast
 
 from django.db import models, transaction
@@ -20,6 +21,8 @@ from clusters.models.host import Host
 from clusters.models.store import Store
 from clusters.models.transition import StateTransition, transition_code
 
+# Health checks run every 5 s. A result this old is shown but not trusted.
+STALE_AFTER = timedelta(seconds=60)
 _SUBJECTS = ("cluster", "member", "host", "store")
 
 

@@ -4,8 +4,8 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
+from clusters.core.advice.evidence import Evidence
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.checkup.evidence import Evidence
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import ClusterHealthFacts

@@ -12,7 +12,7 @@ from django.utils import timezone
 from prometheus_client.openmetrics import parser as openmetrics
 from prometheus_client.parser import text_string_to_metric_families
 
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.external.members import ExternalMember
 from clusters.core.metrics.recent import MemberMetrics
 from clusters.core.tls_state import INITIAL_TLS

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from clusters.core.checkup.evidence import find_unsupported_flags, parse_flags
+from clusters.core.advice.evidence import find_unsupported_flags, parse_flags
 from clusters.core.etcd.releases import Version
 from clusters.core.migration.options import (
     SourceSettings,

@@ -11,9 +11,9 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.backups.change_log import GapReason
-from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.text import say
 from clusters.models import (
     CertificateAuthority,

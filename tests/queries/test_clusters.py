@@ -8,8 +8,8 @@ from clusters import queries
 from clusters.core.advice.backups import FOREIGN_FOLDER_SHOWN
 from clusters.core.errors import NotFoundError
 from clusters.models import Installation, Member, Observation
+from clusters.models.observation import STALE_AFTER
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, end, host_row, operation_row
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]

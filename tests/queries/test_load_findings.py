@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from clusters import queries
 from clusters.core.advice.load import LoadFacts, judge_load
-from clusters.core.analysis.results import LeaseEvidence
+from clusters.core.advice.space_facts import LeaseEvidence
 from clusters.models import CheckupEvidence
 from clusters.queries.checkup.report import checkup_report
 from tests.alert_evaluation import checked_cluster

@@ -9,7 +9,7 @@ from clusters import queries
 from clusters.core.health.brief import HealthBrief
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
-from clusters.queries.health.summaries import STALE_AFTER
+from clusters.models.observation import STALE_AFTER
 from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]

@@ -8,7 +8,7 @@ from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
 from clusters.models import Observation
-from clusters.queries.health.summaries import STALE_AFTER
+from clusters.models.observation import STALE_AFTER
 from tests import builders
 from tests.web.conftest import Page, Visitor
 

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 from clusters.backups.staged_keys import StagedKeys
 from clusters.core.backups.key_import import ImportOptions
-from clusters.core.checkup.results import format_bytes
 from clusters.core.errors import Problem
 from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
 from clusters.core.keyspace.doubts import NO_FOLDERS, warning
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.import_formats import FileFormat, is_rounded
+from clusters.core.quantities import format_bytes
 from clusters.core.text import Text, quote, say
 from clusters.models import Cluster
 

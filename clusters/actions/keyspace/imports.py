@@ -47,13 +47,13 @@ from clusters.core.backups.kubernetes_keys import (
     kubernetes_warnings,
     new_name_warnings,
 )
-from clusters.core.checkup.results import format_bytes
 from clusters.core.errors import Problem
 from clusters.core.keyspace.doubts import warning
 from clusters.core.keyspace.encoding import NUL, key_from_text, key_to_text
 from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.parameters import check_number, field_error, parse_prefix
 from clusters.core.keyspace.wire import to_wire
+from clusters.core.quantities import format_bytes
 from clusters.core.text import say, say_count
 from clusters.models import Cluster, Operation
 from clusters.models.key_rules import require_key_writes_allowed

@@ -4,15 +4,15 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from clusters.core.advice.finding import (
+from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.clock import DAY, format_date, format_time
+from clusters.core.cluster_finding import (
     Finding,
     Remedy,
     RemedyKind,
     Severity,
     panel_remedy,
 )
-from clusters.core.backups.storage_warnings import MESSAGES
-from clusters.core.clock import DAY, format_date, format_time
 from clusters.core.text import NOTHING, Text, say
 
 NO_OFFSITE, FAILED_TEST = "no_offsite_backup", "backup_verification_failed"

@@ -4,16 +4,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import inf
 
-from clusters.core.advice.finding import (
+from clusters.core.advice.evidence import Certificate, Evidence
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.clock import DAY, format_date
+from clusters.core.cluster_finding import (
     Finding,
     Remedy,
     RemedyKind,
     Severity,
     panel_remedy,
 )
-from clusters.core.alerts.conditions import join_sentences
-from clusters.core.checkup.evidence import Certificate, Evidence
-from clusters.core.clock import DAY, format_date
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.core.tls.expiry import (
     CA_NOTICE_FACTOR,

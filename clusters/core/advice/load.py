@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from clusters.core.advice.finding import Finding, Remedy, RemedyKind, Severity
+from clusters.core.advice.space_facts import LeaseEvidence
 from clusters.core.advice.space_remedies import AFTER_DELETES
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.analysis.results import LeaseEvidence
-from clusters.core.analysis.wording import describe_duration, format_rate
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
+from clusters.core.quantities import describe_duration, format_rate
 from clusters.core.text import say, say_count
 
 MANY_LEASES, LEASES_GROWING = "many_leases", "leases_growing"

@@ -2,7 +2,7 @@
 
 from collections import Counter
 
-from clusters.core.advice.finding import Finding, RemedyKind, Severity, panel_remedy
+from clusters.core.cluster_finding import Finding, RemedyKind, Severity, panel_remedy
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.hosts.failure_domains import DomainKind, find_crowded_domain
 from clusters.core.members.move_validation import move_problems

@@ -3,18 +3,18 @@
 import math
 from collections.abc import Iterator
 
-from clusters.core.advice.finding import Finding, Severity
 from clusters.core.advice.forecast import Forecast, forecast_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import choose_remedies, is_filled_by_keys
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.checkup.results import format_bytes
+from clusters.core.cluster_finding import Finding, Severity
 from clusters.core.health.growth import HORIZON, HOUR
 from clusters.core.health.issue import IssueCode
-from clusters.core.quantities import format_in_unit, get_unit_name
+from clusters.core.health.space import QUOTA_SHARE, describe_usage, format_sizes
+from clusters.core.quantities import format_bytes, format_in_unit
 from clusters.core.text import NOTHING, Text, say
 
-FILLING_FAST, QUOTA_SHARE = "filling_fast", "quota"
+FILLING_FAST = "filling_fast"
 SHORTAGE_LABELS = {
     IssueCode.NO_SPACE.value: say("database full"),
     IssueCode.QUOTA_EXCEEDED.value: say("database full"),
@@ -52,32 +52,6 @@ def judge_space(
     )
 
 
-def describe_usage(facts: SpaceFacts) -> tuple[str, Text]:
-    """Return the code and the clause for the size alone."""
-    sizes = _format_sizes(facts)
-    if facts.has_alarm:
-        text = say(
-            "No writes: the database is full ({used} of {quota} {unit})", **sizes
-        )
-        if not facts.quota:
-            text = say("No writes: the database has reached its quota")
-        elif facts.has_only_alarm:
-            text = say(
-                "No writes: the database was full. It has free space again ({used} of "
-                "{quota} {unit}), but the alarm is still active",
-                **sizes,
-            )
-        return IssueCode.NO_SPACE.value, text
-    if facts.share >= 1:
-        text = say("The database is over its quota: {used} of {quota} {unit}", **sizes)
-        return IssueCode.QUOTA_EXCEEDED.value, text
-    if facts.is_nearly_full:
-        text = say("The database is nearly full: {used} of {quota} {unit}", **sizes)
-        return IssueCode.QUOTA_NEAR.value, text
-    share = f"{int(100 * facts.share)}%"
-    return QUOTA_SHARE, say("The database is at {share} of its quota", share=share)
-
-
 def _with_client(state: Text, facts: SpaceFacts, forecast: Forecast) -> Text:
     is_cause = (facts.is_full or forecast.seconds < math.inf) and forecast.rise.rate
     if is_cause and not facts.has_only_alarm:
@@ -88,15 +62,6 @@ def _with_client(state: Text, facts: SpaceFacts, forecast: Forecast) -> Text:
     return say("{action}.", action=state)
 
 
-def _format_sizes(facts: SpaceFacts) -> dict[str, str]:
-    quota = facts.quota or facts.size
-    return {
-        "used": format_in_unit(facts.size, quota),
-        "quota": format_in_unit(quota, quota),
-        "unit": get_unit_name(quota),
-    }
-
-
 def _list_evidence(facts: SpaceFacts, forecast: Forecast) -> Iterator[Text]:
     if facts.quota:
         yield say(
@@ -104,7 +69,7 @@ def _list_evidence(facts: SpaceFacts, forecast: Forecast) -> Iterator[Text]:
             "{unit} can be reclaimed.",
             free=format_in_unit(max(facts.size - facts.in_use, 0), facts.quota),
             percent=100 * facts.size // facts.quota,
-            **_format_sizes(facts),
+            **format_sizes(facts),
         )
     if facts.is_compacted:
         yield say("Nothing to reclaim: the database holds only current keys.")

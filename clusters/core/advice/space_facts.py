@@ -4,10 +4,9 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from clusters.core.analysis.results import SpaceEvidence
 from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.health.growth import Growth
-from clusters.core.health.space import NEARLY_FULL
+from clusters.core.health.space import SpaceState
 from clusters.core.health.write_blockers import is_full
 from clusters.core.text import NOTHING, Text
 
@@ -18,7 +17,35 @@ _CYCLES_KEPT = 2.2
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class SpaceFacts:
+class LeaseEvidence:
+    """The leases in a snapshot, and the most `keys` that they hold in one row."""
+
+    count: int = 0
+    longest_seconds: int = 0
+    keys: int = 0
+
+    def describes(self, current: int) -> bool:
+        """Return whether the cluster still has about as many leases."""
+        return 0 < current / 2 <= self.count <= 2 * current
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SpaceEvidence:
+    """What an analysis adds to the facts about space, in bytes and bytes per second.
+
+    `current_bytes` is an upper bound of the size after a compaction.
+    """
+
+    current_bytes: int | None = None
+    old_bytes: int = 0
+    rate: float = 0
+    new_key_rate: float = 0
+    new_key_size: float = 0
+    leases: LeaseEvidence = LeaseEvidence()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SpaceFacts(SpaceState):
     """The database that is closest to its `quota`, which is None if none is known.
 
     `options` are etcd's, as far as they are visible. `schedule` is the interval at
@@ -29,10 +56,6 @@ class SpaceFacts:
 
     name: str
     now: float
-    size: int
-    in_use: int
-    quota: int | None
-    has_alarm: bool = False
     growth: Growth = field(default_factory=Growth)
     options: Mapping[str, object] = field(default_factory=dict)
     schedule: float = math.inf
@@ -47,21 +70,8 @@ class SpaceFacts:
     cause: Text = NOTHING
 
     @property
-    def share(self) -> float:
-        return self.size / (self.quota or math.inf)
-
-    @property
-    def has_only_alarm(self) -> bool:
-        """Whether the database was full, and has room again."""
-        return self.has_alarm and bool(self.quota) and self.share < NEARLY_FULL
-
-    @property
     def is_full(self) -> bool:
         return self.has_alarm or is_full(self.size, self.quota or math.inf)
-
-    @property
-    def is_nearly_full(self) -> bool:
-        return self.has_alarm or self.share >= NEARLY_FULL
 
     @property
     def history_seconds(self) -> float:

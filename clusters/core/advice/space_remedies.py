@@ -4,16 +4,16 @@ import math
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from clusters.core.advice.finding import Remedy, RemedyKind, panel_remedy
 from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.checkup.results import format_bytes
+from clusters.core.cluster_finding import Remedy, RemedyKind, panel_remedy
 from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.health.space import DEFAULT_QUOTA, NEARLY_FULL
 from clusters.core.health.write_blockers import larger_quota
+from clusters.core.quantities import format_bytes
 from clusters.core.text import NOTHING, Text, say
 
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
@@ -133,8 +133,9 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
     rate = forecast.old_rate or facts.has_alarm * facts.analysis.old_bytes / kept
 
     def fit(room: float, retentions: tuple[str, ...]) -> dict[str, str] | None:
-        choices = () if facts.is_kubernetes else map(_periodic, retentions)
-        for options in ({}, *choices):
+        shorter = () if facts.is_kubernetes else retentions
+        choices: list[dict[str, str]] = [{}, *map(_periodic, shorter)]
+        for options in choices:
             seconds = kept_seconds(options, 0) if options else kept
             if seconds < math.inf and _MARGIN * rate * seconds <= room:
                 return options

@@ -3,7 +3,6 @@
 import math
 from dataclasses import replace
 
-from clusters.core.advice.finding import Remedy, RemedyKind
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
@@ -16,6 +15,7 @@ from clusters.core.advice.space_remedies import (
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.finding import FREE_PAGES, FREQUENT_WRITES, OLD_REVISIONS
 from clusters.core.analysis.results import AnalysisResult, Cure, CureKind, Setting
+from clusters.core.cluster_finding import Remedy, RemedyKind
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.text import NOTHING

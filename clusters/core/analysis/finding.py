@@ -13,7 +13,7 @@ from clusters.core.advice.load import (
     LoadFacts,
     judge_load,
 )
-from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.advice.space_facts import LeaseEvidence, SpaceFacts
 from clusters.core.advice.space_remedies import AFTER_DELETES, is_filled_by_keys
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.measurements import (
@@ -29,18 +29,13 @@ from clusters.core.analysis.results import (
     CureKind,
     Finding,
     HistoryRow,
-    LeaseEvidence,
     Row,
     RowKind,
 )
-from clusters.core.analysis.wording import (
-    count_keys,
-    format_rate,
-    name_row,
-)
-from clusters.core.checkup.results import format_bytes
+from clusters.core.analysis.wording import count_keys, name_row
 from clusters.core.checkup.storage import MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA
 from clusters.core.health.growth import HOUR
+from clusters.core.quantities import format_bytes, format_rate
 from clusters.core.text import NOTHING, Text, say
 
 OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free_pages"

@@ -4,14 +4,8 @@ import math
 from dataclasses import dataclass, replace
 
 from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast, forecast_space
-from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.analysis.results import (
-    AnalysisResult,
-    HistoryRow,
-    RowKind,
-    SpaceEvidence,
-    WriteRow,
-)
+from clusters.core.advice.space_facts import SpaceEvidence, SpaceFacts
+from clusters.core.analysis.results import AnalysisResult, HistoryRow, RowKind, WriteRow
 from clusters.core.health.growth import HORIZON, HOUR
 from clusters.core.health.write_blockers import is_full
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Self
 
+from clusters.core.advice.space_facts import SpaceEvidence
 from clusters.core.errors import PanelError
 from clusters.core.text import NOTHING, Text
 
@@ -152,34 +153,6 @@ class Finding:
     cause: Text = NOTHING
     prefix: str = ""
     cures: tuple[Cure, ...] = ()
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class LeaseEvidence:
-    """The leases in a snapshot, and the most `keys` that they hold in one row."""
-
-    count: int = 0
-    longest_seconds: int = 0
-    keys: int = 0
-
-    def describes(self, current: int) -> bool:
-        """Return whether the cluster still has about as many leases."""
-        return 0 < current / 2 <= self.count <= 2 * current
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SpaceEvidence:
-    """What an analysis adds to the facts about space, in bytes and bytes per second.
-
-    `current_bytes` is an upper bound of the size after a compaction.
-    """
-
-    current_bytes: int | None = None
-    old_bytes: int = 0
-    rate: float = 0
-    new_key_rate: float = 0
-    new_key_size: float = 0
-    leases: LeaseEvidence = LeaseEvidence()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

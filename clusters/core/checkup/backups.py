@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusters.core.advice.backups import NO_OFFSITE, judge_backups
-from clusters.core.advice.finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts
 from clusters.core.checkup.results import ItemCode, Results, Unchecked
 from clusters.core.clock import DAY, format_date
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.text import say
 

@@ -1,9 +1,9 @@
 """Rules about certificates that expire."""
 
 from clusters.core.advice.certificates import CODES
-from clusters.core.advice.finding import Finding
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import Results, Unchecked
+from clusters.core.cluster_finding import Finding
 from clusters.core.text import say
 
 _NOT_READ = Unchecked(say("The panel has not read the certificates yet."))

@@ -5,13 +5,6 @@ from dataclasses import replace
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from clusters.core.advice.finding import (
-    Finding,
-    Remedy,
-    RemedyKind,
-    Severity,
-    panel_remedy,
-)
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
     BEHIND_PROXY,
@@ -19,6 +12,13 @@ from clusters.core.checkup.results import (
     ItemCode,
     Results,
     Unchecked,
+)
+from clusters.core.cluster_finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
 )
 from clusters.core.text import quote, say
 

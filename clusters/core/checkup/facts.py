@@ -4,10 +4,10 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from clusters.core.advice.backups import BackupFacts
-from clusters.core.advice.finding import Finding
+from clusters.core.advice.evidence import Evidence
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.cluster_finding import Finding
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import replace
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 
 # Every API server creates it, unless --etcd-prefix moves all of its keys. One key is
 # cheap to look up; counting a prefix walks the index.

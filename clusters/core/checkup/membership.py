@@ -2,13 +2,6 @@
 
 from collections import defaultdict
 
-from clusters.core.advice.finding import (
-    Finding,
-    Remedy,
-    RemedyKind,
-    Severity,
-    panel_remedy,
-)
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
     BEHIND_PROXY,
@@ -17,6 +10,13 @@ from clusters.core.checkup.results import (
     ItemCode,
     Results,
     Unchecked,
+)
+from clusters.core.cluster_finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
 )
 from clusters.core.etcd.defragmentation import missing_fix
 from clusters.core.etcd.releases import (

@@ -4,8 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from clusters.core.advice.finding import Finding
-from clusters.core.quantities import format_in_unit, get_unit_name
+from clusters.core.cluster_finding import Finding
 from clusters.core.text import Text, say
 
 NO_ANSWER = say("No member reported this at the last check.")
@@ -48,7 +47,3 @@ class Unchecked:
 
 # A rule that yields nothing has passed.
 Results = Iterator[Finding | Unchecked]
-
-
-def format_bytes(count: int) -> str:
-    return f"{format_in_unit(count, count)} {get_unit_name(count)}"

@@ -3,11 +3,11 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from clusters.core.advice.finding import Finding
 from clusters.core.advice.load import judge_load
 from clusters.core.checkup import backups, certificates, exposure, membership, storage
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import ItemCode, Results, Unchecked
+from clusters.core.cluster_finding import Finding
 from clusters.core.text import Text, say
 
 

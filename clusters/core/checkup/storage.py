@@ -5,23 +5,18 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.core.advice.finding import Finding, Remedy, Severity
+from clusters.core.advice.evidence import History
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_remedies import defragment, limit_history
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
-from clusters.core.checkup.results import (
-    NO_ANSWER,
-    ItemCode,
-    Results,
-    Unchecked,
-    format_bytes,
-)
+from clusters.core.checkup.results import NO_ANSWER, ItemCode, Results, Unchecked
 from clusters.core.clock import DAY, format_date
+from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.quantities import format_bytes
 from clusters.core.text import NOTHING, Text, say
 
 # Fewer old revisions are not worth an item.

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.errors import Problem
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.topology import failures_left, quorum

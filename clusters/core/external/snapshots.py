@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.errors import BackendError
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.topology import SIZES

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 
-from clusters.core.advice.space import describe_usage
-from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.lost_data import DataLossRemedy, data_loss_advice
 from clusters.core.health.space import (
+    SpaceState,
+    describe_usage,
     get_space_usage,
 )
 from clusters.core.observed import MemberReport
@@ -37,7 +37,7 @@ def find_alarm_issues(
     if (space := get_space_usage(spec, serving)) is None:
         return
     has_alarm = "NOSPACE" in raised
-    facts = SpaceFacts(name=spec.name, now=0, has_alarm=has_alarm, **asdict(space))
+    facts = SpaceState(has_alarm=has_alarm, **asdict(space))
     if facts.is_nearly_full:
         revision = max(report.revision for report in serving.values())
         yield _space_issue(facts, revision, etcdctl or _etcdctl(spec, serving))
@@ -55,7 +55,7 @@ def corrupt_members(
     return found if len(found) < spec.size else []
 
 
-def _space_issue(facts: SpaceFacts, revision: int, etcdctl: str) -> HealthIssue:
+def _space_issue(facts: SpaceState, revision: int, etcdctl: str) -> HealthIssue:
     """Return the issue without advice, which readers take from `judge_space`."""
     code, state = describe_usage(facts)
     steps = [f"compact {revision}", f"{_DEFRAG_TIMEOUT_FLAG} defrag"]

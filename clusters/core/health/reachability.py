@@ -6,7 +6,7 @@ panel may be cut off, or only the host's Docker engine or SSH server may have st
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.advice.finding import Finding, build_warning
+from clusters.core.cluster_finding import Finding, build_warning
 from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.observed import NO_ANSWER, HostFacts, MemberReport, ObservedCluster
 from clusters.core.spec import ClusterSpec, MemberSpec

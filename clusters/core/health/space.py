@@ -1,16 +1,22 @@
 """Database space usage and its history."""
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from clusters.core.health.issue import IssueCode
 from clusters.core.observed import MemberReport
+from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.spec import ClusterSpec
+from clusters.core.text import Text, say
 
 # etcd's default quota: server/storage/quota.go.
 DEFAULT_QUOTA = 2 * 1024**3
 
 NEARLY_FULL = 0.8
+# The code for a database that is less than nearly full.
+QUOTA_SHARE = "quota"
 
 
 class Resolution(NamedTuple):
@@ -46,6 +52,26 @@ class SpaceUsage:
     size: int
     in_use: int
     quota: int | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SpaceState(SpaceUsage):
+    """The usage, and whether etcd has a NOSPACE alarm."""
+
+    has_alarm: bool = False
+
+    @property
+    def share(self) -> float:
+        return self.size / (self.quota or math.inf)
+
+    @property
+    def has_only_alarm(self) -> bool:
+        """Whether the database was full, and has room again."""
+        return self.has_alarm and bool(self.quota) and self.share < NEARLY_FULL
+
+    @property
+    def is_nearly_full(self) -> bool:
+        return self.has_alarm or self.share >= NEARLY_FULL
 
 
 def is_quota_known(spec: ClusterSpec, report: MemberReport) -> bool:
@@ -90,3 +116,38 @@ def get_space_usage(
         in_use=report.db_size_in_use or report.db_size,  # etcd 3.3 reports none
         quota=None if quota == float("inf") else int(quota),
     )
+
+
+def describe_usage(facts: SpaceState) -> tuple[str, Text]:
+    """Return the code and the clause for the size alone."""
+    sizes = format_sizes(facts)
+    if facts.has_alarm:
+        text = say(
+            "No writes: the database is full ({used} of {quota} {unit})", **sizes
+        )
+        if not facts.quota:
+            text = say("No writes: the database has reached its quota")
+        elif facts.has_only_alarm:
+            text = say(
+                "No writes: the database was full. It has free space again ({used} of "
+                "{quota} {unit}), but the alarm is still active",
+                **sizes,
+            )
+        return IssueCode.NO_SPACE.value, text
+    if facts.share >= 1:
+        text = say("The database is over its quota: {used} of {quota} {unit}", **sizes)
+        return IssueCode.QUOTA_EXCEEDED.value, text
+    if facts.is_nearly_full:
+        text = say("The database is nearly full: {used} of {quota} {unit}", **sizes)
+        return IssueCode.QUOTA_NEAR.value, text
+    share = f"{int(100 * facts.share)}%"
+    return QUOTA_SHARE, say("The database is at {share} of its quota", share=share)
+
+
+def format_sizes(facts: SpaceState) -> dict[str, str]:
+    quota = facts.quota or facts.size
+    return {
+        "used": format_in_unit(facts.size, quota),
+        "quota": format_in_unit(quota, quota),
+        "unit": get_unit_name(quota),
+    }

@@ -3,7 +3,7 @@
 import shlex
 from dataclasses import dataclass
 
-from clusters.core.advice.finding import (
+from clusters.core.cluster_finding import (
     Finding,
     build_warning,
 )

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.advice.finding import Finding, build_warning
+from clusters.core.cluster_finding import Finding, build_warning
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.spec import BootstrapMode, ClusterSpec
 from clusters.core.text import Text, say

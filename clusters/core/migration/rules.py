@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
+from clusters.core.advice.evidence import Evidence
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
-from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE

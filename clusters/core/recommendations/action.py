@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
-from clusters.core.advice.finding import Remedy
 from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.cluster_finding import Remedy
 from clusters.core.errors import Problem
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.reachability import UNREACHABLE_CAUSES

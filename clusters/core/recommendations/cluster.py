@@ -7,9 +7,9 @@ recommended, so the panel never advises a request that it would refuse.
 from collections.abc import Iterator
 from dataclasses import replace
 
-from clusters.core.advice.finding import RemedyKind
 from clusters.core.advice.space_remedies import suggest_maintenance
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.cluster_finding import RemedyKind
 from clusters.core.etcd.topology import quorum
 from clusters.core.health import lost_keys, unknown_cas
 from clusters.core.health.addresses import ADDRESS_CHANGED
@@ -71,8 +71,8 @@ def recommend_action(
         )
     if needs_action(situation.state, situation.code):
         return _first_accepted(_candidates(situation), situation, guard)
-    space = situation.space
-    return space and _first_accepted(space_candidates(space), situation, guard)
+    filling = space_candidates(situation.space) if situation.space else iter(())
+    return _first_accepted(filling, situation, guard)
 
 
 def _blocks_repair(situation: ClusterSituation) -> bool:

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.advice.finding import Remedy
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.cluster_finding import Remedy
 from clusters.core.etcd.option_input import option_value
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.replacement import MEMBER_NOT_LOST

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from clusters.core.advice.finding import RemedyKind
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import QUOTA, fix_space, may_free_space
+from clusters.core.cluster_finding import RemedyKind
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.recommendations.action import ActionKind, RecommendedAction
 from clusters.core.text import say

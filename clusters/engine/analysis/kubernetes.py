@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.checkup.kubernetes import KEYS, detect_kubernetes
 from clusters.core.errors import BackendError, PanelError
 from clusters.engine.analysis.calls import call_all

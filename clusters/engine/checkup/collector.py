@@ -14,7 +14,7 @@ from django.db.models.fields.json import KeyTextTransform
 from django.db.models.functions import Cast, Now
 from django.utils import timezone
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.errors import PanelError
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.health.space import NEARLY_FULL

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
-from clusters.core.checkup.evidence import (
+from clusters.core.advice.evidence import (
     Certificate,
     Evidence,
     find_unsupported_flags,

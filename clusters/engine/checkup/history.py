@@ -1,6 +1,6 @@
 """Follow a cluster's compact revision."""
 
-from clusters.core.checkup.evidence import History, update_history
+from clusters.core.advice.evidence import History, update_history
 from clusters.core.etcd.access import MemberAccess
 from clusters.etcd.history import read_revision_range
 

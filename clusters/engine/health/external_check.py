@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from clusters.core.advice.finding import build_warning
+from clusters.core.cluster_finding import build_warning
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
 from clusters.core.external.member_health import check_members

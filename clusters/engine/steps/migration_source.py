@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from clusters.backups.contents import read_last_revision
+from clusters.core.advice.evidence import Evidence
 from clusters.core.backups.manifest import Manifest
-from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import BackendError, PanelError, Problem, Unavailable
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.keyspace.encoding import NUL

@@ -10,7 +10,7 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
-from clusters.core.advice.finding import Severity
+from clusters.core.cluster_finding import Severity
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.checkup.report import CheckupReport, checkup_report
 

@@ -8,8 +8,9 @@ from datetime import datetime, timedelta
 from django.db.models import Exists, OuterRef
 from django.db.models.functions import Now
 
+from clusters.core.advice.space_facts import SpaceEvidence
 from clusters.core.analysis.finding import CAUSE_UNKNOWN
-from clusters.core.analysis.results import Finding, SpaceEvidence
+from clusters.core.analysis.results import Finding
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import NOTHING, Text
 from clusters.models import Analysis, Operation

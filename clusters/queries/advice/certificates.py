@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.advice.certificates import CertificateFacts, Delivery
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.text import Text
 from clusters.core.tls.expiry import CA_NOTICE_FACTOR, NOTICE_DAYS, RENEWAL_DAYS
 from clusters.core.tls_state import TlsState

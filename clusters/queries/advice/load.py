@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Iterator
 
-from clusters.core.advice.finding import Finding
 from clusters.core.advice.load import judge_load
+from clusters.core.cluster_finding import Finding
 from clusters.models import Cluster
 from clusters.models.load_facts import read_load_facts
 

@@ -6,20 +6,20 @@ from datetime import timedelta
 
 from django.utils import timezone
 
-from clusters.core.advice.finding import Finding
+from clusters.core.advice.evidence import Evidence
 from clusters.core.advice.space import NOTABLE_SHARE, judge_space
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.cluster_finding import Finding
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.growth import Growth
 from clusters.models import CheckupEvidence, Cluster
+from clusters.models.observation import STALE_AFTER
 from clusters.models.space_facts import build_space_facts
 from clusters.queries.advice.analyses import (
     FINDING_LIFETIME,
     RecentFinding,
     recent_findings,
 )
-from clusters.queries.health.summaries import STALE_AFTER
 
 # An alert repeats its analysis at least every 6 hours.
 _EVIDENCE_LIFETIME = timedelta(hours=7)

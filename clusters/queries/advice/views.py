@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 from django.urls import reverse
 
 from clusters.core.advice import backups, certificates
-from clusters.core.advice.finding import Finding, Remedy, RemedyKind
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.text import NOTHING, Text, say
 from clusters.queries.texts import translate

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 
-from clusters.core.alerts.finding_codes import get_finding_codes
+from clusters.core.advice.alert_codes import get_finding_codes
 from clusters.models import Alert
 from clusters.queries.advice.views import FindingView, RemedyView
 from clusters.queries.alerts.listing import AlertRow

@@ -5,10 +5,10 @@ from dataclasses import replace
 from django.utils import timezone
 
 from clusters.core.advice.certificates import judge_certificates
-from clusters.core.advice.finding import Finding
+from clusters.core.advice.evidence import Evidence
 from clusters.core.checkup.backups import check_archives
-from clusters.core.checkup.evidence import Evidence
 from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts, MemberFacts
+from clusters.core.cluster_finding import Finding
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.spec import ClusterSpec, Role
@@ -18,9 +18,9 @@ from clusters.models.load_facts import read_load_facts
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.queries.advice.backups import all_destinations, load_backups, load_offsite
 from clusters.queries.advice.certificates import load_certificates
-from clusters.queries.advice.placement import load_placement
 from clusters.queries.advice.space import current_space_facts
 from clusters.queries.cluster_rows import active_operations, observed_facts
+from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import member_rows
 
 _NO_QUOTA = -1

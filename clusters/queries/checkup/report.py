@@ -3,13 +3,13 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from clusters.core.advice.finding import (
+from clusters.core.advice.evidence import Evidence
+from clusters.core.checkup.results import ItemCode
+from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.cluster_finding import (
     Finding,
     Severity,
 )
-from clusters.core.checkup.evidence import Evidence
-from clusters.core.checkup.results import ItemCode
-from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import CheckupDismissal, CheckupEvidence

@@ -18,7 +18,6 @@ from clusters.core.spec import ClusterSpec, HostKind, OldData
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
-from clusters.queries.advice.placement import load_placement
 from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
@@ -31,6 +30,7 @@ from clusters.queries.clusters.container_access import ContainerAccess, containe
 from clusters.queries.clusters.host_losses import HostLossView, host_losses
 from clusters.queries.external.details import ExternalView, external_view
 from clusters.queries.health.outdated import OutdatedView, outdated_view
+from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import MemberRow, member_rows
 from clusters.queries.operations.progress import OperationRow, operation_list
 from clusters.queries.recommendations.next_steps import (

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from django.utils import timezone
 
 from clusters.core.advice.certificates import expires_soon
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.models import CheckupEvidence, ExternalCluster
 from clusters.models.credentials import LoginLostError
 

@@ -12,7 +12,7 @@ from django.db.models import Q
 
 from clusters.core.advice.backups import judge_backups
 from clusters.core.advice.certificates import judge_certificates
-from clusters.core.advice.finding import Finding, RemedyKind, build_warning
+from clusters.core.cluster_finding import Finding, RemedyKind, build_warning
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.members.tls_notes import describe_unfinished

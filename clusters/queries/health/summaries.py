@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import Any
 
 from django.db.models import (
@@ -28,12 +27,11 @@ from clusters.core.health.status import ClusterState
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Observation, Operation
+from clusters.models.observation import STALE_AFTER
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.texts import translate, translate_stored
 
 READ_ONLY = "read-only"
-# Health checks run every 5 s. A result this old is shown but not trusted.
-STALE_AFTER = timedelta(seconds=60)
 # Uses the database clock, as observations do. Annotate it as `is_fresh`.
 IS_FRESH = Case(
     When(observation__seen_at__gt=Now() - STALE_AFTER, then=Value(value=True)),

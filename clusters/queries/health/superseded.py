@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
-from clusters.core.advice.finding import Finding
+from clusters.core.cluster_finding import Finding
 from clusters.core.errors import Problem
 from clusters.core.health.superseded import (
     MAY_SERVE,

@@ -7,7 +7,7 @@ from django.db.models import Max, Min
 from django.db.models.functions import Now
 from prometheus_client.core import Metric
 
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.spec import MANAGED_KINDS
 from clusters.core.tls_state import TlsState
 from clusters.models import (

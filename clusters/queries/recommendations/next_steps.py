@@ -10,8 +10,8 @@ from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.advice.finding import Severity
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts

@@ -3,7 +3,7 @@
 import pytest
 from django.utils import timezone
 
-from clusters.core.advice.finding import build_warning
+from clusters.core.cluster_finding import build_warning
 from clusters.core.text import say
 from clusters.models import (
     AlertEvaluation,

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.external.member_health import CheckedMember, Diagnosis
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import HealthSummary

@@ -7,8 +7,7 @@ import pytest
 
 from clusters.core.advice.forecast import Forecast, forecast_space
 from clusters.core.advice.space import judge_space
-from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.analysis.results import SpaceEvidence
+from clusters.core.advice.space_facts import SpaceEvidence, SpaceFacts
 from clusters.core.health.growth import Growth, Rise, find_slow_rises
 from clusters.core.health.space import DAY, MONTH, Sample
 from clusters.core.health.trend import TrendPoint, extend_trend, write_rate

@@ -7,15 +7,14 @@ import pytest
 
 from clusters.core.advice.backups import BackupFacts, Destination, Event, Offsite
 from clusters.core.advice.certificates import CertificateFacts, judge_certificates
-from clusters.core.advice.finding import Severity
-from clusters.core.advice.load import LoadFacts
-from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.checkup.evidence import (
+from clusters.core.advice.evidence import (
     Certificate,
     Evidence,
     parse_flags,
     update_history,
 )
+from clusters.core.advice.load import LoadFacts
+from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.facts import (
     ArchiveFacts,
     ClusterFacts,
@@ -25,6 +24,7 @@ from clusters.core.checkup.facts import (
 from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.clock import DAY
+from clusters.core.cluster_finding import Severity
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.migration.options import read_options
@@ -224,7 +224,7 @@ def test_only_harmless_flags_are_kept():
         (400, 201, {}),
         (400, 200, {"fragmentation": "warning"}),
         (1433, 1433, {}),
-        (1434, 1434, {"quota": "warning"}),
+        (1434, 1434, {"quota": "info"}),
         (2000, 2000, {"quota": "critical"}),
     ],
 )
@@ -269,7 +269,7 @@ def test_the_title_says_when_a_certificate_expires(days, title):
 def test_the_proposed_quota_is_a_multiple_of_the_current_one():
     full = members(size=17 * MIB, in_use=17 * MIB)
     item = checkup({"quota": 16 * MIB}, members=full).items[ItemCode.QUOTA]
-    assert f"={32 * MIB}" in str(item.advice)
+    assert "quota to 32 MB" in str(item.advice)
 
 
 @pytest.mark.parametrize(

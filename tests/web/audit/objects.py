@@ -11,13 +11,13 @@ from django.db import connection, transaction
 
 from clusters import actions
 from clusters.actions.notifications.channels import ChannelRequest
-from clusters.core.advice.finding import (
-    Severity,
-)
 from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
     DestinationSecrets,
+)
+from clusters.core.cluster_finding import (
+    Severity,
 )
 from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import (

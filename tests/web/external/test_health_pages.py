@@ -8,7 +8,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import queries
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.engine.backups.scheduler import start_due_snapshots
 from clusters.models import CheckupEvidence, ExternalCluster, SnapshotSchedule
 from clusters.pki.certificates import create_ca

@@ -9,7 +9,7 @@ from clusters import queries
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
 from clusters.models import Cluster, Observation, Restriction
-from clusters.queries.health.summaries import STALE_AFTER
+from clusters.models.observation import STALE_AFTER
 from clusters.web.clusters.charts import Unit
 from clusters.web.clusters.sparklines import build_sparkline
 from tests import builders

@@ -4,7 +4,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.actions.members.changes import get_change_request
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.models import Cluster, Host, Operation
 from clusters.queries import ChangeRequest
 from clusters.queries.members import space

@@ -10,7 +10,7 @@ from django.utils import timezone
 from clusters.actions.accounts.users import set_viewer
 from clusters.actions.external import migrated_source
 from clusters.actions.migration import conflicts, late_writes, requests
-from clusters.core.checkup.evidence import Evidence
+from clusters.core.advice.evidence import Evidence
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome

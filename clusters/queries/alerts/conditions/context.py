@@ -16,9 +16,9 @@ from clusters.core.health.status import ClusterState
 from clusters.core.text import Text
 from clusters.models import Cluster, Operation
 from clusters.models.compiled import compiled_once
+from clusters.models.observation import STALE_AFTER
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import observed_facts, with_observation
-from clusters.queries.health.summaries import STALE_AFTER
 
 SERVING_STATES = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 

@@ -20,6 +20,7 @@ from clusters.core.spec import Role
 from clusters.models import Alert, Cluster, Host, Member, Observation
 from clusters.models.alert import AlertState
 from clusters.models.compiled import compiled_once
+from clusters.models.observation import STALE_AFTER
 from clusters.queries.alerts.conditions.context import SERVING_STATES, Context
 from clusters.queries.alerts.conditions.planned import (
     PlannedChange,
@@ -27,7 +28,7 @@ from clusters.queries.alerts.conditions.planned import (
     pauses_checks,
 )
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.health.summaries import STALE_AFTER, store_or_unhealthy_ids
+from clusters.queries.health.summaries import store_or_unhealthy_ids
 
 UNUSABLE = "unusable"
 

@@ -15,6 +15,7 @@ from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.models.observation import STALE_AFTER
 from clusters.queries.advice.space import load_space_facts
 from clusters.queries.alerts.conditions.context import (
     Context,
@@ -31,7 +32,6 @@ from clusters.queries.alerts.conditions.observed import (
 )
 from clusters.queries.alerts.conditions.slow_disks import describe_slow_disk
 from clusters.queries.alerts.conditions.space import describe_shortage
-from clusters.queries.health.summaries import STALE_AFTER
 from clusters.queries.metrics.recent import recent_metrics
 
 ISSUE_RULES = {

@@ -13,7 +13,6 @@ from django.db.models import Q, QuerySet
 
 from clusters.core.advice.backups import FAILED_TEST, failing_destination
 from clusters.core.advice.certificates import CLIENT, SERVER
-from clusters.core.advice.finding import Finding
 from clusters.core.alerts.conditions import (
     Absence,
     AlertKey,
@@ -23,6 +22,7 @@ from clusters.core.alerts.conditions import (
 )
 from clusters.core.alerts.rules import RuleName
 from clusters.core.backups.storage_warnings import FULL, MESSAGES
+from clusters.core.cluster_finding import Finding
 from clusters.core.health import superseded
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState

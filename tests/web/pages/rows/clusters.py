@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from django.utils import timezone
 
 from clusters import actions
-from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.space import DAY, MONTH
 from clusters.core.health.status import MemberStatus
