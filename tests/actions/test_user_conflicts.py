@@ -48,7 +48,7 @@ def test_conflict_reports_the_actor_and_progress_of_the_operation(create, delete
         delete(by=bob)
     since = running.created_at
     assert str(error.value) == (
-        f"ann started delete of a at {since:%H:%M:%S} UTC; 2 of 3 steps done."
+        f"ann started delete of a at {since:%Y-%m-%d %H:%M:%S} UTC; 2 of 3 steps done."
     )
     assert error.value.extra == {
         "operation": str(running.pk),

@@ -9,6 +9,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters.core.advice.finding import Finding, Remedy, RemedyKind
+from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.text import quote
 from clusters.management.alerts import notice_lines
 from clusters.models import AlertRuleOverride, Channel, Restriction, Silence
@@ -18,6 +19,7 @@ from clusters.queries.alerts.rules import effective_rules
 from tests import builders
 from tests.stored_alerts import MARKUP, store_alert, store_silence
 from tests.web.conftest import Visitor
+from tests.web.pages.rows.clusters import observe
 from tests.web.test_cluster_detail import record_degraded
 
 NEW_SILENCE = "/alerts/silences/new/"
@@ -270,9 +272,9 @@ def test_an_alert_that_has_ended_is_only_on_the_alerts_page(visitor, shop):
     ("rule", "detail", "code", "is_same"),
     [
         ("quota_nearly_full", "", "filling_fast", True),
-        ("quota_filling_fast", "", "quota_near", True),
-        ("writes_refused", "/no_space", "quota_exceeded", True),
-        ("writes_refused", "/corrupt", "quota_near", False),
+        ("quota_filling_fast", "", "filling_fast", True),
+        ("writes_refused", "/no_space", "filling_fast", True),
+        ("writes_refused", "/corrupt", "filling_fast", False),
         ("needs_attention", "/renewal_failed", "renewal_failed", True),
         ("certificate_expiring", "/clients", "ca_expiring", False),
     ],
@@ -289,6 +291,18 @@ def test_an_alert_is_matched_to_a_finding_by_its_code(
     button = rows(alerts)[0].one(cls="row-actions").one("a")
     offered = overview.root.one(cls="finding").one("a", cls="button")
     assert (button["href"] == offered["href"]) == is_same
+
+
+def test_all_alerts_about_space_have_the_button_of_the_banner(visitor, docker):
+    cluster = builders.cluster_row("shop")
+    observe(cluster, issues=(HealthIssue(code=IssueCode.NO_SPACE, what=quote("x")),))
+    store_alert("writes_refused", key=f"{cluster.pk}/no_space")
+    store_alert("quota_nearly_full", key=str(cluster.pk))
+    overview = visitor.get("/clusters/shop/")
+    assert len(rows(overview, "explained-alerts")) == 2
+    buttons = [row.one(cls="row-actions") for row in rows(visitor.get("/alerts/"))]
+    offered = overview.root.id("banner").one("a", cls="button")
+    assert {cell.one("a")["href"] for cell in buttons} == {offered["href"]}
 
 
 def test_the_activity_tab_omits_the_alerts_of_a_former_cluster(visitor, shop):

@@ -43,9 +43,10 @@ def history_context(cluster: ClusterPage) -> dict[str, Any]:
 
 def _is_explained(alert: AlertCard, cluster: ClusterPage) -> bool:
     verdict, step = cluster.verdict, cluster.next_act
+    shown = [one for one in (cluster.leading_finding, *cluster.other_findings) if one]
     codes = {note.code for note in verdict.notes}
-    codes |= {finding.code for finding in cluster.findings}
-    operations = {finding.operation for finding in cluster.findings}
+    codes |= {finding.code for finding in shown}
+    operations = {finding.operation for finding in shown}
     if cluster.outdated:
         codes.add(IssueCode.DEFINITION_OUTDATED)
     if step is not None and step.offer == ActionKind.WATCH:  # the operation's banner

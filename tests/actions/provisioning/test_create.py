@@ -141,7 +141,7 @@ def test_name_of_a_cluster_being_created_is_a_conflict(create, bob, running):
     first.steps.create(seq=1, kind="pull_image", target="3.7.4", state="running")
     error = expect_rejection(lambda: create("a", by=bob), ConflictError)
     assert error.code == "operation_running"
-    when = first.created_at.strftime("%H:%M:%S")
+    when = first.created_at.strftime("%Y-%m-%d %H:%M:%S")
     assert str(error) == (f"ann started create of a at {when} UTC; 1 of 2 steps done.")
     assert str(error.advice) == "Wait for that operation to finish, or cancel it."
     assert error.extra == {
