@@ -9,6 +9,7 @@ from functools import lru_cache
 from itertools import groupby
 from os.path import commonprefix
 from typing import NamedTuple
+from uuid import UUID
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.core.backups.change_log import PERIOD_SECONDS, Segment
@@ -104,7 +105,7 @@ def _common_prefix(keys: list[bytes]) -> bytes:
 def _count_restored(cluster_uuid: str, since: datetime, prefix: bytes) -> int:
     """Count the keys of later restores whose selection overlaps `prefix`."""
     steps = StepRecord.objects.filter(
-        operation__cluster=cluster_uuid,
+        operation__cluster=UUID(cluster_uuid),
         operation__created_at__gte=since,
         kind=StepKind.RESTORE_KEYS,
         state=StepState.SUCCEEDED,
