@@ -63,4 +63,87 @@ RETIRED = (
         "{name} has writes that were not copied to {target}. Without its connection "
         "and the migration, the panel cannot copy them."
     ),
+    say("For a lasting cure, follow the steps under Keys → Space, or run: {command}."),
+    say(
+        "No setting can keep this cluster writable: the current keys and the shortest "
+        "history do not fit in {quota} at this rate. Clients must store less, or write"
+        " {subject} less often."
+    ),
+    say(
+        "{share} of the database is {keys} in {subject}, with {size} bytes each on "
+        "average."
+    ),
+    say("The database is full."),
+    say("The database is at {share} of its quota."),
+    say("Compaction should keep the database below its quota."),
+    say("The database is full in {duration}."),
+    say("Without compaction, the database is full in {duration}."),
+    say(
+        "The panel renews these certificates unless their CA expires with them. The "
+        "Security tab shows why it has not."
+    ),
+    say(
+        "No writes: the database was full. It has free space again ({used} of {quota} "
+        "{unit}), but the alarm is still active."
+    ),
+    say(
+        "Compact old revisions, defragment each member, then disarm the alarm. A "
+        "member pauses during its defragmentation. If that does not free enough space,"
+        " delete keys first: deletes still work."
+    ),
+    say("No writes: the database is full ({used} of {quota} {unit})."),
+    say("No writes: the database has reached its quota."),
+    say(
+        "Or raise the quota: restart the members one by one with a larger "
+        "--quota-backend-bytes, then disarm the alarm."
+    ),
+    say("Or raise the quota ({command}), which also clears the alarm."),
+    say("The database is nearly full: {used} of {quota} {unit}."),
+    say("The database is over its quota: {used} of {quota} {unit}."),
+    say(
+        "Compact old revisions and defragment each member before etcd refuses writes. "
+        "A member pauses during its defragmentation."
+    ),
+    say("Find the keys that fill the database under Keys → Space, or run: {command}."),
+    say("Compact, defragment, then disarm the alarm"),
+    say("No writes: the database was full"),
+    say("Auto-compaction may stop the growth before that."),
+    say(
+        "Compact and defragment (etcdpanel free-space {name}) or raise the quota "
+        "({command}). Both clear the alarm."
+    ),
+    say(
+        "Raise the quota ({command}), which also clears the alarm. Or delete keys, "
+        "then compact and defragment again."
+    ),
+    say(
+        "Server certificates need replacing: {names}. The first is valid until {date}."
+    ),
+    say("The panel's client certificate {names} is valid only until {date}."),
+    say("The CA {names} is valid only until {date}."),
+    say("The test restore of a snapshot failed at {when} UTC. {why}"),
+    say(
+        "Compact old revisions and defragment the members, or raise the quota. At the "
+        "quota, etcd refuses writes."
+    ),
+    say("At its current growth, it reaches the quota in about {minutes} min."),
+    say(
+        "Rotate the CAs at once, on the Security tab or with `rotate-ca --at-once`. "
+        "Then issue new certificates for all clients."
+    ),
+    say(
+        "The cluster's CA expires on {date}, and with it every certificate that it "
+        "signed."
+    ),
+    say("Rotate the CAs on the Security tab before then."),
+    say("{what} {member}: {why}"),
+    say("The client certificate {names} is valid only until {date}."),
+    say(
+        "The client certificates {names} need replacing; the first is valid only until"
+        " {date}."
+    ),
+    say("Changes after {when} UTC are not in the change log. {why}"),
+    say("The change log has a new gap. {cause}"),
+    say("See the Backups tab. While the cluster serves, a new snapshot follows."),
+    say("The last snapshot failed at {when} UTC. {why}"),
 )

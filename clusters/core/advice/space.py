@@ -56,9 +56,9 @@ def _with_client(state: Text, facts: SpaceFacts, forecast: Forecast) -> Text:
     is_cause = (facts.is_full or forecast.seconds < math.inf) and forecast.rise.rate
     if is_cause and not facts.has_only_alarm:
         if forecast.lasting and is_filled_by_keys(facts, forecast):
-            return say("{state}, because a client keeps adding keys.", state=state)
+            return say("{usage}, because a client keeps adding keys.", usage=state)
         if forecast.rise.keys is not None or facts.analysis.rate:
-            return say("{state}, because a client keeps rewriting keys.", state=state)
+            return say("{usage}, because a client keeps rewriting keys.", usage=state)
     return say("{action}.", action=state)
 
 
