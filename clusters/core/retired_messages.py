@@ -106,7 +106,6 @@ RETIRED = (
     ),
     say("Find the keys that fill the database under Keys → Space, or run: {command}."),
     say("Compact, defragment, then disarm the alarm"),
-    say("No writes: the database was full"),
     say("Auto-compaction may stop the growth before that."),
     say(
         "Compact and defragment (etcdpanel free-space {name}) or raise the quota "

@@ -25,7 +25,11 @@ def cluster(docker):
     row = builders.cluster_row(
         "shop", members=2, version="3.4.45", bind_address="10.0.0.5"
     )
-    return builders.record_observations(row)
+    builders.record_observations(row)
+    stored = Observation.objects.get(cluster=row)
+    stored.facts["space"] = {"size": 20_480, "in_use": 16_384, "quota": 2 * 1024**3}
+    stored.save()
+    return row
 
 
 @pytest.fixture

@@ -13,12 +13,13 @@ from clusters.core.health.space import (
 )
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
+from clusters.core.text import NOTHING, say
 from clusters.core.tls.client_files import etcdctl_command
 
 SPACE_CODES = frozenset(
     {IssueCode.NO_SPACE, IssueCode.QUOTA_EXCEEDED, IssueCode.QUOTA_NEAR}
 )
+_WAS_FULL = say("No writes: the database was full")
 # Defragmenting a large database exceeds etcdctl's default five-second timeout.
 _DEFRAG_TIMEOUT_FLAG = "--command-timeout=60s"
 
@@ -64,6 +65,7 @@ def _space_issue(facts: SpaceState, revision: int, etcdctl: str) -> HealthIssue:
     return HealthIssue(
         code=IssueCode(code),
         what=say("{action}.", action=state),
+        brief=_WAS_FULL if facts.has_only_alarm else NOTHING,
         commands=tuple(f"{etcdctl} {step}" for step in steps),
     )
 

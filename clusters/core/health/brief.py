@@ -127,7 +127,8 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
         IssueCode.FOREIGN_PROCESS,
         IssueCode.DEFINITION_OUTDATED,
     }
-    return HealthBrief(*_THREATS[found]) if leads else HealthBrief()
+    cause, act = _THREATS[found]
+    return HealthBrief(first.brief or cause, act) if leads else HealthBrief()
 
 
 def _down_member_briefs(

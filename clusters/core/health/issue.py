@@ -31,7 +31,8 @@ class IssueCode(StrEnum):
 class HealthIssue:
     """An issue with its description (`what`), advice (`do`) and commands.
 
-    Only issues with `is_threat` make a cluster unhealthy.
+    Only issues with `is_threat` make a cluster unhealthy. `brief` replaces its code's
+    usual words in the cluster list.
     """
 
     code: IssueCode
@@ -39,6 +40,7 @@ class HealthIssue:
     do: Text = NOTHING
     commands: tuple[str, ...] = ()
     is_threat: bool = True
+    brief: Text = NOTHING
 
     def as_json(self) -> IssueFacts:
         return {

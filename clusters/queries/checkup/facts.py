@@ -16,9 +16,10 @@ from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Place
 from clusters.models.load_facts import read_load_facts
 from clusters.models.operation import READ_ONLY_KINDS
+from clusters.models.space_facts import build_space_facts
 from clusters.queries.advice.backups import all_destinations, load_backups, load_offsite
 from clusters.queries.advice.certificates import load_certificates
-from clusters.queries.advice.space import current_space_facts
+from clusters.queries.advice.space import current_space_facts, may_be_short
 from clusters.queries.cluster_rows import active_operations, observed_facts
 from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import member_rows
@@ -38,7 +39,11 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     places = all_destinations()
     ((_, backups),) = load_backups([cluster], places)
     certificates = [one for _, one in load_certificates([cluster])]
-    space = current_space_facts(cluster)
+    space = (
+        current_space_facts(cluster)
+        if may_be_short(cluster)
+        else build_space_facts(cluster, observed_facts(cluster), evidence)
+    )
     (load,) = read_load_facts([cluster.pk]).values()
     facts = ClusterFacts(
         name=cluster.name,
