@@ -115,7 +115,10 @@ def _issued(ids: _Ids, period: timedelta) -> QuerySet[ClientCertificate, Any]:
 def _authority(client: str, peer: str, at: float) -> Certificate:
     from clusters.pki.inspection import describe, first_to_expire
 
-    first, own = first_to_expire(client + peer), describe(client)
+    try:
+        first, own = first_to_expire(client + peer), describe(client)
+    except ValueError:  # one damaged row must not fail the lists of all clusters
+        return Certificate(name="?", fingerprint="", expires_at=at)
     return Certificate(name=first.label, fingerprint=own.fingerprint, expires_at=at)
 
 
