@@ -16,9 +16,14 @@ from clusters.models.cluster import Cluster
 from clusters.models.operation import OperationKind
 
 KEY_WRITING_KINDS = (OperationKind.RESTORE_KEYS, OperationKind.IMPORT_KEYS)
+COMPACTING_KINDS = (
+    OperationKind.FIX_SPACE,
+    OperationKind.FREE_SPACE,
+    OperationKind.COMPACT,
+)
 # The forecast starts again after these: they are cures, or the panel's own writes.
 SPACE_CHANGING_KINDS = (
-    *(OperationKind.FIX_SPACE, OperationKind.FREE_SPACE, OperationKind.COMPACT),
+    *COMPACTING_KINDS,
     *(OperationKind.CONFIGURE, OperationKind.RESTORE, OperationKind.RECOVER),
     *KEY_WRITING_KINDS,
 )
@@ -48,6 +53,7 @@ def build_space_facts(
         may_maintain=is_allowed and IssueCode.AUTH_ON not in issues,
         is_kubernetes=bool(evidence.has_kubernetes),
         is_compacted=bool(observed.get("is_compacted")),
+        disk_room=observed.get("disk_room"),
         etcdctl=tuple(shortage.get("commands", ())),
         risk=describe_risk(versions or [cluster.version], cluster.size),
     )

@@ -14,7 +14,7 @@ from clusters.core.text import Text
 MARKED_UTC = "\N{NO-BREAK SPACE}UTC"
 
 _TIME = re.compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d(?::\d\d)?)(?: UTC)?")
-# `when` is always in UTC. These are if their value says so.
+# `when` is always in UTC. These hold a time only if their value ends in UTC.
 _OTHER_TIME_PARAMS = frozenset({"time", "date", "start", "end"})
 
 _is_marking = ContextVar("is_marking_times", default=False)

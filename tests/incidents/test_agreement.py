@@ -177,7 +177,7 @@ SITUATIONS = [
         "plain",
         short(99, 8192, rate=0.6, keys=50),
         "filling_fast",
-        "fix_space",
+        "client",
         "quota_filling_fast",
     ),
     Situation(

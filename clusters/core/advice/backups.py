@@ -123,7 +123,7 @@ def failing_destination(name: str, failure: Event) -> Finding:
 def _finding(
     code: str, what: Text, remedy: Remedy, event: Event | None = None, **more: Any
 ) -> Finding:
-    """Prefer the event's own advice. Another sentence ends a dismissal."""
+    """Prefer the event's own advice. A dismissal ends when the sentence changes."""
     if event:
         remedy = replace(remedy, text=event.advice or remedy.text)
         more |= {"cause": event.why, "operation": event.operation, "at": event.at}

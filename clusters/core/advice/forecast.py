@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.health.growth import HOUR, MAX_COMPACTION_INTERVAL, Rise
+from clusters.core.health.space import DAY
 from clusters.core.health.trend import PARTS, WINDOW_SECONDS
 from clusters.core.text import Text, say, say_count
 
@@ -63,39 +64,55 @@ def forecast_space(facts: SpaceFacts) -> Forecast:
 
     A full cluster takes no writes, so that is the last one that was measured.
     """
-    found = min(_extrapolate(facts), key=lambda one: one.seconds, default=None)
-    last, sample = facts.growth.last, facts.analysis
-    if found is None:
-        if not (facts.is_full or facts.now - last.at < WINDOW_SECONDS):
-            return Forecast()
-        if last.seconds < WINDOW_SECONDS:  # the quota may have cut that step short
-            last = last._replace(rate=max(last.rate, sample.rate))
+    rises = (*_extrapolate_checks(facts), *_extrapolate_history(facts))
+    found = min(rises, key=lambda one: one.seconds, default=Forecast())
+    last = facts.growth.last
+    if last.seconds < WINDOW_SECONDS:  # the quota may have cut that step short
+        last = last._replace(rate=max(last.rate, facts.analysis.rate))
+    # It has filled the database, or is about to before it can prove steady.
+    is_fast = last.rate * _MINUTE > (facts.quota or math.inf) - facts.in_use
+    is_decisive = facts.is_full or (is_fast and facts.now - last.at < WINDOW_SECONDS)
+    is_newer = last.seconds >= WINDOW_SECONDS and last.at > found.rise.at - DAY.every
+    if is_decisive and (not rises or (is_newer and last.rate > found.rise.rate)):
         found = Forecast(last, _new_key_rate(facts, last))
     return found._replace(seconds=math.inf) if facts.has_alarm else found
 
 
-def _extrapolate(facts: SpaceFacts) -> Iterator[Forecast]:
+def _extrapolate_checks(facts: SpaceFacts) -> Iterator[Forecast]:
     growth, kept = facts.growth, facts.history_seconds
-    last, stopped = growth.last, growth.stopped
-    interval = min(kept / 2, MAX_COMPACTION_INTERVAL)
-    swing = 0.0
-    if growth.is_steady:
-        uncompacted = last.at - max(growth.compacted_at, last.began)
-        is_overdue = uncompacted > _OVERDUE * kept
-        lasting = last.rate if is_overdue else _new_key_rate(facts, last)
-        to_peak = max(kept - last.seconds, interval - uncompacted)
-        found = _forecast(facts, last, lasting, to_peak)
-        yield found._replace(is_sudden=found.seconds <= HOUR)
-        swing = found.old_rate * interval if growth.compacted_at else 0
+    last, earlier, lasted = growth.last, growth.stopped, growth.last.seconds
+    if not growth.is_steady:
+        return
+    if earlier.rate * _OVERDUE >= last.rate:  # the same writer, after a pause
+        lasted += max(min(earlier.seconds, kept) - (last.began - earlier.at), 0)
+    uncompacted = last.at - max(growth.compacted_at, last.began)
+    is_overdue = uncompacted > _OVERDUE * kept
+    lasting = last.rate if is_overdue else _new_key_rate(facts, last)
+    to_peak = max(kept - lasted, _interval(facts) - (last.at - growth.compacted_at))
+    found = _forecast(facts, last, lasting, to_peak)
+    yield found._replace(is_sudden=found.seconds <= HOUR)
+
+
+def _extrapolate_history(facts: SpaceFacts) -> Iterator[Forecast]:
+    growth, kept, stopped = facts.growth, facts.history_seconds, facts.growth.stopped
+    quiet = facts.now - (growth.grew_at or growth.last.at or facts.now)
+    if quiet > max(_OVERDUE * growth.pause, WINDOW_SECONDS) and not facts.is_full:
+        return
+    # Samples that meet the cycle of compaction at different points seem to rise.
+    has_cycle = growth.is_steady and growth.compacted_at
+    swing = growth.last.rate * _interval(facts) if has_cycle else 0
     for rise in growth.slow:
         overlap = stopped.at - max(stopped.began, rise.began)
-        has_stopped = overlap >= rise.seconds / PARTS
-        # Samples that meet the cycle of compaction at different points seem to rise.
-        if not has_stopped and rise.rate * rise.seconds > swing:
+        if overlap < rise.seconds / PARTS and rise.rate * rise.seconds > swing:
             is_overdue = rise.seconds > _OVERDUE * kept
             lasting = rise.rate if is_overdue else _new_key_rate(facts, rise)
             to_peak = kept - max(one.seconds for one in growth.slow)
             yield _forecast(facts, rise, lasting, to_peak)
+
+
+def _interval(facts: SpaceFacts) -> float:
+    """Return the time between two compactions."""
+    return min(facts.history_seconds / 2, MAX_COMPACTION_INTERVAL)
 
 
 def _new_key_rate(facts: SpaceFacts, rise: Rise) -> float:

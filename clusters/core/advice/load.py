@@ -47,7 +47,7 @@ class LoadFacts:
 
 
 def judge_load(facts: LoadFacts) -> dict[str, Finding]:
-    """Return the findings by subject. That of MANY_LEASES may be LEASES_GROWING."""
+    """Return the findings by code, except that LEASES_GROWING is under MANY_LEASES."""
     factor = _KUBERNETES_FACTOR if facts.is_kubernetes else 1
     leases = _judge_leases(facts, _MANY_LEASES * factor)
     watchers = _judge_watchers(facts, facts.watcher_limit or _MANY_WATCHERS * factor)

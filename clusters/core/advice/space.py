@@ -10,7 +10,13 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Severity
 from clusters.core.health.growth import HORIZON, HOUR
 from clusters.core.health.issue import IssueCode
-from clusters.core.health.space import QUOTA_SHARE, describe_usage, format_sizes
+from clusters.core.health.space import (
+    CRITICAL_SHARE,
+    NOTABLE_SHARE,
+    QUOTA_SHARE,
+    describe_usage,
+    format_sizes,
+)
 from clusters.core.quantities import format_bytes, format_in_unit
 from clusters.core.text import NOTHING, Text, say
 
@@ -21,7 +27,6 @@ SHORTAGE_LABELS = {
     IssueCode.QUOTA_NEAR.value: say("nearly full"),
     FILLING_FAST: say("filling fast"),
 }
-NOTABLE_SHARE, CRITICAL_SHARE = 0.7, 0.95
 
 
 def judge_space(

@@ -52,6 +52,7 @@ class SpaceFacts(SpaceState):
     which the panel compacts. `is_compacted` means that no key has changed since it last
     compacted and defragmented. `etcdctl` has the commands that free space, and `risk`
     warns of defragmenting this release. `analysis` and its `cause` still apply.
+    `disk_room` is the free disk space for each member.
     """
 
     name: str
@@ -60,6 +61,7 @@ class SpaceFacts(SpaceState):
     options: Mapping[str, object] = field(default_factory=dict)
     schedule: float = math.inf
     voters: int = 3
+    disk_room: int | None = None
     is_managed: bool = True
     may_maintain: bool = True
     is_kubernetes: bool = False

@@ -11,7 +11,12 @@ from clusters.core.cluster_finding import Remedy, RemedyKind, panel_remedy
 from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.topology import failures_survived
-from clusters.core.health.space import DEFAULT_QUOTA, NEARLY_FULL
+from clusters.core.health.space import (
+    CRITICAL_SHARE,
+    DEFAULT_QUOTA,
+    NEARLY_FULL,
+    NOTABLE_SHARE,
+)
 from clusters.core.health.write_blockers import larger_quota
 from clusters.core.quantities import format_bytes
 from clusters.core.text import NOTHING, Text, say
@@ -24,8 +29,8 @@ _LAST_RESORTS = ("2m", "1m", "30s", "10s")
 _MARGIN = 1.5
 # A larger quota should hold a client's new keys for this long.
 _TIME_TO_FIX_CLIENT = 86_400
-# Without new history, compacting again this soon would free nothing.
-_RECENT_SECONDS = 600
+# Compacting again must be able to free this share of the quota.
+_MIN_GAIN = 0.05
 AFTER_DELETES = say(
     "Deleting takes space too: do it in batches, and compact and defragment after each."
 )
@@ -44,15 +49,18 @@ DELETE_KEYS = Remedy(
 def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
     """Yield what the panel or the operator can do, then what clients must."""
     options, fits = _fit_options(facts, forecast)
-    is_filling = forecast.seconds < math.inf
+    is_growing = forecast.seconds < math.inf or facts.is_full
+    peak = facts.in_use + (
+        forecast.old_rate and forecast.old_rate * facts.history_seconds
+    )
     if facts.has_only_alarm:
         yield _maintain(facts, RemedyKind.CLEAR_ALARMS, say("Disarm the alarm."))
         return
-    if 2 * facts.in_use <= facts.size and not (is_filling or facts.is_full):
+    if peak < NOTABLE_SHARE * min(facts.quota or 0, facts.size) and not is_growing:
         yield defragment(facts)
         return
     has_keys = is_filled_by_keys(facts, forecast)
-    yield from _make_room(facts, options, frees=may_free_space(facts, forecast))
+    yield from _make_room(facts, options, frees=is_worth_compacting(facts, forecast))
     if has_keys or forecast.lasting > MIN_NEW_SHARE * forecast.rise.rate:
         yield DELETE_KEYS
     elif not fits:
@@ -68,13 +76,14 @@ def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
 def _make_room(
     facts: SpaceFacts, options: Mapping[str, str], *, frees: bool
 ) -> Iterator[Remedy]:
-    if facts.is_managed and facts.may_maintain and not facts.is_compacted:
-        if options or frees:
-            yield fix_space(facts, options)
+    if facts.is_managed and facts.may_maintain and frees:
+        yield fix_space(facts, options)
         return
     if frees and (facts.is_nearly_full or not options):
         text = say("Compact and defragment. This drops all old revisions.")
         yield _maintain(facts, RemedyKind.FREE_SPACE, text)
+    if not frees:  # auto-compaction would only drop the history without a snapshot
+        options = {name: value for name, value in options.items() if name == QUOTA}
     if options:
         yield _set_options(facts, options)
 
@@ -85,17 +94,20 @@ def is_filled_by_keys(facts: SpaceFacts, forecast: Forecast) -> bool:
         return True
     if forecast.lasting and forecast.seconds < math.inf:
         return forecast.seconds > facts.history_seconds
-    current = facts.analysis.current_bytes or 0
+    current = facts.analysis.current_bytes or facts.growth.floor
     return forecast.seconds == math.inf and current >= NEARLY_FULL * facts.size
 
 
-def may_free_space(facts: SpaceFacts, forecast: Forecast) -> bool:
+def is_worth_compacting(facts: SpaceFacts, forecast: Forecast) -> bool:
     """Return False if compacting would destroy the history for next to nothing."""
     if facts.has_alarm or facts.is_compacted:
         return not facts.is_compacted
-    is_recent = facts.now - facts.growth.restarted_at < _RECENT_SECONDS
-    has_history = forecast.old_rate > 0 or not is_recent
-    return has_history and not is_filled_by_keys(facts, forecast)
+    gain = max(facts.size - facts.growth.floor, facts.analysis.old_bytes)
+    has_history = not facts.growth.floor or gain >= _MIN_GAIN * (facts.quota or 0)
+    # Beside new keys, old revisions matter only while nothing compacts them.
+    is_mixed = forecast.old_rate > MIN_NEW_SHARE * forecast.rise.rate
+    is_unbounded = is_mixed and facts.history_seconds == math.inf
+    return has_history and (is_unbounded or not is_filled_by_keys(facts, forecast))
 
 
 def fix_space(facts: SpaceFacts, options: Mapping[str, str]) -> Remedy:
@@ -125,12 +137,12 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
     No retention is ever lengthened, and a burst never shortens one below 5 minutes.
     """
     kept, current = facts.history_seconds, _estimate_current(facts, forecast)
-    quotas = [facts.quota or max(DEFAULT_QUOTA, 2 * facts.size)]
-    while facts.quota and (larger := larger_quota(facts.size, quotas[-1])):
-        quotas.append(larger)
+    quotas = list(_list_quotas(facts))
     new_keys = 0 if forecast.is_burst else forecast.lasting * _TIME_TO_FIX_CLIENT
     # If no rate was ever measured, the history that filled the database gives one.
-    rate = forecast.old_rate or facts.has_alarm * facts.analysis.old_bytes / kept
+    rate = forecast.old_rate or (
+        facts.analysis.old_bytes / kept if facts.has_alarm else 0
+    )
 
     def fit(room: float, retentions: tuple[str, ...]) -> dict[str, str] | None:
         shorter = () if facts.is_kubernetes else retentions
@@ -146,10 +158,21 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
         room = NEARLY_FULL * quota - current
         if (found := fit(room - new_keys, _RETENTIONS)) is not None:
             return found | raised, True
+    if fit(room, _RETENTIONS) is None:
+        room = CRITICAL_SHARE * quotas[-1] - current
     if facts.analysis.current_bytes is None and not is_filled_by_keys(facts, forecast):
         room = max(room, quotas[-1] / 2)  # the estimate is only an upper bound
     found = fit(room, _RETENTIONS + (() if forecast.is_burst else _LAST_RESORTS))
     return (found or {}) | raised, found is not None or forecast.is_burst
+
+
+def _list_quotas(facts: SpaceFacts) -> Iterator[int]:
+    """Yield the present quota, and the larger ones that the disks have room for."""
+    quota = facts.quota or max(DEFAULT_QUOTA, 2 * facts.size)
+    limit = math.inf if facts.disk_room is None else facts.size + facts.disk_room
+    yield quota
+    while facts.quota and 0 < (quota := larger_quota(facts.size, quota) or 0) <= limit:
+        yield quota
 
 
 def _estimate_current(facts: SpaceFacts, forecast: Forecast) -> float:

@@ -66,7 +66,7 @@ def maintenance_problems(
             yield Problem(field="members", code=code, text=risk, can_accept=True)
         if evidence.has_kubernetes and kind in _COMPACTS:
             # Programs of earlier releases compact such a cluster without accepting it.
-            yield _kubernetes_warning(is_advisory=evidence.has_only_compaction_key)
+            yield kubernetes_warning(is_advisory=evidence.has_only_compaction_key)
 
 
 def known_fault_tolerance(
@@ -135,7 +135,7 @@ def _skip_warnings(spec: ClusterSpec, skipped: tuple[str, ...]) -> Iterator[Prob
     yield Problem(field="members", code=MEMBERS_SKIPPED, text=text, can_accept=True)
 
 
-def _kubernetes_warning(*, is_advisory: bool) -> Problem:
+def kubernetes_warning(*, is_advisory: bool) -> Problem:
     text = say(
         "Kubernetes uses this cluster, and its API server compacts it every 5 minutes. "
         "Compacting now can end watches and paginated lists, which must then start "

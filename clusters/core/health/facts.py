@@ -99,6 +99,7 @@ class ClusterHealthFacts(TypedDict, total=False):
     drift: list[Serialized]
     by_hand: ManualChanges
     outdated: Serialized | None
+    disk_room: int | None  # the least free disk space for one member
     instances: int  # a checksum
     no_restart: list[str]  # members without a restart policy
     odd: Sequence[str]  # members whose data diverges

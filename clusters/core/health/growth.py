@@ -56,6 +56,8 @@ class Growth(NamedTuple):
     ended or was a burst. `slow` has the net growth in each period of the size history,
     and `stopped` the last ended rise that was long enough to show there. `cycle` is the
     time between the last two compactions. Nothing before `restarted_at` is forecast.
+    The slow growth was last seen at `grew_at`, and has paused for up to `pause`.
+    `floor` is the size in use that the panel's last compaction left.
     """
 
     last: Rise = Rise()
@@ -65,6 +67,9 @@ class Growth(NamedTuple):
     compacted_at: float = 0
     cycle: float = 0
     restarted_at: float = 0
+    grew_at: float = 0
+    pause: float = 0
+    floor: int = 0
 
     @classmethod
     def from_facts(cls, facts: ClusterHealthFacts) -> Self:
@@ -104,7 +109,19 @@ def update_growth(growth: Growth, trend: Sequence[TrendPoint]) -> Growth:
     steps = [(b.at - a.at, b.in_use - a.in_use) for a, b in pairwise(points)]
     if steps[-1][1] <= -_MIN_BYTES:
         return _note_compaction(growth, points[-1].at, -steps[-1][1])
+    growth = _note_pace(growth, points[-1].at, _rate(steps[-1:]))
     return _note_writes(growth, points, [s for s in steps if s[1] > -_MIN_BYTES])
+
+
+def _note_pace(growth: Growth, now: float, rate: float) -> Growth:
+    """Learn how long the writer pauses, to tell a pause from its end."""
+    if not growth.slow:
+        return growth._replace(grew_at=0, pause=0) if growth.grew_at else growth
+    if rate * _MAX_RATE_RATIO < max(rise.rate for rise in growth.slow):
+        return growth
+    pause = max(growth.pause, now - (growth.grew_at or now))
+    longest = min(rise.seconds for rise in growth.slow) / PARTS
+    return growth._replace(grew_at=now, pause=min(pause, longest))
 
 
 def _note_writes(

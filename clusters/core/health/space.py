@@ -14,7 +14,7 @@ from clusters.core.text import Text, say
 # etcd's default quota: server/storage/quota.go.
 DEFAULT_QUOTA = 2 * 1024**3
 
-NEARLY_FULL = 0.8
+NOTABLE_SHARE, NEARLY_FULL, CRITICAL_SHARE = 0.7, 0.8, 0.95
 # The code for a database that is less than nearly full.
 QUOTA_SHARE = "quota"
 

@@ -6,11 +6,11 @@ from dataclasses import replace
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.advice.space_remedies import QUOTA, fix_space, may_free_space
+from clusters.core.advice.space_remedies import QUOTA, fix_space, is_worth_compacting
 from clusters.core.cluster_finding import RemedyKind
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.recommendations.action import ActionKind, RecommendedAction
-from clusters.core.text import say
+from clusters.core.text import NOTHING, Text, say
 
 _OFFERS = {
     RemedyKind.FIX_SPACE: (ActionKind.FREE_SPACE, say("Fix the space shortage")),
@@ -20,7 +20,7 @@ _OFFERS = {
     ),
     RemedyKind.DEFRAGMENT_CLUSTER: (ActionKind.FREE_SPACE, say("Defragment")),
     RemedyKind.CLEAR_ALARMS: (ActionKind.CLEAR_ALARMS, say("Clear the alarm")),
-    RemedyKind.SET_OPTIONS: (ActionKind.RAISE_QUOTA, say("Change options")),
+    RemedyKind.SET_OPTIONS: (ActionKind.RAISE_QUOTA, say("Raise quota")),
     RemedyKind.MANUAL: (ActionKind.TYPE, say("Fix the space shortage")),
     RemedyKind.CLIENT: (ActionKind.TYPE, say("Make the client store less")),
     RemedyKind.ANALYZE_CLUSTER: (ActionKind.TYPE, say("What fills it?")),
@@ -29,8 +29,13 @@ _OFFERS = {
 _IMMINENT_SECONDS = 120
 
 
-def space_candidates(facts: SpaceFacts) -> Iterator[RecommendedAction]:
-    """Yield the first remedy, then what is left of it if the panel refuses that."""
+def space_candidates(
+    facts: SpaceFacts, rejection: Text = NOTHING
+) -> Iterator[RecommendedAction]:
+    """Yield the first remedy, then what is left of it if the panel refuses that.
+
+    After the `rejection` of a fix, a person decides whether to go on without its guard.
+    """
     if not ((finding := judge_space(facts)) and finding.label):
         return
     remedy, forecast = finding.remedies[0], forecast_space(facts)
@@ -46,6 +51,10 @@ def space_candidates(facts: SpaceFacts) -> Iterator[RecommendedAction]:
     if offer == ActionKind.TYPE:
         yield typed
         return
+    if rejection and remedy.kind == RemedyKind.FIX_SPACE:
+        unsafe = (f"{remedy.commands[0]} --no-snapshot",)
+        yield replace(typed, does=rejection, commands=(*remedy.commands, *unsafe))
+        return
     quota = int(remedy.options.get(QUOTA, 0)) or None
     commands = () if remedy.kind == RemedyKind.SET_OPTIONS else facts.etcdctl
     action = replace(typed, offer=offer, commands=commands)
@@ -57,7 +66,7 @@ def space_candidates(facts: SpaceFacts) -> Iterator[RecommendedAction]:
     if (
         remedy.kind == RemedyKind.FIX_SPACE
         and is_due
-        and may_free_space(facts, forecast)
+        and is_worth_compacting(facts, forecast)
     ):
         does = say(
             "This request only frees space. The cure that lasts restarts the members: "

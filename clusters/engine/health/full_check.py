@@ -2,6 +2,7 @@
 
 import logging
 import zlib
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from types import MappingProxyType
@@ -510,6 +511,7 @@ def _build_result(
             for warning in find_host_warnings(spec, observed, verified.reports)
         ],
         "corrupt": corrupt_members(spec, verified.reports),
+        "disk_room": _find_disk_room(spec, observed),
         "is_compacted": is_compacted(cluster, space, _revision(verified)),
         "authentication": max(
             (r.wants_login for r in verified.reports.values() if r.serves), default=None
@@ -536,6 +538,12 @@ def _build_result(
         space=space,
         revision=_revision(verified),
     )
+
+
+def _find_disk_room(spec: ClusterSpec, observed: ObservedCluster) -> int | None:
+    counts = Counter(member.host for member in spec.peers)
+    disks = ((observed.hosts[host].facts.disk_free, n) for host, n in counts.items())
+    return min((free // n for free, n in disks if free is not None), default=None)
 
 
 def _is_login_lost(cluster: Cluster) -> bool:

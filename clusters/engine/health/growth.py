@@ -5,19 +5,21 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from django.db.models import Max, Min, QuerySet
+from django.db.models import Max, Min, Q, QuerySet
 from django.db.models.functions import Coalesce, Now
 
-from clusters.core.advice.space import NOTABLE_SHARE
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.growth import REACH, Growth, find_slow_rises, update_growth
 from clusters.core.health.issue import IssueCode
-from clusters.core.health.space import DAY, MONTH, Sample, SpaceUsage
+from clusters.core.health.space import DAY, MONTH, NOTABLE_SHARE, Sample, SpaceUsage
 from clusters.core.health.trend import read_trend
 from clusters.models import Operation, SpaceSample
 from clusters.models.compiled import compiled_once
 from clusters.models.metrics import key_rates
-from clusters.models.space_facts import SPACE_CHANGING_KINDS
+from clusters.models.operation import OperationState
+from clusters.models.space_facts import COMPACTING_KINDS, SPACE_CHANGING_KINDS
+
+_FLOOR_SECONDS = 30
 
 
 def measure_growth(
@@ -36,11 +38,12 @@ def measure_growth(
         for pk, facts in checked.items()
         if (space := facts.get("space")) and found[pk].may_reach(space, NOTABLE_SHARE)
     )
-    for pk, began, ended in _last_changes(filling | grown) if filling or grown else ():
-        if ended.timestamp() > found[pk].restarted_at:
-            is_later = found[pk].last.began > ended.timestamp()
-            growth = found[pk] if is_later else before[pk]
-            found[pk] = growth.restart(began.timestamp(), ended.timestamp())
+    for pk, *times in _last_changes(filling | grown) if filling or grown else ():
+        began, ended, compacted = (at and at.timestamp() for at in times)
+        if ended > found[pk].restarted_at:
+            growth = found[pk] if found[pk].last.began > ended else before[pk]
+            floor = _read_floor(checked[pk], ended) if compacted == ended else 0
+            found[pk] = growth.restart(began, ended)._replace(floor=floor)
     rising = [pk for pk in filling if found[pk].last.at > before[pk].last.at]
     steady = [pk for pk in rising if found[pk].is_steady]
     for pk, keys in key_rates(steady).items() if steady else ():
@@ -55,6 +58,14 @@ def measure_growth(
         facts["growth"] = growth.as_json()
 
 
+def _read_floor(facts: ClusterHealthFacts, compacted_at: float) -> int:
+    """Return the size in use if this check closely follows the compaction, or 0."""
+    later = (
+        p for p in read_trend(facts) if 0 <= p.at + 1 - compacted_at < _FLOOR_SECONDS
+    )
+    return min((point.in_use for point in later), default=0)
+
+
 @compiled_once
 def _last_changes(ids: frozenset[uuid.UUID]) -> QuerySet[Operation, Any]:
     rows = Operation.objects.filter(
@@ -62,10 +73,13 @@ def _last_changes(ids: frozenset[uuid.UUID]) -> QuerySet[Operation, Any]:
         kind__in=SPACE_CHANGING_KINDS,
         started_at__lte=Now(),
         paused_at=None,
-    )
+    ).exclude(state=OperationState.REJECTED)
+    has_compacted = Q(kind__in=COMPACTING_KINDS, state=OperationState.SUCCEEDED)
     groups = rows.order_by().values_list("cluster")
     return groups.annotate(
-        began=Max("started_at"), ended=Max(Coalesce("finished_at", Now()))
+        began=Max("started_at"),
+        ended=Max(Coalesce("finished_at", Now())),
+        compacted=Max("finished_at", filter=has_compacted),
     )
 
 

@@ -7,11 +7,12 @@ from datetime import timedelta
 from django.utils import timezone
 
 from clusters.core.advice.evidence import Evidence
-from clusters.core.advice.space import NOTABLE_SHARE, judge_space
+from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.cluster_finding import Finding
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.growth import Growth
+from clusters.core.health.space import NOTABLE_SHARE
 from clusters.models import CheckupEvidence, Cluster
 from clusters.models.observation import STALE_AFTER
 from clusters.models.space_facts import build_space_facts

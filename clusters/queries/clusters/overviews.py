@@ -23,7 +23,6 @@ from django.db.models.expressions import OrderBy
 from django.db.models.functions import Coalesce
 
 from clusters.core.etcd.releases import Version
-from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.space import SpaceUsage
@@ -270,11 +269,6 @@ def _row(
     short: Mapping[str, Any] = facts.get("brief") or {}
     if summary.state == ClusterState.HEALTHY:
         cause = act = ""
-    elif (
-        summary.code in SPACE_CODES
-        and cluster.size == (row["serving"] or 0) + row["unchecked"]
-    ):
-        cause, act = summary.what, ""
     elif short and summary.state in UNHEALTHY_STATES:
         cause, act = translate_stored(short["cause"]), translate_stored(short["act"])
     elif summary.is_out_of_date:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.errors import Problem, field_problem
+from clusters.core.external.maintenance import kubernetes_warning
 from clusters.core.members.validation import (
     all_serve_problems,
     get_restart_order,
@@ -56,6 +57,8 @@ def validate_space_fix(context: ChangeContext) -> Iterator[Problem]:
     yield from consequence_warnings(
         spec, restarts=restarts, takes_snapshot=bool(context.safety_snapshot)
     )
+    if has_kubernetes:
+        yield kubernetes_warning(is_advisory=True)
     yield from quota_disk_warnings(spec, target, context.candidates, context.db_size)
 
 

@@ -24,7 +24,7 @@ def observe(size_at, seconds=300, retention=0, keys=None, **options):
         growth, space = Growth.from_facts(stored), stored["space"]
         if at % DAY.every == 0:
             day.append(Sample(stored["probed_at"], space["size"], space["in_use"]))
-            slow = tuple(find_slow_rises(day, ()))
+            slow = stored["growth"]["slow"] = tuple(find_slow_rises(day, ()))
         yield (
             at,
             SpaceFacts(
@@ -151,6 +151,25 @@ def test_new_keys_are_forecast_despite_compaction_until_they_stop(hot, keys, fir
     assert list(found) == list(range(first, max(found) + 1, 5))
     assert 1400 <= max(found) <= 1430
     assert found[1000].seconds == pytest.approx(850, rel=0.2)
+
+
+def test_a_batch_writer_is_forecast_until_it_misses_a_batch():
+    found = forecasts(lambda at: 6 * MB * (min(at, 3600) // 60), 5400, quota=900 * MB)
+
+    assert set(range(1200, 3601, 5)) <= set(found)
+    assert max(found) <= 3600 + 90
+
+
+def test_a_pause_of_a_bounded_writer_raises_no_forecast():
+    size_at = compacted(300)
+    paused = forecasts(
+        lambda at: size_at(at) - MB * min(max(at - 2100, 0), 40),
+        2600,
+        300,
+        quota=800 * MB,
+    )
+
+    assert paused == {}
 
 
 def test_an_analysis_tells_small_new_keys_from_a_large_hot_key():

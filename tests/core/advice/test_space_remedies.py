@@ -4,9 +4,12 @@ from collections import deque
 
 import pytest
 
+from clusters.core.advice.space import judge_space
+from clusters.core.advice.space_facts import SpaceEvidence, SpaceFacts
 from clusters.core.analysis.measurements import stored_rate
 from clusters.core.etcd.option_input import option_value
 from clusters.core.etcd.options import option_problems
+from clusters.core.health.growth import Growth, Rise
 from clusters.core.quantities import SECOND, parse_duration
 from tests.core.analysis.builders import (
     CONFIGMAPS,
@@ -172,3 +175,51 @@ def test_an_external_cluster_gets_flags(may_maintain, command):
 )
 def test_a_revision_takes_its_share_of_whole_pages(size, expected):
     assert stored_rate(written(rate=1, size=size)) == pytest.approx(expected, abs=1)
+
+
+def first_remedy(size, quota, rise=None, **given):
+    last, floor = rise or Rise(), given.pop("floor", 0) * MB
+    facts = SpaceFacts(
+        name="a",
+        now=1000,
+        size=size * MB,
+        in_use=given.pop("in_use", size) * MB,
+        quota=quota * MB,
+        options={RETENTION: "1h"},
+        growth=Growth(last=last, is_steady=last.seconds > 28, floor=floor),
+        **given,
+    )
+    remedy = judge_space(facts).remedies[0]
+    raised = int(remedy.options.get(QUOTA, 0)) // MB
+    return remedy.kind, raised, remedy.options.get(RETENTION)
+
+
+def test_what_a_compaction_left_is_not_compacted_again():
+    rewrites = Rise(5000, 900, 1000, 5, 0)
+
+    assert first_remedy(1740, 2048, rewrites, floor=1739) == ("set_options", 4096, None)
+    assert first_remedy(7000, 8192, rewrites, floor=6999) == ("client", 0, None)
+
+
+def test_a_burst_shortens_no_retention():
+    assert first_remedy(1700, 2048, Rise(MB, 995, 1000)) == ("fix_space", 4096, None)
+
+
+def test_free_pages_cost_no_history():
+    assert first_remedy(1700, 2048, in_use=900) == ("defragment_cluster", 0, None)
+
+
+def test_the_quota_stays_within_the_disk():
+    new_keys = Rise(MB, 900, 1000, 50, 50)
+
+    assert first_remedy(50, 2048, new_keys, disk_room=5 * GB) == (
+        "set_options",
+        4096,
+        None,
+    )
+
+
+def test_five_minutes_of_history_come_before_staying_below_80_percent():
+    known, hot_key = SpaceEvidence(current_bytes=6500 * MB), Rise(MB, 900, 1000, 50, 0)
+
+    assert first_remedy(7000, 8192, hot_key, analysis=known) == ("fix_space", 0, "5m")

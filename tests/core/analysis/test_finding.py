@@ -101,7 +101,7 @@ CASES = {
     ),
     "large values": (
         result(stored("/blobs/", current=1700 * MB, keys=1700)),
-        ("current_keys", "/blobs/", "compaction client"),
+        ("current_keys", "/blobs/", "quota client"),
         "including partly filled pages. The database is nearly full",
     ),
     "current keys and some history in a full cluster": (
@@ -144,7 +144,7 @@ CASES = {
     ),
     "one lease that fills the database": (
         result(LEASED, leases=1, ttl=YEAR, quota=int(1.2 * MB)),
-        ("many_leases", "/locks/", "compaction client"),
+        ("many_leases", "/locks/", "quota client"),
         "The cluster has 1 lease, with a TTL",
     ),
     "leases without keys": (
@@ -209,7 +209,7 @@ CASES = {
         result(
             written("/locks/", 40, new=40), size=160 * MB, quota=190 * MB, leases=2000
         ),
-        ("new_keys", "/locks/", "compaction client client"),
+        ("new_keys", "/locks/", "quota client client"),
         "The cluster has 2,000 leases.",
     ),
     "calm": (

@@ -8,6 +8,7 @@ import pytest
 from clusters import queries
 from clusters.core.analysis.results import AnalysisResult, WriteScope
 from clusters.core.health.growth import Growth
+from clusters.core.text import quote
 from clusters.engine.analysis import writes
 from clusters.engine.health.growth import measure_growth
 from clusters.models import Operation
@@ -91,3 +92,24 @@ def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch):
     check(cluster, space=space, growth=Growth(restarted_at=time.time() - 101).as_json())
 
     assert alerts.after(5) == [("resolved", "quota_nearly_full", "a")]
+
+
+def test_a_rejected_fix_is_not_requested_again():
+    short_of_space(64, 64, checked_cluster(), alarm=True)
+    why = quote("The disk is full.").as_json()
+    builders.end(builders.operation_row(kind="fix_space"), "rejected", explanation=why)
+
+    step = queries.cluster_page("a").next_act
+
+    assert (step.request, step.does) == (None, "The disk is full.")
+    assert step.commands[-1].endswith("--no-snapshot")
+
+
+def test_the_size_that_a_compaction_left_is_stored():
+    cluster, now = checked_cluster(), time.time()
+    operate("free_space", now - 9, now - 3)
+    *_, (_, facts) = checks(lambda _: 170 * MB, 10, end=now)
+
+    measure_growth({cluster.pk: facts}, {})
+
+    assert Growth.from_facts(facts).floor == 170 * MB

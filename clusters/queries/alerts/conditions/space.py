@@ -7,13 +7,14 @@ from dataclasses import replace
 from datetime import timedelta
 
 from clusters.core.advice.forecast import forecast_space
-from clusters.core.advice.space import CRITICAL_SHARE, judge_space
+from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
 from clusters.core.alerts.lifecycle import MAX_FLAPPING_SECONDS
 from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.cluster_finding import Finding
 from clusters.core.health.growth import Growth
+from clusters.core.health.space import CRITICAL_SHARE
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host
