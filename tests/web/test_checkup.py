@@ -26,9 +26,8 @@ def cluster(docker):
         "shop", members=2, version="3.4.45", bind_address="10.0.0.5"
     )
     builders.record_observations(row)
-    stored = Observation.objects.get(cluster=row)
-    stored.facts["space"] = {"size": 20_480, "in_use": 16_384, "quota": 2 * 1024**3}
-    stored.save()
+    space = {"size": 20_480, "in_use": 16_384, "quota": 2 * 1024**3}
+    Observation.keep("healthy", {"space": space}, cluster=row)
     return row
 
 

@@ -178,6 +178,7 @@ class ClusterSituation:
     divergent_member: str = ""
     corrupt_member: str = ""
     space: SpaceFacts | None = None
+    space_fixes: int = 0  # whose safety snapshots are still kept
     rejection: Text = NOTHING  # why a worker has just rejected a fix of the space
     is_outdated: bool = False
     operation: str = ""

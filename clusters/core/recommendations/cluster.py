@@ -71,12 +71,7 @@ def recommend_action(
         )
     if needs_action(situation.state, situation.code):
         return _first_accepted(_candidates(situation), situation, guard)
-    filling = (
-        space_candidates(situation.space, situation.rejection)
-        if situation.space
-        else iter(())
-    )
-    return _first_accepted(filling, situation, guard)
+    return _first_accepted(space_candidates(situation), situation, guard)
 
 
 def _blocks_repair(situation: ClusterSituation) -> bool:
@@ -179,7 +174,7 @@ def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     """Yield the candidates for the main issue of the health summary."""
     code = situation.code
     if code in SPACE_CODES and situation.space:
-        yield from space_candidates(situation.space, situation.rejection)
+        yield from space_candidates(situation)
     elif code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and situation.can_accept:
         is_id = code == IssueCode.OTHER_ID
         label = say("Accept the new cluster ID") if is_id else say("Accept the data")

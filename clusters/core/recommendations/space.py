@@ -5,12 +5,15 @@ from dataclasses import replace
 
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
-from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import QUOTA, fix_space, is_worth_compacting
 from clusters.core.cluster_finding import RemedyKind
 from clusters.core.etcd.topology import failures_survived
-from clusters.core.recommendations.action import ActionKind, RecommendedAction
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.recommendations.action import (
+    ActionKind,
+    ClusterSituation,
+    RecommendedAction,
+)
+from clusters.core.text import say
 
 _OFFERS = {
     RemedyKind.FIX_SPACE: (ActionKind.FREE_SPACE, say("Fix the space shortage")),
@@ -27,16 +30,17 @@ _OFFERS = {
 }
 # History is compacted again and again only when this little time is left.
 _IMMINENT_SECONDS = 120
+# Each time keeps a safety snapshot, and these must not displace the backups.
+_MAX_SNAPSHOT_BYTES = 4 * 1024**3
 
 
-def space_candidates(
-    facts: SpaceFacts, rejection: Text = NOTHING
-) -> Iterator[RecommendedAction]:
+def space_candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     """Yield the first remedy, then what is left of it if the panel refuses that.
 
     After the `rejection` of a fix, a person decides whether to go on without its guard.
     """
-    if not ((finding := judge_space(facts)) and finding.label):
+    facts, rejection = situation.space, situation.rejection
+    if not (facts and (finding := judge_space(facts)) and finding.label):
         return
     remedy, forecast = finding.remedies[0], forecast_space(facts)
     offer, words = _OFFERS[remedy.kind]
@@ -66,6 +70,7 @@ def space_candidates(
     if (
         remedy.kind == RemedyKind.FIX_SPACE
         and is_due
+        and situation.space_fixes * facts.size < _MAX_SNAPSHOT_BYTES
         and is_worth_compacting(facts, forecast)
     ):
         does = say(

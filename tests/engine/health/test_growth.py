@@ -81,6 +81,15 @@ def test_the_next_step_stops_a_small_cluster_only_once_it_is_full(members):
     assert full.request.body["options"]["auto_compaction_retention"] == "10m"
 
 
+def test_repeated_compaction_ends_before_its_snapshots_displace_the_backups():
+    short_of_space(1800, 2048, builders.cluster_row(members=1), rate=1)
+    for _ in range(3):
+        assert queries.cluster_page("a").next_act.request
+        builders.end(builders.operation_row(kind="fix_space"))
+
+    assert queries.cluster_page("a").next_act.request is None
+
+
 def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch):
     alerts, cluster = Evaluations(monkeypatch), checked_cluster()
     for size in (900, 100, 900, 100):
