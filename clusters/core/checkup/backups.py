@@ -36,7 +36,6 @@ def check_v2_keys(facts: ClusterFacts) -> Results:
     elif usage.is_found:
         yield Finding(
             code=ItemCode.V2_KEYS,
-            severity=Severity.WARNING,
             text=say("Keys of the v2 API are not backed up"),
             evidence=(usage.describe(),),
             remedies=(Remedy(text=MIGRATION_ADVICE),),

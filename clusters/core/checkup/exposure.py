@@ -13,13 +13,7 @@ from clusters.core.checkup.results import (
     Results,
     Unchecked,
 )
-from clusters.core.cluster_finding import (
-    Finding,
-    Remedy,
-    RemedyKind,
-    Severity,
-    panel_remedy,
-)
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, panel_remedy
 from clusters.core.text import quote, say
 
 _LISTENERS_UNKNOWN = Unchecked(
@@ -59,16 +53,12 @@ def check_tls(facts: ClusterFacts) -> Results:
         "Restart the members with certificates and https URLs, one at a time. Change "
         "peer URLs with `etcdctl member update`."
     )
+    manual = Remedy(text=external, commands=tuple(flags))
     yield Finding(
         code=ItemCode.NO_TLS,
-        severity=Severity.WARNING,
         text=say("Traffic beyond loopback is not encrypted"),
         evidence=tuple(evidence),
-        remedies=(
-            _enable_tls(facts)
-            if facts.is_managed
-            else Remedy(text=external, commands=tuple(flags)),
-        ),
+        remedies=(_enable_tls(facts) if facts.is_managed else manual,),
         subject=(*clients, *peers),
     )
 
@@ -101,18 +91,12 @@ def check_authentication(facts: ClusterFacts) -> Results:
         "user and then enable authentication."
     )
     commands = ("user add root", "user grant-role root root", "auth enable")
+    manual = Remedy(text=external, commands=tuple(f"etcdctl {one}" for one in commands))
     yield Finding(
         code=ItemCode.NO_AUTHENTICATION,
-        severity=Severity.WARNING,
         text=say("Clients beyond loopback need no credentials"),
         evidence=(line,),
-        remedies=(
-            panel_remedy(facts.name, managed, RemedyKind.ENABLE_AUTH)
-            if facts.is_managed
-            else Remedy(
-                text=external, commands=tuple(f"etcdctl {one}" for one in commands)
-            ),
-        ),
+        remedies=facts.remedies(manual, managed, RemedyKind.ENABLE_AUTH),
         subject=tuple(exposed),
     )
 

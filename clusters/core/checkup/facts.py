@@ -7,7 +7,8 @@ from clusters.core.advice.backups import BackupFacts
 from clusters.core.advice.evidence import Evidence
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.cluster_finding import Finding
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, panel_remedy
+from clusters.core.text import Text
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,3 +67,10 @@ class ClusterFacts:
     placement: PlacementFacts | None = None
     archives: ArchiveFacts = field(default_factory=ArchiveFacts)
     evidence: Evidence = field(default_factory=Evidence)
+
+    def remedies(
+        self, external: Remedy, text: Text, kind: RemedyKind, *arguments: str
+    ) -> tuple[Remedy]:
+        """Return the panel's command if the cluster is managed, else `external`."""
+        own = panel_remedy(self.name, text, kind, *arguments)
+        return (own if self.is_managed else external,)

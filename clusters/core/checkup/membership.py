@@ -11,13 +11,7 @@ from clusters.core.checkup.results import (
     Results,
     Unchecked,
 )
-from clusters.core.cluster_finding import (
-    Finding,
-    Remedy,
-    RemedyKind,
-    Severity,
-    panel_remedy,
-)
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.etcd.defragmentation import missing_fix
 from clusters.core.etcd.releases import (
     MINOR_RELEASES,
@@ -84,6 +78,7 @@ def check_mixed_versions(facts: ClusterFacts) -> Results:
     if len(names) > 1:
         minors = {tuple(version.split(".")[:2]) for version in names}
         text = say("Run the same release on all members.")
+        external = Remedy(text=say("Upgrade the older members, one at a time."))
         yield Finding(
             code=ItemCode.MIXED_VERSIONS,
             severity=Severity.WARNING if len(minors) > 1 else Severity.INFO,
@@ -92,11 +87,7 @@ def check_mixed_versions(facts: ClusterFacts) -> Results:
                 say("etcd {version}: {names}.", version=version, names=", ".join(each))
                 for version, each in sorted(names.items())
             ),
-            remedies=(
-                panel_remedy(facts.name, text, RemedyKind.UPGRADE_CLUSTER)
-                if facts.is_managed
-                else Remedy(text=say("Upgrade the older members, one at a time.")),
-            ),
+            remedies=facts.remedies(external, text, RemedyKind.UPGRADE_CLUSTER),
             subject=tuple(names),
         )
     if not names:
@@ -139,22 +130,17 @@ def check_size(facts: ClusterFacts) -> Results:
         count=failures_survived(facts.size),
     )
     text = say("Add or remove one member.")
-    larger = str(min(facts.size + 1, _MAX_MANAGED_SIZE))
+    do = say(
+        "Add or remove one member with the tool that installed the cluster, or with "
+        "`etcdctl member add` or `etcdctl member remove`."
+    )
+    size = str(min(facts.size + 1, _MAX_MANAGED_SIZE))
     yield Finding(
         code=ItemCode.EVEN_SIZE,
         severity=Severity.INFO if failures_survived(facts.size) else Severity.WARNING,
         text=say("The cluster has an even number of voters"),
         evidence=(evidence,),
-        remedies=(
-            panel_remedy(facts.name, text, RemedyKind.RESIZE_CLUSTER, larger)
-            if facts.is_managed
-            else Remedy(
-                text=say(
-                    "Add or remove one member with the tool that installed the "
-                    "cluster, or with `etcdctl member add` or `etcdctl member remove`."
-                )
-            ),
-        ),
+        remedies=facts.remedies(Remedy(text=do), text, RemedyKind.RESIZE_CLUSTER, size),
         subject=(facts.size,),
     )
 
@@ -170,20 +156,13 @@ def _data_loss_bugs(version: Version) -> list[Advisory]:
     known = [a for a in get_advisories(version) if a.code in DATA_LOSS_ADVISORIES]
     if (fixed := missing_fix(version)) is None:
         return known
-    return [
-        *known,
-        Advisory(
-            code="defrag_snapshot_corruption",
-            first=version,
-            last=version,
-            text=say(
-                "A member that receives a snapshot from the leader during "
-                "defragmentation can corrupt its data (fixed in {version}).",
-                version=str(fixed),
-            ),
-            source=_CHANGELOG.format(*version.major_minor),
-        ),
-    ]
+    text = say(
+        "A member that receives a snapshot from the leader during defragmentation can "
+        "corrupt its data (fixed in {version}).",
+        version=str(fixed),
+    )
+    source = _CHANGELOG.format(*version.major_minor)
+    return [*known, _advisory("defrag_snapshot_corruption", version, text, source)]
 
 
 def _support_problems(version: Version) -> list[Advisory]:
@@ -193,15 +172,11 @@ def _support_problems(version: Version) -> list[Advisory]:
         "etcd {line} receives no fixes, not even for data loss or security.",
         line=f"{version.major}.{version.minor}",
     )
-    return [
-        Advisory(
-            code="release_end_of_life",
-            first=version,
-            last=version,
-            text=text,
-            source=_VERSIONING,
-        )
-    ]
+    return [_advisory("release_end_of_life", version, text, _VERSIONING)]
+
+
+def _advisory(code: str, version: Version, text: Text, source: str) -> Advisory:
+    return Advisory(code=code, first=version, last=version, text=text, source=source)
 
 
 def _unknown_release(version: Version) -> Unchecked:
@@ -219,7 +194,7 @@ def _release_item(
 ) -> Finding:
     advisories = {str(a.text): a for each in found.values() for a in each}.values()
     target = str(_next_release(min(found)))
-    external = say(
+    do = say(
         "Take a snapshot, then upgrade the members to {version}, one at a time. Never "
         "skip a minor version.",
         version=target,
@@ -230,11 +205,7 @@ def _release_item(
         severity=severity,
         text=title,
         evidence=tuple(advisory.text for advisory in advisories),
-        remedies=(
-            panel_remedy(facts.name, managed, RemedyKind.UPGRADE_CLUSTER)
-            if facts.is_managed
-            else Remedy(text=external),
-        ),
+        remedies=facts.remedies(Remedy(text=do), managed, RemedyKind.UPGRADE_CLUSTER),
         subject=tuple(found),
         sources=tuple(dict.fromkeys(advisory.source for advisory in advisories)),
     )

@@ -66,7 +66,6 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
     if found:
         yield Finding(
             code=ItemCode.FRAGMENTATION,
-            severity=Severity.WARNING,
             text=say(
                 "Defragmenting would reclaim {size}",
                 size=format_bytes(max(map(_free, found))),

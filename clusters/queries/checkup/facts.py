@@ -31,10 +31,9 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     """Return the facts of a cluster from `find_cluster`."""
     spec = cluster.to_spec(cluster.members.all())
     running = active_operations({cluster.name}).get(cluster.name)
+    observed = observed_facts(cluster)
     # A health check is more recent than the evidence.
-    if (
-        has_authentication := observed_facts(cluster).get("authentication")
-    ) is not None:
+    if (has_authentication := observed.get("authentication")) is not None:
         evidence = replace(evidence, has_authentication=has_authentication)
     places = all_destinations()
     ((_, backups),) = load_backups([cluster], places)
@@ -42,7 +41,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     space = (
         current_space_facts(cluster)
         if may_be_short(cluster)
-        else build_space_facts(cluster, observed_facts(cluster), evidence)
+        else build_space_facts(cluster, observed, evidence)
     )
     (load,) = read_load_facts([cluster.pk]).values()
     facts = ClusterFacts(
