@@ -41,6 +41,12 @@ class ClusterWarning:
 
 
 WarningIterator = Iterator[tuple[Cluster, Finding]]
+PAUSED = build_warning(
+    "operation_paused",
+    say("operation paused"),
+    say("A paused operation blocks automatic repair and scheduled snapshots."),
+    say("Resume or cancel the operation."),
+)
 
 
 def warning_view(found: Finding) -> ClusterWarning:
@@ -72,7 +78,8 @@ def find_warnings(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> WarningIterator:
     remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
-    yield from _paused_operations(clusters, running)
+    paused = {name for name, operation in running.items() if operation.paused_at}
+    yield from ((cluster, PAUSED) for cluster in clusters if cluster.name in paused)
     for cluster in remaining:
         own = _own_warnings(cluster, running.get(cluster.name))
         yield from ((cluster, one) for one in own)
@@ -86,17 +93,6 @@ def find_warnings(
 
 def _is_being_deleted(operation: Operation | None) -> bool:
     return operation is not None and operation.rules.state == ClusterState.DELETING
-
-
-def _paused_operations(
-    clusters: Sequence[Cluster], running: Mapping[str, Operation]
-) -> WarningIterator:
-    what = say("A paused operation blocks automatic repair and scheduled snapshots.")
-    label, do = say("operation paused"), say("Resume or cancel the operation.")
-    for cluster in clusters:
-        operation = running.get(cluster.name)
-        if operation is not None and operation.paused_at is not None:
-            yield cluster, build_warning("operation_paused", label, what, do)
 
 
 def _own_warnings(cluster: Cluster, operation: Operation | None) -> Iterator[Finding]:

@@ -30,6 +30,7 @@ class Context:
     `ongoing` has the cluster names of each stored alert that is not recovering.
     `stalled_members` (cluster ID and name) do not serve because of a slow disk; the
     source of outages finds them, and leaves their alert to the rule `slow_disk`.
+    `slow_disks` describes the slow disks of members that do not serve, by the same key.
     """
 
     now: datetime
@@ -39,6 +40,7 @@ class Context:
     ongoing: Mapping[AlertKey, Collection[str]]
     findings: Findings
     stalled_members: set[tuple[str, str]] = field(default_factory=set)
+    slow_disks: Mapping[tuple[str, str], Text] = field(default_factory=dict)
 
     @cached_property
     def running(self) -> dict[str, Operation]:
@@ -102,9 +104,7 @@ def cluster_condition(
         clusters={str(cluster.pk): cluster.name},
         cause=texts[0],
         next_step=texts[1],
-        path=f"/clusters/{cluster.name}/{tab}/"
-        if tab
-        else f"/clusters/{cluster.name}/",
+        path=f"/clusters/{cluster.name}/" + (f"{tab}/" if tab else ""),
         needs_analysis=needs_analysis,
     )
 

@@ -1,7 +1,7 @@
 """The rule `host_down`: one alert for a host, in place of those of its clusters."""
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -217,23 +217,13 @@ class HostOutages:
         if silent and (lost or unreachable):
             down_since = min(voter.since for voter in silent)
             lost += [c for c in clusters if self._will_lose_quorum(c, down_since)]
-        sentences: tuple[tuple[list[ObservedCluster], Callable[[str], Text]], ...] = (
-            (lost, lambda names: say("Quorum lost: {names}.", names=names)),
-            (
-                unreachable,
-                lambda names: say(
-                    "No member answers, so the quorum may be lost: {names}.",
-                    names=names,
-                ),
-            ),
-            (unchecked, lambda names: say("Not checked: {names}.", names=names)),
-        )
         return join_sentences(
-            *(
-                describe(list_names(cluster.row.name for cluster in listed))
-                for listed, describe in sentences
-                if listed
-            )
+            _name_clusters(say("Quorum lost: {names}."), lost),
+            _name_clusters(
+                say("No member answers, so the quorum may be lost: {names}."),
+                unreachable,
+            ),
+            _name_clusters(say("Not checked: {names}."), unchecked),
         )
 
     def _will_lose_quorum(self, cluster: ObservedCluster, down_since: datetime) -> bool:
@@ -249,18 +239,19 @@ def _is_unusable(host: Host) -> bool:
 
 
 def _describe_tolerance(clusters: Sequence[ObservedCluster]) -> Text:
-    names = [
-        cluster.row.name
+    weak = [
+        cluster
         for cluster in clusters
         if cluster.serves
         and cluster.down
         and len(cluster.voters) - len(cluster.down) == quorum(len(cluster.voters))
     ]
-    if not names:
-        return NOTHING
-    return say(
-        "One more failure would cost the quorum: {names}.", names=list_names(names)
-    )
+    return _name_clusters(say("One more failure would cost the quorum: {names}."), weak)
+
+
+def _name_clusters(message: Text, clusters: Sequence[ObservedCluster]) -> Text:
+    names = list_names(cluster.row.name for cluster in clusters)
+    return Text(message.template, {"names": names}) if clusters else NOTHING
 
 
 def _lacks_disk(host: Host) -> bool:

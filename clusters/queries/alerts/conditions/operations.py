@@ -21,6 +21,7 @@ from clusters.models.operation import (
 )
 from clusters.models.rollout import RolloutState
 from clusters.queries.alerts.conditions.context import Context
+from clusters.queries.health.cluster_warnings import PAUSED
 
 _FAILED, _PAUSED = RULES = (RuleName.OPERATION_FAILED, RuleName.OPERATION_PAUSED)
 
@@ -92,16 +93,13 @@ def _report_active(context: Context, operation: Operation) -> None:
     context.findings.mark(Absence.UNKNOWN, _key(operation), _FAILED)
     if operation.paused_at is None:
         return
-    cause = join_sentences(
-        say(
-            "“{title}” has been paused since {when} UTC.",
-            title=operation.rules.title(operation.cluster_name),
-            when=f"{operation.paused_at:%Y-%m-%d %H:%M}",
-        ),
-        say("A paused operation blocks automatic repair and scheduled snapshots."),
+    since = say(
+        "“{title}” has been paused since {when} UTC.",
+        title=operation.rules.title(operation.cluster_name),
+        when=f"{operation.paused_at:%Y-%m-%d %H:%M}",
     )
-    advice = say("Resume or cancel the operation.")
-    context.findings.add(_condition(_PAUSED, operation, cause, advice))
+    cause = join_sentences(since, PAUSED.text)
+    context.findings.add(_condition(_PAUSED, operation, cause, PAUSED.advice))
 
 
 @compiled_once

@@ -51,15 +51,12 @@ _CLUSTER_RULES = (*_AVAILABILITY_RULES, *_SERVING_RULES)
 RULES = (*_CLUSTER_RULES, RuleName.HOST_DOWN)
 _UNCHECKED = "unchecked"
 
-# The description of a member's disk, by cluster ID and member name
-_SlowDisks = dict[tuple[str, str], Text]
-
 
 def find_outages(context: Context) -> None:
     clusters = with_next_steps(context, load_clusters(context))
     hosts = HostOutages(context, clusters)
     hosts.report()
-    slow_disks = _find_slow_disks(context, clusters)
+    context.slow_disks = _find_slow_disks(context, clusters)
     load_space_facts(one.row for one in clusters if is_out_of_space(one.row))  # at once
     unchecked = []
     for cluster in clusters:
@@ -70,46 +67,38 @@ def find_outages(context: Context) -> None:
             if not hosts.accounts_for_cluster(cluster):
                 unchecked.append(cluster)
         else:
-            _report_cluster(context, cluster, hosts, slow_disks)
+            _report_cluster(context, cluster, hosts)
     _report_unchecked(context, unchecked)
 
 
 def _report_cluster(
-    context: Context,
-    cluster: ObservedCluster,
-    hosts: HostOutages,
-    slow_disks: _SlowDisks,
+    context: Context, cluster: ObservedCluster, hosts: HostOutages
 ) -> None:
     if not cluster.serves:
         context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_SERVING_RULES)
-        _report_unavailable(context, cluster, hosts, slow_disks)
+        _report_unavailable(context, cluster, hosts)
     _report_issues(context, cluster)
     is_reported_as_a_whole = not cluster.serves and context.is_enabled(
         _availability_rule(cluster)
     )
     if not is_reported_as_a_whole:
-        _report_members(context, cluster, hosts, slow_disks)
+        _report_members(context, cluster, hosts)
 
 
 def _report_members(
-    context: Context,
-    cluster: ObservedCluster,
-    hosts: HostOutages,
-    slow_disks: _SlowDisks,
+    context: Context, cluster: ObservedCluster, hosts: HostOutages
 ) -> None:
     for voter in cluster.down:
-        condition, member = (
-            _member_condition(cluster, voter),
-            (cluster.scope, voter.name),
-        )
+        condition = _member_condition(cluster, voter)
+        member = cluster.scope, voter.name
         is_explained = (
             hosts.accounts_for_member(voter)
             or _is_planned(cluster, voter)
             or _follows_from_issue(context, cluster, voter)
         )
-        if member in slow_disks and not is_explained:
+        if member in context.slow_disks and not is_explained:
             context.stalled_members.add(member)
-        if member in slow_disks or is_explained:
+        if member in context.slow_disks or is_explained:
             context.findings.mark(Absence.SUPPRESSED, condition.key, condition.rule)
         else:
             advice = add_command(cluster, condition.next_step)
@@ -122,10 +111,7 @@ def _availability_rule(cluster: ObservedCluster) -> RuleName:
 
 
 def _report_unavailable(
-    context: Context,
-    cluster: ObservedCluster,
-    hosts: HostOutages,
-    slow_disks: _SlowDisks,
+    context: Context, cluster: ObservedCluster, hosts: HostOutages
 ) -> None:
     findings = context.findings
     if hosts.accounts_for_cluster(cluster) or _is_quorum_loss_planned(cluster):
@@ -138,7 +124,8 @@ def _report_unavailable(
     facts = cluster.facts
     stored = facts.get("what"), facts.get("why"), facts.get("do")
     what, why, do = map(Text.from_json, stored)
-    disks = (slow_disks.get((cluster.scope, v.name), NOTHING) for v in cluster.voters)
+    slow = context.slow_disks
+    disks = (slow.get((cluster.scope, v.name), NOTHING) for v in cluster.voters)
     advice = do or say("Check the hosts first, then the members' last log lines.")
     if stopped := [voter.name for voter in cluster.down if voter.is_stopped]:
         start = say(
@@ -234,17 +221,13 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             and IssueCode.CORRUPT in issues
             and context.is_enabled(RuleName.WRITES_REFUSED)
         ) or (code == IssueCode.PARTITION and not cluster.serves)
-        cause, advice = issues[code]
-        if code == IssueCode.NO_SPACE:
-            cause, advice = _describe_full(cluster, cause, advice)
+        texts, is_full = issues[code], code == IssueCode.NO_SPACE
+        if is_full:
+            texts = _describe_full(cluster, *texts)
         elif code == cluster.facts.get("code"):
-            advice = add_command(cluster, advice)
+            texts = texts[0], add_command(cluster, texts[1])
         condition = cluster_condition(
-            rule,
-            cluster.row,
-            (cause, advice),
-            detail=code,
-            needs_analysis=code == IssueCode.NO_SPACE,
+            rule, cluster.row, texts, detail=code, needs_analysis=is_full
         )
         if is_covered or (is_side_effect and rule != RuleName.WRITES_REFUSED):
             context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
@@ -277,7 +260,7 @@ def _as_observed(condition: Condition, cluster: ObservedCluster) -> Condition:
 
 def _find_slow_disks(
     context: Context, clusters: Sequence[ObservedCluster]
-) -> _SlowDisks:
+) -> dict[tuple[str, str], Text]:
     """Describe the slow disks of running members that do not serve."""
     rule = context.rules[RuleName.SLOW_DISK]
     running = [

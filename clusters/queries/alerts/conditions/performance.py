@@ -72,17 +72,15 @@ def find_slowness(context: Context) -> None:
             or context.state_of(cluster) == ClusterState.NO_QUORUM
             or IssueCode.PARTITION in find_issues(cluster)
         )
-        _report_link(
-            context, cluster, found, is_planned=is_planned, is_explained=is_explained
-        )
+        link = _link_condition(context, cluster, found.members)
+        if link and (is_planned or is_explained):
+            absence = Absence.UNKNOWN if is_planned else Absence.SUPPRESSED
+            context.findings.mark(absence, link.key, link.rule)
+        elif link:
+            context.findings.add(link)
         causes = (disrupted_at, reported.get(cluster.pk))
-        _report_elections(
-            context,
-            cluster,
-            found,
-            max(filter(None, causes), default=None),
-            is_explained=is_explained,
-        )
+        until = max((at.timestamp() for at in causes if at), default=0)
+        _report_elections(context, cluster, found, until, is_explained=is_explained)
     disks.report()
 
 
@@ -151,24 +149,6 @@ def _includes_disruption(
     return context.is_within(disrupted_at, timedelta(seconds=window))
 
 
-def _report_link(
-    context: Context,
-    cluster: Cluster,
-    found: ClusterMetrics,
-    *,
-    is_planned: bool,
-    is_explained: bool,
-) -> None:
-    if (link := _link_condition(context, cluster, found.members)) is None:
-        return
-    if is_planned:
-        context.findings.mark(Absence.UNKNOWN, link.key, link.rule)
-    elif is_explained:
-        context.findings.mark(Absence.SUPPRESSED, link.key, link.rule)
-    else:
-        context.findings.add(link)
-
-
 def _link_condition(
     context: Context, cluster: Cluster, members: Mapping[str, MemberMetrics]
 ) -> Condition | None:
@@ -195,7 +175,7 @@ def _report_elections(
     context: Context,
     cluster: Cluster,
     found: ClusterMetrics,
-    explained_until: datetime | None,
+    explained_until: float,
     *,
     is_explained: bool,
 ) -> None:
@@ -203,9 +183,7 @@ def _report_elections(
     rule = context.rules[RuleName.FREQUENT_ELECTIONS]
     if _count_elections(found, 0) < rule.limit:
         return
-    count = _count_elections(
-        found, explained_until.timestamp() if explained_until else 0
-    )
+    count = _count_elections(found, explained_until)
     if is_explained or count < rule.limit:
         context.findings.mark(Absence.SUPPRESSED, str(cluster.pk), rule.name)
         return

@@ -57,11 +57,8 @@ def find_planned_changes(
     current = [
         (pk, cluster_id, started_at, ended_at)
         for pk, cluster_id, started_at, finished, paused in rows
-        if started_at is not None
-        and (
-            (ended_at := finished or paused) is None
-            or context.is_within(ended_at, _AFTER_END)
-        )
+        if (ended_at := finished or paused) is None
+        or context.is_within(ended_at, _AFTER_END)
     ]
     targets = _find_targets(context, [pk for pk, *_ in current])
     return {
@@ -75,16 +72,19 @@ def find_planned_changes(
     }
 
 
-@compiled_once
-def _disruptive_operations(
-    cluster_names: frozenset[str], earliest_end: datetime
+def _select_disruptive(
+    cluster_names: Collection[str], earliest_end: datetime
 ) -> QuerySet[Operation, Any]:
     rows = Operation.objects.filter(
         Q(state__in=ACTIVE_STATES) | Q(finished_at__gt=earliest_end),
         cluster_name__in=cluster_names,
         kind__in=DISRUPTIVE_KINDS,
+        started_at__isnull=False,
     ).order_by("created_at")
     return rows.values_list("pk", "cluster", "started_at", "finished_at", "paused_at")
+
+
+_disruptive_operations = compiled_once(_select_disruptive)
 
 
 @compiled_once
@@ -115,14 +115,7 @@ def find_space_cures(context: Context) -> set[str]:
         Q(state__in=ACTIVE_STATES) | Q(finished_at__gt=context.now - _AFTER_END),
         paused_at=None,
     ).defer("plan")
-    return {
-        row.cluster_name
-        for row in rows
-        if context.is_within(
-            row.started_at or row.created_at,
-            timedelta(minutes=row.rules.deadline_minutes),
-        )
-    }
+    return {row.cluster_name for row in rows if _is_within_deadline(context, row)}
 
 
 def pauses_checks(context: Context, cluster_name: str) -> bool:
@@ -130,6 +123,10 @@ def pauses_checks(context: Context, cluster_name: str) -> bool:
     operation = context.running.get(cluster_name)
     if operation is None or not operation.rules.pauses_health_checks:
         return False
+    return _is_within_deadline(context, operation)
+
+
+def _is_within_deadline(context: Context, operation: Operation) -> bool:
     deadline = timedelta(minutes=operation.rules.deadline_minutes)
     return context.is_within(operation.started_at or operation.created_at, deadline)
 
@@ -140,17 +137,11 @@ def find_last_disruptions(
     """Return until when operations have disrupted each cluster within the period."""
     if not cluster_names:
         return {}
-    rows = Operation.objects.filter(
-        Q(state__in=ACTIVE_STATES) | Q(finished_at__gt=context.now - period),
-        cluster_name__in=cluster_names,
-        kind__in=DISRUPTIVE_KINDS,
-        started_at__isnull=False,
-    ).exclude(kind__in=(OperationKind.CREATE, OperationKind.CONNECT))
+    rows = _select_disruptive(cluster_names, context.now - period)
+    rows = rows.exclude(kind__in=(OperationKind.CREATE, OperationKind.CONNECT))
     ends = [
         (finished_at or paused_at or context.now, cluster_id)
-        for cluster_id, finished_at, paused_at in rows.values_list(
-            "cluster", "finished_at", "paused_at"
-        )
+        for _, cluster_id, _, finished_at, paused_at in rows
     ]
     ends.sort(key=lambda end: end[0])
     return {pk: at for at, pk in ends if at <= context.now + _AFTER_END}

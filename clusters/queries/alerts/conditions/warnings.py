@@ -137,9 +137,8 @@ def _report_backups(context: Context, found: _ByCode) -> None:
 
 
 def _describe(warnings: Sequence[Finding]) -> tuple[Text, Text]:
-    return join_first_sentences(warning.summary for warning in warnings), warnings[
-        0
-    ].advice
+    cause = join_first_sentences(warning.summary for warning in warnings)
+    return cause, warnings[0].advice
 
 
 def _report_tests(context: Context, failed: Mapping[Cluster, list[Finding]]) -> None:
@@ -195,14 +194,12 @@ def _report_other(
     tab, texts = finding_tab(code), _describe(warnings)
     is_delivery, is_log = tab == "security", code.startswith("change_log")
     condition = cluster_condition(_ATTENTION, cluster, texts, tab=tab, detail=code)
-    if code in _HOLD_SECONDS:
-        condition = replace(condition, hold_seconds=_HOLD_SECONDS[code])
+    condition = replace(condition, hold_seconds=_HOLD_SECONDS.get(code))
+    state, facts = context.state_of(cluster), observed_facts(cluster)
     # Files cannot be delivered to a host that is down, which has its own alert.
-    has_outage = context.state_of(cluster) != ClusterState.HEALTHY or bool(
-        observed_facts(cluster).get("host_warnings")
-    )
+    has_outage = state != ClusterState.HEALTHY or facts.get("host_warnings")
     # A cluster that does not serve cannot be recorded, and has its own alert.
-    is_idle = is_log and context.state_of(cluster) not in SERVING_STATES
+    is_idle = is_log and state not in SERVING_STATES
     expiry = AlertKey(RuleName.CERTIFICATE_EXPIRING, f"{cluster.pk}/members")
     is_covered = code.startswith("renewal") and expiry in context.findings.conditions
     if is_covered and context.is_enabled(RuleName.CERTIFICATE_EXPIRING):
