@@ -20,7 +20,7 @@ from clusters.core.recommendations.action import (
 from clusters.core.text import NOTHING, Text, say
 
 _CLUSTER, _MEMBER = "/clusters/{name}/", "/clusters/{name}/members/{member}/"
-# The method, path and command of each panel action.
+# The method, path and command of panel actions.
 _REQUESTS: Mapping[ActionKind, tuple[str, str, str]] = {
     ActionKind.RESUME: ("PATCH", _CLUSTER, "change-cluster {name} --repair on"),
     ActionKind.RETRY: ("POST", "/operations/{id}/retry/", "retry-operation {id}"),
@@ -31,32 +31,18 @@ _REQUESTS: Mapping[ActionKind, tuple[str, str, str]] = {
         _CLUSTER + "?confirm={name}",
         "delete-cluster {name}",
     ),
-    ActionKind.REPLACE: (
-        "POST",
-        f"{_MEMBER}replace/",
-        "replace-member {name} {member}",
-    ),
     ActionKind.REMOVE: ("DELETE", _MEMBER, "remove-member {name} {member}"),
     ActionKind.RECOVER: ("POST", f"{_CLUSTER}recover/", "recover-cluster {name}"),
-    ActionKind.START: ("POST", f"{_MEMBER}start/", "start-member {name} {member}"),
-    ActionKind.RESTART: (
-        "POST",
-        f"{_MEMBER}restart/",
-        "restart-member {name} {member}",
-    ),
-    ActionKind.REPLACE_CA: (
-        "POST",
-        f"{_CLUSTER}rotate-ca/",
-        "rotate-ca {name} --at-once",
-    ),
-    ActionKind.CLEAR_ALARMS: (
-        "POST",
-        f"{_CLUSTER}clear-alarms/",
-        "clear-alarms {name}",
-    ),
 }
-_RESTART_CLUSTER = ("POST", f"{_CLUSTER}restart/", "restart-cluster {name}")
-PANEL_ACTIONS = frozenset({*_REQUESTS, ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA})
+# The commands of those whose path is declared by a `ClusterAction`.
+_COMMANDS = {
+    ActionKind.REPLACE: "replace-member {name} {member}",
+    ActionKind.START: "start-member {name} {member}",
+    ActionKind.RESTART: "restart-member {name} {member}",
+    ActionKind.REPLACE_CA: "rotate-ca {name} --at-once",
+    ActionKind.CLEAR_ALARMS: "clear-alarms {name}",
+}
+PANEL_ACTIONS = {*_REQUESTS, *_COMMANDS, ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA}
 
 
 def build_request(
@@ -86,25 +72,23 @@ def build_request(
         command += f" --accept {MEMBER_NOT_LOST}"
     if checked.confirm:
         body["confirm"] = checked.confirm
-    request = PanelRequest(
-        method=method,
-        path=path,
-        body=body,
-        command=f"etcdpanel {command}",
-        warnings=checked.problems,
-    )
     if kind == ActionKind.REMOVE:  # a DELETE has no body
         query = f"confirm={checked.confirm}&accept={','.join(body.get('accept', ()))}"
-        return replace(request, path=f"{path}?{query}", body={})
-    return request
+        path, body = f"{path}?{query}", {}
+    return replace(_request(method, path, command, **body), warnings=checked.problems)
 
 
 def _route(kind: ActionKind, action: RecommendedAction) -> tuple[str, str, str]:
     if remedy := action.remedy:
         command = remedy.commands[0].removeprefix("etcdpanel ")
-        return "POST", _CLUSTER + ACTION_BY_COMMAND[remedy.kind].path, command
-    is_for_cluster = kind == ActionKind.RESTART and not action.member
-    return _RESTART_CLUSTER if is_for_cluster else _REQUESTS[kind]
+    elif kind == ActionKind.RESTART and not action.member:
+        command = "restart-cluster {name}"
+    elif kind in _COMMANDS:
+        command = _COMMANDS[kind]
+    else:
+        return _REQUESTS[kind]
+    declared = ACTION_BY_COMMAND[command.split()[0].replace("-", "_")]
+    return "POST", _CLUSTER + declared.path.replace("<str:member>", "{member}"), command
 
 
 def remedy_arguments(remedy: Remedy) -> dict[str, Any]:
@@ -123,31 +107,23 @@ def _arguments(kind: ActionKind, action: RecommendedAction) -> dict[str, Any]:
     return by_kind.get(kind, {})
 
 
+def _request(method: str, path: str, command: str, **body: object) -> PanelRequest:
+    command = f"etcdpanel {command}"
+    return PanelRequest(method=method, path=path, body=body, command=command)
+
+
 def build_cancel_request(operation: str) -> PanelRequest:
-    return PanelRequest(
-        method="POST",
-        path=f"/operations/{operation}/cancel/",
-        body={},
-        command=f"etcdpanel cancel-operation {operation}",
-    )
+    command = f"cancel-operation {operation}"
+    return _request("POST", f"/operations/{operation}/cancel/", command)
 
 
 def build_host_request(host: str, trouble: HostTrouble) -> PanelRequest | None:
     """Return the request that accepts a reinstalled machine, if the host needs it."""
-    if trouble.new_key:
-        return PanelRequest(
-            method="PATCH",
-            path=f"/hosts/{host}/",
-            body={"host_key": trouble.new_key},
-            command=f"etcdpanel change-host {host} --host-key {trouble.new_key}",
-        )
+    path, command = f"/hosts/{host}/", f"change-host {host}"
+    if key := trouble.new_key:
+        return _request("PATCH", path, f"{command} --host-key {key}", host_key=key)
     if trouble.code == "engine_changed":
-        return PanelRequest(
-            method="POST",
-            path=f"/hosts/{host}/accept-engine/",
-            body={},
-            command=f"etcdpanel change-host {host} --accept-engine",
-        )
+        return _request("POST", f"{path}accept-engine/", f"{command} --accept-engine")
     return None
 
 
@@ -161,12 +137,10 @@ def describe_fallback(action: RecommendedAction) -> Text:
 def describe_action(action: RecommendedAction) -> Text:
     """Return the step and its commands as sentences, for alerts and refusals."""
     words, fallback = action.words, action.fallback_request
+    command = "; ".join(action.commands)
     if action.request is not None and action.offer != ActionKind.HOSTS:
-        first = say(
-            "{action} ({command}).", action=words, command=action.request.command
-        )
-    elif action.commands:
-        command = "; ".join(action.commands)
+        command = action.request.command
+    if command:
         first = say("{action} ({command}).", action=words, command=command)
     else:
         first = join_sentences(say("{action}.", action=words), action.does)

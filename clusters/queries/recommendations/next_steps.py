@@ -14,7 +14,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
 from clusters.core.health.alarms import SPACE_CODES
-from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
+from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.host_verdict import KEEPS_FAILING
 from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
@@ -39,7 +39,7 @@ from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationS
 from clusters.models.panel_state import get_panel_state
 from clusters.queries.advice.space import load_space_facts
 from clusters.queries.advice.views import FindingView
-from clusters.queries.cluster_rows import ClusterRow, active_operations
+from clusters.queries.cluster_rows import ClusterRow, active_operations, observed_facts
 from clusters.queries.health.recommended_actions import (
     RecommendedActionView,
     RequestView,
@@ -257,8 +257,7 @@ def _situation(
     last: Operation | None,
     history: Counter[tuple[str, str, bool]],
 ) -> ClusterSituation:
-    name, observation = cluster.name, getattr(cluster, "observation", None)
-    facts: ClusterHealthFacts = observation.cluster_facts if observation else {}
+    name, facts = cluster.name, observed_facts(cluster)
     is_primary = summary.code not in {note.code for note in summary.notes}
     found = facts.get("found_id", "")
     never_created = (
