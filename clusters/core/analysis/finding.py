@@ -288,9 +288,8 @@ def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
 
 def _select_watchers(clients: LoadFacts) -> Finding | None:
     judged = judge_load(clients)
-    if not (
-        found := [judged[c] for c in (MANY_WATCHERS, SLOW_WATCHERS) if c in judged]
-    ):
+    found = [judged[c] for c in (MANY_WATCHERS, SLOW_WATCHERS) if c in judged]
+    if not found:
         return None
     cure = Cure(
         kind=CureKind.CLIENT, message=join_sentences(*(f.advice for f in found))
@@ -300,13 +299,12 @@ def _select_watchers(clients: LoadFacts) -> Finding | None:
 
 
 def _calm(result: AnalysisResult, load: Load) -> Finding:
-    if not load.has_snapshot and any(gap.part == "writes" for gap in result.gaps):
-        text = say("The cause is unknown: too little could be measured.")
-        return Finding(code=CAUSE_UNKNOWN, message=text)
     if not load.has_snapshot:
         text = say(
             "Nothing stands out, but only a new snapshot can show what is stored."
         )
+        if any(gap.part == "writes" for gap in result.gaps):
+            text = say("The cause is unknown: too little could be measured.")
         return Finding(code=CAUSE_UNKNOWN, message=text)
     top = max(
         load.history, key=lambda row: (bool(row.prefix), row.bytes), default=_NO_ROW

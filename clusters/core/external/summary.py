@@ -7,6 +7,7 @@ linearizable read proves a quorum; silence proves nothing.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
@@ -16,7 +17,7 @@ from clusters.core.health.brief import HealthBrief, build_health_brief
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState, describe_fault_tolerance
-from clusters.core.health.summary import HealthSummary
+from clusters.core.health.summary import HealthSummary, describe_cut_off
 from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.core.text import NOTHING, Text, say, say_count
 
@@ -98,8 +99,8 @@ def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> Health
     return HealthSummary(
         state=ClusterState.DEGRADED,
         what=first.what,
-        why=_join(what, why) if len(found.voters) > 1 else why,
-        do=_join(first.do, do),
+        why=join_sentences(what, why) if len(found.voters) > 1 else why,
+        do=join_sentences(first.do, do),
         code=first.code.value,
         commands=first.commands,
         notes=tuple(issue for issue in issues if issue is not first),
@@ -115,10 +116,8 @@ def build_external_brief(
     if summary.state == ClusterState.HEALTHY:
         return HealthBrief()
     cause = summary.what
-    if summary.state == ClusterState.DEGRADED and summary.code in {
-        "",
-        IssueCode.AUTH_ON,
-    }:
+    has_no_threat = summary.code in {"", IssueCode.AUTH_ON}
+    if summary.state == ClusterState.DEGRADED and has_no_threat:
         names = ", ".join(member.name for member in found.failing)
         cause = say("Not seen serving: {names}", names=names)
     elif found.found_id:
@@ -142,11 +141,7 @@ def _summarize_without_reports(found: Findings) -> HealthSummary:
         code=diagnosis.cause,
     )
     if diagnosis.cause == HOST_UNREACHABLE:
-        what = say(
-            "The panel cannot reach {hosts}, so it cannot tell whether the cluster "
-            "serves.",
-            hosts=found.via,
-        )
+        what = describe_cut_off(found.via)
         do = say("Check the panel's connection to {hosts}.", hosts=found.via)
         return replace(summary, state=ClusterState.UNKNOWN, what=what, do=do)
     if report.reachable and not report.cluster_id:
@@ -175,22 +170,19 @@ def _summarize_other_cluster(found: Findings) -> HealthSummary:
 
 
 def _summarize_without_reads(found: Findings) -> HealthSummary:
-    reports = found.reports.values()
+    reports, why = found.reports.values(), _describe_failing(found.failing)
     if all(r.is_learner and r.error != NO_LEADER for r in reports):
         return HealthSummary(
             state=ClusterState.UNKNOWN,
             what=say("Only learners answer the panel, which cannot prove a quorum."),
-            why=_describe_failing(found.failing),
+            why=why,
             do=say("Check the voters, or add the endpoint of one."),
             code=LEARNERS_ONLY,
         )
     needed = quorum(len(found.voters))
-    why = _describe_failing(found.failing)
     if sum(member.report is None for member in found.voters) >= needed:
-        why = _join(
-            why,
-            say("The members that the panel cannot reach may still have a quorum."),
-        )
+        doubt = say("The members that the panel cannot reach may still have a quorum.")
+        why = join_sentences(why, doubt)
     return HealthSummary(
         state=ClusterState.NO_QUORUM,
         what=say("No quorum: no member that answers the panel can serve reads."),
@@ -214,11 +206,8 @@ def _describe_serving(found: Findings) -> Text:
 
 
 def _describe_failing(failing: Sequence[CheckedMember]) -> Text:
-    text = NOTHING
-    for member in failing:
-        why = say("{name}: {why}", name=member.name, why=member.diagnosis.why)
-        text = _join(text, why)
-    return text
+    each = (say("{name}: {why}", name=m.name, why=m.diagnosis.why) for m in failing)
+    return join_sentences(*each)
 
 
 def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
@@ -255,9 +244,3 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
             do=say("To check every member, add an endpoint for each."),
             is_threat=False,
         )
-
-
-def _join(first: Text, second: Text) -> Text:
-    if not (first and second):
-        return first or second
-    return say("{first} {second}", first=first, second=second)

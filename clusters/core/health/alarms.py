@@ -74,7 +74,6 @@ def _corruption_issue(
     spec: ClusterSpec, serving: Mapping[str, MemberReport], etcdctl: str
 ) -> HealthIssue:
     named = {m.id: m.name for report in serving.values() for m in report.members}
-    corrupt_ids = {i for report in serving.values() for i in report.corrupt if i}
     ids = {i for report in serving.values() for i in report.corrupt}
     if named and ids and ids.isdisjoint({0, *named}):
         return HealthIssue(
@@ -87,7 +86,7 @@ def _corruption_issue(
         "No writes: the members' data differ, and etcd cannot tell which copy is "
         "correct."
     )
-    if corrupt_ids:
+    if corrupt_ids := ids - {0}:
         what = say(
             "No writes: the data of {names} differs from that of the other members.",
             names=", ".join(sorted(named.get(i, as_hex(i)) for i in corrupt_ids)),

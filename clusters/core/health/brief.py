@@ -10,6 +10,7 @@ from clusters.core.health.summary import HealthSummary, MemberHealth, find_renum
 from clusters.core.text import NOTHING, Text, say
 
 _MAX_NAMES = 3
+_ALWAYS_FIRST = {IssueCode.FOREIGN_PROCESS, IssueCode.DEFINITION_OUTDATED}
 _FIX_SPACE = say("Fix the space shortage")
 _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     IssueCode.DEFINITION_OUTDATED: (
@@ -122,12 +123,8 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
     first = next((one for one in issues if one.is_threat), None)
     if first is None:
         return HealthBrief()
-    found = first.code
-    leads = summary.state == ClusterState.DEGRADED or found in {
-        IssueCode.FOREIGN_PROCESS,
-        IssueCode.DEFINITION_OUTDATED,
-    }
-    cause, act = _THREATS[found]
+    leads = summary.state == ClusterState.DEGRADED or first.code in _ALWAYS_FIRST
+    cause, act = _THREATS[first.code]
     return HealthBrief(first.brief or cause, act) if leads else HealthBrief()
 
 
@@ -136,18 +133,14 @@ def _down_member_briefs(
 ) -> Iterator[HealthBrief]:
     """Describe the members that do not serve, by status, most severe first."""
     down = [member for member in members if not (member.serves or member.is_port_taken)]
+    gone = [member for member in down if member.status != MemberStatus.STARTED]
     if renumbered := find_renumbered(members):
         subject = _format_names(renumbered)
         action = say("Recover the cluster")
         if any(member.serves for member in members):
             action = say("Replace {names}", names=subject)
         yield HealthBrief(say("New host address for {names}", names=subject), action)
-        down = [
-            member
-            for member in down
-            if member.name not in renumbered and member.status != MemberStatus.STARTED
-        ]
-    gone = [member for member in down if member.status != MemberStatus.STARTED]
+        down = gone = [member for member in gone if member.name not in renumbered]
     for status, (one, several, action) in _DOWN.items():
         # Members that only lack a quorum recover when the others do.
         names = [member.name for member in gone or down if member.status == status]

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED, changed_address_advice
 from clusters.core.health.facts import ClusterHealthFacts
@@ -39,6 +40,9 @@ _FROM_THE_DEFINITION = {
     IssueCode.DATA_RESET,
     IssueCode.DATA_REMOVED,
 }
+_NO_DISK = say("The data disk is missing on {hosts}, so {names} cannot start.")
+_OUT_OF_REACH = say("The panel cannot reach {names} on {hosts}.")
+_CUT_OFF = say("The panel cannot reach {names} on {hosts}, but other members can.")
 _CAUSE_LABELS = {"data_damaged": say("its data is damaged")}
 _STATUS_LABELS: Mapping[MemberStatus, Text] = {
     MemberStatus.UNSTARTED: say("stopped"),
@@ -151,27 +155,29 @@ def summarize_health(
     is_served = state in _SERVING
     return HealthSummary(
         state=ClusterState.DEGRADED if is_served else state,
-        what=first.what if is_served else _join_messages(what, first.what),
+        what=first.what if is_served else join_sentences(what, first.what),
         # Beside a threat, “the only member is healthy” would contradict it.
-        why=_join_messages(what, why) if is_served and len(members) > 1 else why,
-        do=_join_messages(first.do, do),
+        why=join_sentences(what, why) if is_served and len(members) > 1 else why,
+        do=join_sentences(first.do, do),
         code=first.code.value,
         commands=first.commands,
         notes=notes,
     )
 
 
+def describe_cut_off(hosts: str) -> Text:
+    return say(
+        "The panel cannot reach {hosts}, so it cannot tell whether the cluster serves.",
+        hosts=hosts,
+    )
+
+
 def _cut_off_summary(
     members: Sequence[MemberHealth], issues: Sequence[HealthIssue]
 ) -> HealthSummary:
-    what = _describe_missing_disks(members)
+    what = _describe_group(_NO_DISK, [m for m in members if m.lacks_disk])
     if silent := [member for member in members if not member.lacks_disk]:
-        unknown = say(
-            "The panel cannot reach {hosts}, so it cannot tell whether the cluster "
-            "serves.",
-            hosts=_format_hosts(silent),
-        )
-        what = _join_messages(what, unknown)
+        what = join_sentences(what, describe_cut_off(_format_hosts(silent)))
     return HealthSummary(
         state=ClusterState.UNKNOWN,
         what=what,
@@ -223,36 +229,21 @@ def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
 
 
 def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
-    sentences = [_describe_not_serving([m for m in down if not m.may_be_serving])]
-    sentences.append(_describe_missing_disks(down))
     unreachable = [m for m in down if m.cause == HOST_UNREACHABLE and not m.lacks_disk]
-    if unreachable:
-        sentences.append(
-            say(
-                "The panel cannot reach {names} on {hosts}.",
-                names=", ".join(member.name for member in unreachable),
-                hosts=_format_hosts(unreachable),
-            )
-        )
-    if connected := [m for m in down if m.cause == PANEL_CUT_OFF]:
-        sentences.append(
-            say(
-                "The panel cannot reach {names} on {hosts}, but other members can.",
-                names=", ".join(member.name for member in connected),
-                hosts=_format_hosts(connected),
-            )
-        )
-    return reduce(_join_messages, sentences)
-
-
-def _describe_missing_disks(members: Sequence[MemberHealth]) -> Text:
-    if not (lacking := [member for member in members if member.lacks_disk]):
-        return NOTHING
-    return say(
-        "The data disk is missing on {hosts}, so {names} cannot start.",
-        hosts=_format_hosts(lacking),
-        names=", ".join(member.name for member in lacking),
+    connected = [m for m in down if m.cause == PANEL_CUT_OFF]
+    return join_sentences(
+        _describe_not_serving([m for m in down if not m.may_be_serving]),
+        _describe_group(_NO_DISK, [m for m in down if m.lacks_disk]),
+        _describe_group(_OUT_OF_REACH, unreachable),
+        _describe_group(_CUT_OFF, connected),
     )
+
+
+def _describe_group(message: Text, members: Sequence[MemberHealth]) -> Text:
+    """Fill in the members' names and hosts, or return nothing if there are none."""
+    names = ", ".join(member.name for member in members)
+    values = {"names": names, "hosts": _format_hosts(members)}
+    return Text(message.template, values) if members else NOTHING
 
 
 def _format_hosts(members: Sequence[MemberHealth]) -> str:
@@ -317,7 +308,7 @@ def _recovery_advice(
         advice = say("Check the hosts first, then the members' last log lines.")
     if _may_have_quorum(members) or (is_out_of_reach and not serving):
         return advice
-    return _join_messages(_describe_blocked_writes(quorum(len(members))), advice)
+    return join_sentences(_describe_blocked_writes(quorum(len(members))), advice)
 
 
 def _replacement_advice(
@@ -378,9 +369,3 @@ def _diagnosed_advice(down: Sequence[MemberHealth]) -> Text:
         member.advice for member in down if member.advice and not member.is_port_taken
     )
     return next(known, say("Check the member's last log lines."))
-
-
-def _join_messages(first: Text, second: Text) -> Text:
-    if not (first and second):
-        return first or second
-    return say("{first} {second}", first=first, second=second)

@@ -7,6 +7,7 @@ pattern's named groups become the parameters of its messages.
 import re
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import partial
 
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.text import NOTHING, Text, say
@@ -50,7 +51,11 @@ class Cause:
 
 # Startup and serving failures
 
-_DELETE_AND_RETRY = say("Delete the cluster and create it again.")
+_bad_definition = partial(
+    Cause,
+    advice=say("Delete the cluster and create it again."),
+    remedy=Remedy.DELETE_AND_CREATE,
+)
 
 CAUSES = (
     # Addresses
@@ -73,28 +78,22 @@ CAUSES = (
         say("etcd can listen only on an IP address, not on {url}.", url=""),
         say("Choose an IP address as the bind address."),
     ),
-    Cause(
+    _bad_definition(
         "advertise_missing",
         r"--advertise-client-urls is required",
         say("The member has listen URLs but no advertised URLs."),
-        _DELETE_AND_RETRY,
-        remedy=Remedy.DELETE_AND_CREATE,
     ),
-    Cause(
+    _bad_definition(
         "url_invalid",
         r"URL must not contain a path|does not have the form \"host:port\""
         r"|URL scheme must be|URL address does not have|no valid URLs given",
         say("One of the member's URLs does not have the form scheme://address:port."),
-        _DELETE_AND_RETRY,
-        remedy=Remedy.DELETE_AND_CREATE,
     ),
     # The initial cluster
-    Cause(
+    _bad_definition(
         "name_not_in_initial_cluster",
         r"couldn't find local name \"(?P<name>[^\"]*)\"",
         say("The initial cluster does not include this member, {name}.", name=""),
-        _DELETE_AND_RETRY,
-        remedy=Remedy.DELETE_AND_CREATE,
     ),
     Cause(
         "duplicate_peer_url",
@@ -103,23 +102,19 @@ CAUSES = (
         say("Give each member its own peer port."),
         remedy=Remedy.CHOOSE_OTHER_PORTS,
     ),
-    Cause(
+    _bad_definition(
         "peer_urls_differ",
         r"but missing from --initial|failed to resolve .* to match --initial-cluster",
         say(
             "The peer URL that the member advertises is not the one in the initial "
             "cluster."
         ),
-        _DELETE_AND_RETRY,
-        remedy=Remedy.DELETE_AND_CREATE,
     ),
-    Cause(
+    _bad_definition(
         "several_bootstrap_modes",
         r"multiple discovery or bootstrap flags|discovery settings .* are set"
         r"|discovery URL should not be set when joining existing",
         say("The member has settings for more than one bootstrap mode."),
-        _DELETE_AND_RETRY,
-        remedy=Remedy.DELETE_AND_CREATE,
     ),
     Cause(
         "already_bootstrapped",
@@ -374,14 +369,17 @@ _DIAL_ERROR = r"grpc: addrConn\S* failed to connect to \{Addr: \""
 _ANY_DISCOVERY_ERROR = rf"(?:{_DISCOVERY_ERROR}|{_DIAL_ERROR})"
 _TLS_ERROR = r"(?P<words>(?:tls|x509): [^\"\\\n]{1,150})"
 
+_bad_token = partial(Cause, advice=_NEW_TOKEN, remedy=Remedy.RETRY)
+_dns_failure = partial(Cause, only_if_fatal=True, remedy=Remedy.RETRY)
+_store_wait = partial(Cause, is_wait=True, remedy=Remedy.OPEN_STORE)
+_peer_wait = partial(Cause, advice=_SEE_OTHERS, is_wait=True)
+
 DISCOVERY_CAUSES = (
     # Tokens, v2 and v3
-    Cause(
+    _bad_token(
         "discovery_duplicate_id",
         r"found duplicate id",
         say("This member was registered before and has lost its data since."),
-        _NEW_TOKEN,
-        remedy=Remedy.RETRY,
     ),
     Cause(
         "discovery_duplicate_name",
@@ -400,24 +398,20 @@ DISCOVERY_CAUSES = (
         say("Give each member a unique name and start again with a new token."),
         remedy=Remedy.DELETE_AND_CREATE,
     ),
-    Cause(
+    _bad_token(
         "discovery_token_unknown",
         r"Key not found|size key not found",
         say(
             "The discovery service does not know the token, or no cluster size is set "
             "for it."
         ),
-        _NEW_TOKEN,
-        remedy=Remedy.RETRY,
     ),
-    Cause(
+    _bad_token(
         "discovery_size_invalid",
         # v2 logs no message for a size of zero: only the panic's stack shows it.
         r"size key is bad"
         r"|SIGSEGV: .*etcdserver\.(?:startNode|bootstrapRaftFromCluster)\(",
         say("The cluster size stored for the token is not a valid number."),
-        _NEW_TOKEN,
-        remedy=Remedy.RETRY,
     ),
     Cause(
         "discovery_not_a_service",
@@ -452,7 +446,7 @@ DISCOVERY_CAUSES = (
         say("Use a new token, or add the member to the running cluster."),
         remedy=Remedy.RETRY,
     ),
-    Cause(
+    _bad_token(
         # After registering, a member retries only while it waits for the others.
         "discovery_broke_off",
         # A failed v3 store login can end the same way; gRPC's own reason wins then.
@@ -464,15 +458,11 @@ DISCOVERY_CAUSES = (
             "({words}).",
             words="",
         ),
-        _NEW_TOKEN,
-        remedy=Remedy.RETRY,
     ),
-    Cause(
+    _bad_token(
         "discovery_incomplete",
         r"both --discovery-token and --discovery-endpoints must be set",
         say("Discovery needs both a token and endpoints, and one of them is missing."),
-        _NEW_TOKEN,
-        remedy=Remedy.RETRY,
     ),
     # Proxies
     Cause(
@@ -502,7 +492,7 @@ DISCOVERY_CAUSES = (
         say("Compare the targets and ports of the records with the member's peer URL."),
         remedy=Remedy.RETRY,
     ),
-    Cause(
+    _dns_failure(
         "srv_scheme_differs",
         r"bootstrap at (?P<record>\S+) from DNS for \S+ has scheme mismatch"
         r" with expected peer (?P<peer>[^\s;]+)",
@@ -514,8 +504,6 @@ DISCOVERY_CAUSES = (
         say(
             "Change the records: _etcd-server-ssl is for https, _etcd-server for http."
         ),
-        only_if_fatal=True,
-        remedy=Remedy.RETRY,
     ),
     Cause(
         "srv_record_twice",
@@ -527,7 +515,7 @@ DISCOVERY_CAUSES = (
         say("Keep one record for each member."),
         remedy=Remedy.RETRY,
     ),
-    Cause(
+    _dns_failure(
         "name_server_fails",
         r"lookup \S+ on (?P<server>\S+): (?P<words>server misbehaving"
         r"|[^;\n]*(?:i/o timeout|connection refused|no route to host))",
@@ -540,20 +528,16 @@ DISCOVERY_CAUSES = (
             "Check that it is running, serves the domain, and is reachable over UDP "
             "and TCP."
         ),
-        only_if_fatal=True,
-        remedy=Remedy.RETRY,
     ),
-    Cause(
+    _dns_failure(
         "srv_target_unknown",
         r"querying DNS SRV records for \S+ lookup (?P<target>[^_\s]\S*?)\.? on",
         say(
             "An SRV record points to {target}, which has no address record.", target=""
         ),
         say("Add an address record for that name to the zone, then try again."),
-        only_if_fatal=True,
-        remedy=Remedy.RETRY,
     ),
-    Cause(
+    _dns_failure(
         "srv_not_found",
         r"error querying DNS SRV records(?: for \S+ lookup \S+?\._tcp\."
         r"(?P<domain>\S+?)\.? on)?",
@@ -562,8 +546,6 @@ DISCOVERY_CAUSES = (
             domain="?",
         ),
         say("Create the records first. etcd 3.4 needs _etcd-server-ssl records."),
-        only_if_fatal=True,
-        remedy=Remedy.RETRY,
     ),
     # The store is unavailable; the member keeps trying unless the password is wrong
     Cause(
@@ -574,7 +556,7 @@ DISCOVERY_CAUSES = (
         say("Correct them in the store's settings, and grant the user write access."),
         remedy=Remedy.OPEN_STORE,
     ),
-    Cause(
+    _store_wait(
         "discovery_certificate_refused",
         _ANY_DISCOVERY_ERROR + r".*?" + _TLS_ERROR,
         say("The discovery store's certificate was rejected ({words}).", words=""),
@@ -582,20 +564,16 @@ DISCOVERY_CAUSES = (
             "Configure the store's CA certificate for the members. v2 discovery does "
             "not support this: choose a store with http."
         ),
-        is_wait=True,
-        remedy=Remedy.OPEN_STORE,
     ),
-    Cause(
+    _store_wait(
         "discovery_wants_tls",
         # The connection is reset if the store closes it with unread data.
         _DIAL_ERROR + r".*?error reading server preface: "
         r"(?:EOF|(?:read tcp \S+ read: )?connection reset by peer)",
         say("The discovery store closes the connection. It probably expects TLS."),
         say("Use the store's https URL, and add its CA certificate."),
-        is_wait=True,
-        remedy=Remedy.OPEN_STORE,
     ),
-    Cause(
+    _store_wait(
         "discovery_name_unknown",
         _ANY_DISCOVERY_ERROR + r".*?lookup (?P<name>\S+?)\.? on \S+: ",
         say(
@@ -603,10 +581,8 @@ DISCOVERY_CAUSES = (
             name="",
         ),
         say("Check that the name can be resolved from the members' network."),
-        is_wait=True,
-        remedy=Remedy.OPEN_STORE,
     ),
-    Cause(
+    _store_wait(
         "discovery_unreachable",
         rf"(?:{_DISCOVERY_ERROR}(?:.*?(?:url|endpoints)=)?|{_DIAL_ERROR})(?P<url>[\w\[][^\s,\"]*)?",
         say(
@@ -614,10 +590,8 @@ DISCOVERY_CAUSES = (
             url="?",
         ),
         say("Check that the service is running and reachable from the members."),
-        is_wait=True,
-        remedy=Remedy.OPEN_STORE,
     ),
-    Cause(
+    _peer_wait(
         "discovery_waiting",
         r"found peers from discovery server; waiting for more"
         r".*found-peers=(?P<found>\d+).*needed-peers=(?P<needed>\d+)",
@@ -626,15 +600,11 @@ DISCOVERY_CAUSES = (
             found="?",
             needed="?",
         ),
-        _SEE_OTHERS,
-        is_wait=True,
     ),
-    Cause(
+    _peer_wait(
         "discovery_waiting",
         r"waiting for peers from discovery service"
         r".*clusterSize=(?P<size>\d+).*found-peers=(?P<found>\d+)",
         say("Registered members: {found} of {size}.", found="?", size="?"),
-        _SEE_OTHERS,
-        is_wait=True,
     ),
 )
