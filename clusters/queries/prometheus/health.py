@@ -4,10 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from prometheus_client.core import Metric
 
+from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Operation
 from clusters.queries.cluster_rows import fresh_facts, serving_count
-from clusters.queries.health.cluster_warnings import find_warnings
+from clusters.queries.health.cluster_warnings import cluster_findings
 from clusters.queries.prometheus.gauges import gauge
 
 # In the other states, the panel cannot tell.
@@ -93,7 +94,12 @@ def _problem_metrics(
         ["cluster", "code"],
         ((c.name, code, 1) for c in clusters for code in _issue_codes(c)),
     )
-    warnings = {(c.name, found.code) for c, found in find_warnings(clusters, running)}
+    warnings = {
+        (name, one.code)
+        for name, own in cluster_findings(clusters, running).items()
+        for one in own
+        if one.code not in SPACE_CODES
+    }
     yield gauge(
         "cluster_warning",
         "1 for each warning, such as an overdue backup.",

@@ -11,6 +11,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
 from clusters.core.health.alarms import SPACE_CODES
@@ -33,7 +34,7 @@ from clusters.core.recommendations.action import (
 from clusters.core.recommendations.cluster import needs_action, recommend_action
 from clusters.core.recommendations.requests import describe_action, describe_fallback
 from clusters.core.spec import BY_REGISTRY, Role
-from clusters.core.text import say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
@@ -239,8 +240,10 @@ def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
 
 
 def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
-    """Count each cluster's creates and recent repairs, by success or failure."""
+    """Count each cluster's creates, recent repairs and space fixes, by outcome."""
     recent = Q(kind=OperationKind.REPAIR, created_at__gt=Now() - _REPAIR_WINDOW)
+    kept_since = Now() - timedelta(seconds=SAFETY_SECONDS)
+    recent |= Q(kind=OperationKind.FIX_SPACE, created_at__gt=kept_since)
     rows = Operation.objects.filter(
         Q(kind=OperationKind.CREATE) | recent, cluster__in=clusters
     )
@@ -283,11 +286,27 @@ def _situation(
         unfinished=_retryable_kind(cluster, last),
         divergent_member=next(iter(facts.get("odd", ())), ""),
         corrupt_member=next(iter(facts.get("corrupt", ())), ""),
+        space_fixes=history[name, OperationKind.FIX_SPACE, True],
+        rejection=_describe_rejection(last),
         is_outdated=bool(OutdatedDefinition.from_facts(facts, cluster.generation)),
         operation=str(last.pk) if last else "",
         found_id="" if found == cluster.etcd_id else found,
         repairs=history[name, OperationKind.REPAIR, True]
         + history[name, OperationKind.REPAIR, False],
+    )
+
+
+def _describe_rejection(last: Operation | None) -> Text:
+    """Return why a recent fix of the space stopped, as at its snapshot."""
+    rejected = OperationKind.FIX_SPACE, OperationState.REJECTED
+    if not (last and last.finished_at and (last.kind, last.state) == rejected):
+        return NOTHING
+    texts = map(Text.from_json, (last.explanation, last.advice))
+    is_recent = timezone.now() - last.finished_at < _REPAIR_WINDOW
+    return (
+        join_sentences(*texts)
+        if is_recent and last.code not in _HEALTH_REFUSALS
+        else NOTHING
     )
 
 
