@@ -74,7 +74,9 @@ def forecast_space(facts: SpaceFacts) -> Forecast:
     is_decisive = facts.is_full or (is_fast and facts.now - last.at < WINDOW_SECONDS)
     is_newer = last.seconds >= WINDOW_SECONDS and last.at > found.rise.at - DAY.every
     if is_decisive and (not rises or (is_newer and last.rate > found.rise.rate)):
-        found = Forecast(last, _new_key_rate(facts, last))
+        # The key count lags, so a snapshot's share of old revisions limits it.
+        most = last.rate * (1 - min(facts.analysis.old_bytes / (facts.in_use or 1), 1))
+        found = Forecast(last, min(_new_key_rate(facts, last), most))
     return found._replace(seconds=math.inf) if facts.has_alarm else found
 
 

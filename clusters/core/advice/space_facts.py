@@ -80,8 +80,8 @@ class SpaceFacts(SpaceState):
         """The age of the oldest revision just before a compaction, or else infinite."""
         growth = self.growth
         kept = kept_seconds(self.options, growth.last.writes)
-        seen_at = max(growth.compacted_at, growth.last.began)
-        if kept == math.inf and growth.last.at - seen_at < _CYCLES_KEPT * growth.cycle:
+        waited = max(growth.last.at - max(growth.compacted_at, growth.last.began), 0)
+        if kept == math.inf and waited < _CYCLES_KEPT * growth.cycle:
             kept = _CYCLES_KEPT * growth.cycle
         elif self.is_kubernetes:
             kept = min(kept, _KUBERNETES_KEEPS)

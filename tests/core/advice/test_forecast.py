@@ -4,6 +4,8 @@ import math
 from dataclasses import replace
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from clusters.core.advice.forecast import Forecast, forecast_space
 from clusters.core.advice.space import judge_space
@@ -247,3 +249,26 @@ def test_slow_growth_is_extrapolated_despite_auto_compaction(resolution):
 )
 def test_no_forecast_without_steady_growth(sizes):
     assert from_history(sizes) == math.inf
+
+
+@settings(max_examples=150, deadline=None)
+@given(
+    sizes=st.lists(st.sampled_from([0, 1, 2, 3, 90, 189, 400]), min_size=9, max_size=9),
+    every=st.sampled_from([5, 60]),
+    retention=st.sampled_from([0, 10, 3600]),
+    keys=st.sampled_from([None, -5, 0, 500]),
+    quota=st.sampled_from([None, 190 * MB]),
+    more=st.fixed_dictionaries(
+        dict.fromkeys(("is_managed", "is_kubernetes", "is_compacted"), st.booleans())
+    ),
+)
+def test_any_series_of_sizes_can_be_judged(sizes, every, retention, keys, quota, more):
+    def size_at(at):
+        return 4096 + MB * sizes[at // every % len(sizes)]
+
+    for _, facts in observe(
+        size_at, 20 * every, retention, keys, quota=quota, every=every
+    ):
+        assert facts.history_seconds > 0
+        assert forecast_space(facts).seconds >= 0
+        assert str(judge_space(replace(facts, has_alarm=True, **more)).advice)
