@@ -14,7 +14,7 @@ from clusters.core.observed import (
     ObservedVolume,
     RunState,
 )
-from clusters.core.spec import ClusterSpec, HostKind
+from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver, ListingDriver, networks_of
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.job import Backends
@@ -85,7 +85,7 @@ def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHo
             volumes=found.volumes,
             instances=found.instances,
         )
-    if spec.host_kind == HostKind.PROCESS:  # threads cost more than its local reads
+    if spec.capabilities.local:  # threads cost more than its local reads
         instances = (driver.find_instance(spec.instance(one)) for one in members)
         volumes = (driver.find_volume(spec.volume(one)) for one in members)
         return ObservedHost(

@@ -112,6 +112,7 @@ HELPERS = {
     "LogBatch",
     "LogNotice",
     "MemberLine",
+    "parse_time",
     # These only read, after a preview or a policy has checked the role.
     *("preview_listed_recovery", "read_in_place", "read_past_in_place"),
     # These only read, and check the role.
