@@ -49,6 +49,8 @@ def build_space_facts(
         options=cluster.options if cluster.is_managed else read_options(evidence.flags),
         schedule=days * _DAY if days else math.inf,
         voters=cluster.size,
+        has_member_down=cluster.is_managed
+        and 0 < (observed.get("serving") or 0) < cluster.size,
         is_managed=cluster.is_managed,
         may_maintain=is_allowed and IssueCode.AUTH_ON not in issues,
         is_kubernetes=bool(evidence.has_kubernetes),

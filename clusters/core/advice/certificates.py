@@ -6,7 +6,7 @@ from math import inf
 
 from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.clock import DAY, format_date
+from clusters.core.clock import DAY, format_time
 from clusters.core.cluster_finding import (
     Finding,
     Remedy,
@@ -252,4 +252,5 @@ def _names(found: Sequence[Certificate]) -> str:
 
 
 def _date(found: Sequence[Certificate]) -> str:
-    return format_date(min(one.expires_at for one in found))
+    first = format_time(min(one.expires_at for one in found))
+    return f"{first.rpartition(':')[0]} UTC"

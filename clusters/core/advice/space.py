@@ -27,6 +27,7 @@ SHORTAGE_LABELS = {
     IssueCode.QUOTA_NEAR.value: say("nearly full"),
     FILLING_FAST: say("filling fast"),
 }
+_NO_HISTORY = say("Nothing to reclaim: the database holds only current keys.")
 
 
 def judge_space(
@@ -50,7 +51,7 @@ def judge_space(
         severity=severity,
         label=SHORTAGE_LABELS.get(code, NOTHING),
         text=join_sentences(_with_client(state, facts, forecast), outlook),
-        cause=facts.cause,
+        cause=facts.cause or (_NO_HISTORY if facts.is_compacted else NOTHING),
         evidence=tuple(_list_evidence(facts, forecast)),
         remedies=tuple(choose_remedies(facts, forecast)),
         subject=(facts.quota,),
@@ -76,9 +77,7 @@ def _list_evidence(facts: SpaceFacts, forecast: Forecast) -> Iterator[Text]:
             percent=100 * facts.size // facts.quota,
             **format_sizes(facts),
         )
-    if facts.is_compacted:
-        yield say("Nothing to reclaim: the database holds only current keys.")
-    elif old := facts.analysis.old_bytes:
+    if old := facts.analysis.old_bytes:
         yield say(
             "Compaction would free {size}, by the last analyzed snapshot.",
             size=format_bytes(old),

@@ -62,6 +62,7 @@ class SpaceFacts(SpaceState):
     schedule: float = math.inf
     voters: int = 3
     disk_room: int | None = None
+    has_member_down: bool = False
     is_managed: bool = True
     may_maintain: bool = True
     is_kubernetes: bool = False

@@ -18,7 +18,7 @@ from clusters.core.health.space import (
     NOTABLE_SHARE,
 )
 from clusters.core.health.write_blockers import larger_quota
-from clusters.core.quantities import format_bytes
+from clusters.core.quantities import describe_duration, format_bytes
 from clusters.core.text import NOTHING, Text, say
 
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
@@ -56,11 +56,15 @@ def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
     if facts.has_only_alarm:
         yield _maintain(facts, RemedyKind.CLEAR_ALARMS, say("Disarm the alarm."))
         return
+    if facts.has_member_down:
+        yield Remedy(
+            text=say("Bring back all members first: freeing space needs them.")
+        )
     if peak < NOTABLE_SHARE * min(facts.quota or 0, facts.size) and not is_growing:
         yield defragment(facts)
         return
     has_keys = is_filled_by_keys(facts, forecast)
-    yield from _make_room(facts, options, frees=is_worth_compacting(facts, forecast))
+    yield from _make_room(facts, forecast, options)
     if has_keys or forecast.lasting > MIN_NEW_SHARE * forecast.rise.rate:
         yield DELETE_KEYS
     elif not fits:
@@ -74,18 +78,24 @@ def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
 
 
 def _make_room(
-    facts: SpaceFacts, options: Mapping[str, str], *, frees: bool
+    facts: SpaceFacts, forecast: Forecast, options: Mapping[str, str]
 ) -> Iterator[Remedy]:
-    if facts.is_managed and facts.may_maintain and frees:
+    if not is_worth_compacting(facts, forecast):
+        if quota := options.get(QUOTA):
+            raised = _set_options(facts, {QUOTA: quota})
+            then = say("That only helps until it is full too.")
+            if forecast.lasting and not forecast.is_burst:
+                left = describe_duration((int(quota) - facts.in_use) / forecast.lasting)
+                then = say("At this rate, that only buys {duration}.", duration=left)
+            yield replace(raised, text=join_sentences(raised.text, then))
+    elif facts.is_managed and facts.may_maintain:
         yield fix_space(facts, options)
-        return
-    if frees and (facts.is_nearly_full or not options):
-        text = say("Compact and defragment. This drops all old revisions.")
-        yield _maintain(facts, RemedyKind.FREE_SPACE, text)
-    if not frees:  # auto-compaction would only drop the history without a snapshot
-        options = {name: value for name, value in options.items() if name == QUOTA}
-    if options:
-        yield _set_options(facts, options)
+    else:
+        if facts.is_nearly_full or not options:
+            text = say("Compact and defragment. This drops all old revisions.")
+            yield _maintain(facts, RemedyKind.FREE_SPACE, text)
+        if options:
+            yield _set_options(facts, options)
 
 
 def is_filled_by_keys(facts: SpaceFacts, forecast: Forecast) -> bool:

@@ -12,6 +12,7 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.cluster_finding import Severity
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.next_step import further_remedy_lines
 from clusters.queries.checkup.report import CheckupReport, checkup_report
 
 
@@ -47,6 +48,7 @@ def _lines(report: CheckupReport) -> Iterator[str]:
         yield f"[{item.severity_label}] {item.title} ({item.code})"
         yield from (f"  {line}" for line in (*item.evidence, item.fix))
         yield from (f"    {command}" for command in item.commands)
+        yield from (f"  {line}" for line in further_remedy_lines(item.remedies))
         yield ""
     for item in report.dismissed_items:
         yield _("Dismissed by %(user)s on %(date)s: %(title)s") % {

@@ -18,7 +18,7 @@ from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import get_state_word
 from clusters.management.maintenance_lines import defragmentation_lines, window_lines
-from clusters.management.next_step import next_step_lines
+from clusters.management.next_step import further_remedy_lines, next_step_lines
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
@@ -151,6 +151,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     leading = page.leading_finding
     yield from filter(None, _cause_lines(page))
     yield from next_step_lines(page)
+    yield from further_remedy_lines(leading.remedies if leading else ())
     if page.outdated:
         adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))

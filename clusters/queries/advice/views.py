@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 from django.urls import reverse
 
 from clusters.core.advice import backups, certificates
+from clusters.core.advice.space_remedies import QUOTA
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.text import NOTHING, Text, say
@@ -88,6 +89,8 @@ def finding_view(cluster_name: str, finding: Finding) -> FindingView:
 
 def _remedy_view(cluster_name: str, remedy: Remedy) -> RemedyView:
     page, label = _PAGES.get(remedy.kind, ("", NOTHING))
+    if remedy.kind == RemedyKind.SET_OPTIONS and remedy.options.keys() == {QUOTA}:
+        label = say("Raise quota…")
     arguments = [] if remedy.kind in _WITHOUT_CLUSTER else [cluster_name]
     options = {f"options.{name}": value for name, value in remedy.options.items()}
     query = urlencode(options | dict.fromkeys(remedy.flags, "on"))

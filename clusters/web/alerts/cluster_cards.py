@@ -32,8 +32,8 @@ def firing_context(cluster: ClusterPage) -> dict[str, Any]:
         AlertFilter(state=AlertState.FIRING, cluster=cluster.name)
     )
     cards = alert_cards([one for one in alerts if not one.is_recovering], cluster)
-    if not cluster.shortage:  # a cure suppresses them until shortly after its end
-        cards = [c for c in cards if not (c.is_suppressed and FILLING_FAST in c.codes)]
+    # The alarm or a cure has replaced these, and their advice is outdated.
+    cards = [c for c in cards if not (c.is_suppressed and FILLING_FAST in c.codes)]
     return {
         "firing_alerts": [one for one in cards if not _is_explained(one, cluster)],
         "explained_alerts": [one for one in cards if _is_explained(one, cluster)],

@@ -21,7 +21,8 @@ from clusters.web.responses import get_actor, handle_panel_errors
 _NOTICES: dict[str, frozenset[str]] = {
     ItemCode.RELEASE_DATA_LOSS: DATA_LOSS_ADVISORIES,
     ItemCode.RELEASE_UNSUPPORTED: SUPPORT_ADVISORIES,
-    ItemCode.QUOTA: set(SHORTAGE_LABELS),
+    ItemCode.NO_COMPACTION: frozenset(SHORTAGE_LABELS),
+    ItemCode.FRAGMENTATION: frozenset(SHORTAGE_LABELS),
 }
 
 

@@ -174,6 +174,12 @@ def test_a_pause_of_a_bounded_writer_raises_no_forecast():
     assert paused == {}
 
 
+def test_a_cluster_that_was_full_before_its_first_check_has_a_remedy():
+    *_, (_, facts) = observe(lambda at: (190 if at < 10 else 189) * MB, 20)
+
+    assert judge_space(replace(facts, has_alarm=True)).remedies[0].kind == "fix_space"
+
+
 def test_an_analysis_tells_small_new_keys_from_a_large_hot_key():
     *_, (_, facts) = observe(compacted(60), 60, 60, keys=25)
     analyzed = replace(facts, analysis=SpaceEvidence(rate=MB, new_key_size=100))

@@ -90,6 +90,14 @@ def test_repeated_compaction_ends_before_its_snapshots_displace_the_backups():
     assert queries.cluster_page("a").next_act.request is None
 
 
+def test_a_member_that_is_down_comes_before_the_cure():
+    short_of_space(64, 64, checked_cluster(), alarm=True, serving=2)
+
+    first, second, _ = queries.cluster_page("a").shortage.remedies
+
+    assert (first.text[:10], second.kind) == ("Bring back", "fix_space")
+
+
 def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch):
     alerts, cluster = Evaluations(monkeypatch), checked_cluster()
     for size in (900, 100, 900, 100):

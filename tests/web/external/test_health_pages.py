@@ -110,7 +110,7 @@ def test_the_security_tab_shows_the_alert_and_each_members_chain(visitor):
     assert "cp1 expires soon" in text
     assert "CN=<b>ca expired valid until 1970-01-01" in text
     assert "b:1 No certificate could be read." in text
-    assert "expired on 1970-01-01." in visitor.get("/clusters/k8s/security/").text
+    assert "expired on 1970-01-01 00:" in visitor.get("/clusters/k8s/security/").text
 
 
 @pytest.mark.parametrize(
