@@ -16,7 +16,7 @@ from typing import NamedTuple, Self, cast
 from django.utils import timezone
 
 from clusters.core.etcd.access import Credentials
-from clusters.core.health.space import NEARLY_FULL, get_space_usage
+from clusters.core.health.space import NEARLY_FULL, NOTABLE_SHARE, get_space_usage
 from clusters.core.health.status import FROZEN
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.labels import ANY_INSTALLATION
@@ -48,9 +48,10 @@ MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
 # Stored facts that a quick check cannot confirm.
 _NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
+# With this share of its room in each check, a database needs over half a day to fill.
+_NEGLIGIBLE_SHARE = 1e-4
 _COUNTERS = ("raft_index", "revision")
 _NUMBERS = (*_COUNTERS, "db_size", "db_size_in_use")
-_state = attrgetter(*(f.name for f in fields(MemberReport) if f.name not in _COUNTERS))
 _state_without_size = attrgetter(
     *(f.name for f in fields(MemberReport) if f.name not in _NUMBERS)
 )
@@ -293,7 +294,7 @@ def _probe(
     names = [member.name for member in due.members]
     if due.is_healthy:
         # Stops at the first failure: a cluster that begins to hang costs one timeout.
-        answers = _probe_in_turn(etcd, names, last, turn)
+        answers = _probe_in_turn(etcd, names, last, turn, _negligible_growth(due))
         serving = dict(takewhile(lambda answer: answer[1].serves, answers))
         reports = {name: serving[name] for name in names if name in serving}
     else:
@@ -310,13 +311,30 @@ def _probe(
     return full_check.EtcdProbes(reports, hung, {})
 
 
+def _negligible_growth(due: DueCluster) -> float:
+    """Return the bytes by which a member's stored size may lag until its turn."""
+    space = due.start.previous.get("space")
+    if not (space and space["quota"]):
+        return 0
+    room: float = max(NOTABLE_SHARE * space["quota"] - space["size"], 0)
+    return room * _NEGLIGIBLE_SHARE
+
+
 def _probe_in_turn(
-    etcd: Connection, names: list[str], last: Mapping[str, MemberReport], turn: int
+    etcd: Connection,
+    names: list[str],
+    last: Mapping[str, MemberReport],
+    turn: int,
+    negligible: float,
 ) -> Iterator[tuple[str, MemberReport]]:
     """Probe one member in turn. If it is unchanged, confirm the others with a read."""
     first = names[turn % len(names)]
     yield first, (report := etcd.probe(first, PROBE_TIMEOUT))
-    is_unchanged = first in last and _state(report) == _state(last[first])
+    is_unchanged = first in last and (
+        _state_without_size(report) == _state_without_size(last[first])
+        and 0 <= report.db_size - last[first].db_size <= negligible
+        and abs(report.db_size_in_use - last[first].db_size_in_use) <= negligible
+    )
     may_confirm = is_unchanged and (report.is_authenticated or not report.wants_login)
     for name in (name for name in names if name != first):
         if may_confirm and _shared_state(last[name]) == _shared_state(report):

@@ -152,6 +152,10 @@ def test_each_member_in_turn_is_asked_for_its_status(cluster, run_round, monkeyp
     confirmed.clear()
     report_changes(monkeypatch, db_size=4096)
     run_round()
+    assert len(confirmed) == 2
+    confirmed.clear()
+    report_changes(monkeypatch, db_size=200_000)
+    run_round()
     assert confirmed == []
 
 
