@@ -4,11 +4,11 @@ from datetime import timedelta
 from unittest.mock import patch
 
 import pytest
-from clusters.core.advice.finding import Finding, Remedy, RemedyKind
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.text import quote
 from clusters.management.alerts import notice_lines

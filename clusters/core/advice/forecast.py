@@ -5,14 +5,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.health.growth import HOUR, MAX_COMPACTION_INTERVAL, Rise
+from clusters.core.health.growth import HOUR, MAX_COMPACTION_INTERVAL, OVERDUE, Rise
 from clusters.core.health.space import DAY
 from clusters.core.health.trend import PARTS, WINDOW_SECONDS
 from clusters.core.text import Text, say, say_count
 
 _MINUTE, _DAY = 60, 86_400
-# Compaction has failed to end growth that lasts this many times the kept history.
-_OVERDUE = 1.5
 # Fewer new keys than this share of the writes are noise.
 MIN_NEW_SHARE = 0.1
 
@@ -71,12 +69,13 @@ def forecast_space(facts: SpaceFacts) -> Forecast:
         last = last._replace(rate=max(last.rate, facts.analysis.rate))
     # It has filled the database, or is about to before it can prove steady.
     is_fast = last.rate * _MINUTE > (facts.quota or math.inf) - facts.in_use
-    is_decisive = facts.is_full or (is_fast and facts.now - last.at < WINDOW_SECONDS)
+    is_ongoing = any(one.at >= facts.now - 1 for one in facts.growth.batches)
+    is_decisive = facts.is_full or (is_fast and is_ongoing)
     is_newer = last.seconds >= WINDOW_SECONDS and last.at > found.rise.at - DAY.every
     if is_decisive and (not rises or (is_newer and last.rate > found.rise.rate)):
         # The key count lags, so a snapshot's share of old revisions limits it.
         most = last.rate * (1 - min(facts.analysis.old_bytes / (facts.in_use or 1), 1))
-        found = Forecast(last, min(_new_key_rate(facts, last), most))
+        found = Forecast(last, min(estimate_new_keys(facts, last), most))
     return found._replace(seconds=math.inf) if facts.has_alarm else found
 
 
@@ -85,11 +84,11 @@ def _extrapolate_checks(facts: SpaceFacts) -> Iterator[Forecast]:
     last, earlier, lasted = growth.last, growth.stopped, growth.last.seconds
     if not growth.is_steady:
         return
-    if earlier.rate * _OVERDUE >= last.rate:  # the same writer, after a pause
+    if earlier.rate * OVERDUE >= last.rate:  # the same writer, after a pause
         lasted += max(min(earlier.seconds, kept) - (last.began - earlier.at), 0)
     uncompacted = last.at - max(growth.compacted_at, last.began)
-    is_overdue = uncompacted > _OVERDUE * kept
-    lasting = last.rate if is_overdue else _new_key_rate(facts, last)
+    is_overdue = uncompacted > OVERDUE * kept
+    lasting = last.rate if is_overdue else estimate_new_keys(facts, last)
     to_peak = max(kept - lasted, _interval(facts) - (last.at - growth.compacted_at))
     found = _forecast(facts, last, lasting, to_peak)
     yield found._replace(is_sudden=found.seconds <= HOUR)
@@ -98,7 +97,7 @@ def _extrapolate_checks(facts: SpaceFacts) -> Iterator[Forecast]:
 def _extrapolate_history(facts: SpaceFacts) -> Iterator[Forecast]:
     growth, kept, stopped = facts.growth, facts.history_seconds, facts.growth.stopped
     quiet = facts.now - (growth.grew_at or growth.last.at or facts.now)
-    if quiet > max(_OVERDUE * growth.pause, WINDOW_SECONDS) and not facts.is_full:
+    if quiet > max(OVERDUE * growth.pause, WINDOW_SECONDS) and not facts.is_full:
         return
     # Samples that meet the cycle of compaction at different points seem to rise.
     has_cycle = growth.is_steady and growth.compacted_at
@@ -106,8 +105,8 @@ def _extrapolate_history(facts: SpaceFacts) -> Iterator[Forecast]:
     for rise in growth.slow:
         overlap = stopped.at - max(stopped.began, rise.began)
         if overlap < rise.seconds / PARTS and rise.rate * rise.seconds > swing:
-            is_overdue = rise.seconds > _OVERDUE * kept
-            lasting = rise.rate if is_overdue else _new_key_rate(facts, rise)
+            is_overdue = rise.seconds > OVERDUE * kept
+            lasting = rise.rate if is_overdue else estimate_new_keys(facts, rise)
             to_peak = kept - max(one.seconds for one in growth.slow)
             yield _forecast(facts, rise, lasting, to_peak)
 
@@ -117,7 +116,7 @@ def _interval(facts: SpaceFacts) -> float:
     return min(facts.history_seconds / 2, MAX_COMPACTION_INTERVAL)
 
 
-def _new_key_rate(facts: SpaceFacts, rise: Rise) -> float:
+def estimate_new_keys(facts: SpaceFacts, rise: Rise) -> float:
     """Return the bytes of new keys. Without an analysis, they have the mean size."""
     sample = facts.analysis
     if rise.keys is None:

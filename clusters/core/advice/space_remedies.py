@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast
+from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast, estimate_new_keys
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Remedy, RemedyKind, panel_remedy
@@ -104,7 +104,13 @@ def is_filled_by_keys(facts: SpaceFacts, forecast: Forecast) -> bool:
         return True
     if forecast.lasting and forecast.seconds < math.inf:
         return forecast.seconds > facts.history_seconds
-    current = facts.analysis.current_bytes or facts.growth.floor
+    last, current = facts.growth.last, facts.analysis.current_bytes
+    if current is None:  # a writer that has stopped has left its keys
+        current = facts.growth.floor
+        is_later = last.began > facts.growth.restarted_at and last.keys
+        current += (
+            round(estimate_new_keys(facts, last) * last.seconds) if is_later else 0
+        )
     return forecast.seconds == math.inf and current >= NEARLY_FULL * facts.size
 
 

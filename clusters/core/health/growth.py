@@ -26,6 +26,8 @@ _MIN_BYTES = 64 * 1024
 _ESTABLISHED_SECONDS = 60
 # A drop is a compaction if it frees this share of the growth since the last one.
 _MIN_FREED_SHARE = 0.2
+# A batch or a compaction is overdue after this many times its period.
+OVERDUE = 1.5
 # etcd's periodic mode compacts at least this often.
 MAX_COMPACTION_INTERVAL = 1.2 * HOUR
 
@@ -49,6 +51,15 @@ class Rise(NamedTuple):
         return max(REACH * self.seconds, early)
 
 
+class Batch(NamedTuple):
+    """Growth by `added` bytes from `began` until `at`, after this revision."""
+
+    began: float
+    at: float
+    added: int
+    revision: int
+
+
 class Growth(NamedTuple):
     """What the health checks have measured. A stored format.
 
@@ -70,12 +81,14 @@ class Growth(NamedTuple):
     grew_at: float = 0
     pause: float = 0
     floor: int = 0
+    batches: tuple[Batch, ...] = ()  # the latest few
 
     @classmethod
     def from_facts(cls, facts: ClusterHealthFacts) -> Self:
         if not (stored := facts.get("growth")):
             return cls()
         values = dict(stored, slow=tuple(Rise(*one) for one in stored.get("slow", ())))
+        values["batches"] = tuple(Batch(*one) for one in stored.get("batches", ()))
         for name in ("last", "stopped"):
             values[name] = Rise(*stored.get(name, ()))
         return cls(**values)
@@ -110,6 +123,7 @@ def update_growth(growth: Growth, trend: Sequence[TrendPoint]) -> Growth:
     if steps[-1][1] <= -_MIN_BYTES:
         return _note_compaction(growth, points[-1].at, -steps[-1][1])
     growth = _note_pace(growth, points[-1].at, _rate(steps[-1:]))
+    growth = _note_batch(growth, points)
     return _note_writes(growth, points, [s for s in steps if s[1] > -_MIN_BYTES])
 
 
@@ -122,6 +136,31 @@ def _note_pace(growth: Growth, now: float, rate: float) -> Growth:
     pause = max(growth.pause, now - (growth.grew_at or now))
     longest = min(rise.seconds for rise in growth.slow) / PARTS
     return growth._replace(grew_at=now, pause=min(pause, longest))
+
+
+def _note_batch(growth: Growth, points: Sequence[TrendPoint]) -> Growth:
+    (before, new), batches = points[-2:], growth.batches
+    added = new.in_use - before.in_use
+    if added < _MIN_BYTES or (batches and batches[-1].at == new.at):
+        return growth
+    batch = Batch(before.at, new.at, added, before.revision)
+    if batches and batches[-1].at == before.at:
+        batch = batches[-1]._replace(at=new.at, added=batches[-1].added + added)
+        batches = batches[:-1]
+    return growth._replace(batches=(*batches[-PARTS:], batch))
+
+
+def _find_batch_rise(growth: Growth, now: float) -> Rise | None:
+    """Return the mean growth of regular batches, until the next one is overdue."""
+    steps = [(b.began - a.began, a.added) for a, b in pairwise(growth.batches)]
+    if not (rate := _steady_rate(steps)):
+        return None
+    (first, *_, newest), period = growth.batches, max(steps)[0]
+    if period > DAY.every or now - newest.began > OVERDUE * period:
+        return None
+    writes = (newest.revision - first.revision) / (newest.began - first.began)
+    rise = growth.last if growth.is_steady else Rise(began=first.began)
+    return rise._replace(rate=rate, at=newest.at, writes=writes)
 
 
 def _note_writes(
@@ -137,6 +176,8 @@ def _note_writes(
         elif abs(rate - last.rate) > _TOLERANCE * last.rate:
             last = last._replace(rate=rate, writes=writes)
         return growth._replace(last=last._replace(at=now), is_steady=True)
+    if rise := _find_batch_rise(growth, now):
+        return growth._replace(last=rise, is_steady=True)
     if growth.is_steady and _goes_on(last, _rate(steps), has_paused=has_paused):
         return growth if has_paused else growth._replace(last=last._replace(at=now))
     growth = _stop(growth)

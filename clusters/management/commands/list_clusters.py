@@ -15,6 +15,7 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import (
     OK_STATES,
     cluster_table,
+    get_state_word,
     validate_states,
     worst_first,
 )
@@ -22,7 +23,7 @@ from clusters.models.cluster_scope import ClusterScope
 from clusters.queries import ClusterRow
 
 PAGE_SIZE = 200
-STATES = tuple(state.value for state in ClusterState)
+STATES = (*(state.value for state in ClusterState), "no_writes")
 
 
 class Command(PanelCommand):
@@ -53,7 +54,7 @@ class Command(PanelCommand):
         found = [
             row
             for row in _all_clusters(self.actor.scope)
-            if row.verdict.state in states
+            if row.verdict.state in states or get_state_word(row.verdict) in states
         ]
         clusters = worst_first(found)
         if args.json:

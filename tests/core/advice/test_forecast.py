@@ -78,11 +78,11 @@ def test_an_import_has_no_forecast_once_a_check_finds_it_ended(seconds):
     [
         (lambda at: 20_480 + 2_000 * at, 8 * MB),
         (lambda _: 120 * MB, 190 * MB),
-        (lambda at: MB * (1 + at // 20 * 10), 190 * MB),
+        (lambda at: MB * (1 + min(at // 20, 3) * 10), 190 * MB),
         (lambda at: MB * (1 + at / 10), 2000 * MB),
         (lambda at: MB * (1 + at), None),
     ],
-    ids=["tiny", "compacted", "separate imports", "hours away", "no quota"],
+    ids=["tiny", "compacted", "three imports", "hours away", "no quota"],
 )
 def test_no_sudden_rise(size_at, quota):
     assert forecasts(size_at, quota=quota) == {}
@@ -158,7 +158,7 @@ def test_new_keys_are_forecast_despite_compaction_until_they_stop(hot, keys, fir
 def test_a_batch_writer_is_forecast_until_it_misses_a_batch():
     found = forecasts(lambda at: 6 * MB * (min(at, 3600) // 60), 5400, quota=900 * MB)
 
-    assert set(range(1200, 3601, 5)) <= set(found)
+    assert set(range(240, 3601, 5)) <= set(found)
     assert max(found) <= 3600 + 90
 
 

@@ -223,3 +223,15 @@ def test_five_minutes_of_history_come_before_staying_below_80_percent():
     known, hot_key = SpaceEvidence(current_bytes=6500 * MB), Rise(MB, 900, 1000, 50, 0)
 
     assert first_remedy(7000, 8192, hot_key, analysis=known) == ("fix_space", 0, "5m")
+
+
+def test_the_keys_of_a_writer_that_has_stopped_are_not_compacted():
+    ended = Growth(last=Rise(MB, 100, 200, 50, 50))
+    size = {"size": 109 * MB, "in_use": 109 * MB, "quota": 128 * MB}
+
+    found = judge_space(SpaceFacts(name="a", now=1000, growth=ended, **size))
+
+    assert (found.remedies[0].kind, found.remedies[0].options) == (
+        "set_options",
+        {QUOTA: str(256 * MB)},
+    )

@@ -7,7 +7,7 @@ import pytest
 
 from clusters import queries
 from clusters.core.analysis.results import AnalysisResult, WriteScope
-from clusters.core.health.growth import Growth
+from clusters.core.health.growth import Growth, Rise
 from clusters.core.text import quote
 from clusters.engine.analysis import writes
 from clusters.engine.health.growth import measure_growth
@@ -98,7 +98,8 @@ def test_a_member_that_is_down_comes_before_the_cure():
     assert (first.text[:10], second.kind) == ("Bring back", "fix_space")
 
 
-def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch):
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch, is_written):
     alerts, cluster = Evaluations(monkeypatch), checked_cluster()
     for size in (900, 100, 900, 100):
         short_of_space(size, 1000, cluster)
@@ -106,7 +107,10 @@ def test_a_flapping_alert_ends_soon_after_a_cure(monkeypatch):
     assert active_alerts() == [("quota_nearly_full", "firing")]
 
     space = {"size": MB, "in_use": MB, "quota": 1000 * MB}
-    check(cluster, space=space, growth=Growth(restarted_at=time.time() - 101).as_json())
+    cured_at = time.time() - 101
+    last = Rise(5000, cured_at, cured_at + 101) if is_written else Rise()
+    growth = Growth(last=last, is_steady=is_written, restarted_at=cured_at)
+    check(cluster, space=space, growth=growth.as_json())
 
     assert alerts.after(5) == [("resolved", "quota_nearly_full", "a")]
 

@@ -28,20 +28,20 @@ def test_a_database_is_near_its_quota(panel, on_call, name):
     on_call.await_repeat(alert)
     free_space(panel, name)
     on_call.await_resolved(alert)
-    assert "of 16 MB (8" in alert["cause"]
+    assert "of 16 MB (8" in alert["next_step"]
 
 
-def test_a_database_fills_its_quota_fast(panel, on_call, name):
+def test_batches_fill_a_database(panel, on_call, name):
     (member,) = create(panel, name, options={"quota_backend_bytes": 32 * MIB})
-    grow(member["endpoint"], 12 * MIB)
-    store_earlier_sizes(panel, name, {15: 3 * MIB, 10: 6 * MIB, 5: 9 * MIB})
+    for size in range(2, 12, 2):
+        for _ in range(3):
+            panel.await_check(name, bool)
+        grow(member["endpoint"], size * MIB)
     link = f"/clusters/{name}/keys/space/"
     alert = on_call.await_firing("quota_filling_fast", name, link)
-    on_call.await_repeat(alert)
-    free_space(panel, name)
     on_call.await_resolved(alert)
-    assert "it reaches the quota in about" in alert["cause"]
-    assert f"analyze-cluster {name}" in alert["next_step"]
+    assert "at this pace" in alert["cause"]
+    assert "Run: etcdpanel " in alert["next_step"]
 
 
 def test_a_hot_key_is_noticed_without_a_size_history(panel, on_call, name):
@@ -172,21 +172,6 @@ def test_a_client_certificate_expires_soon(panel, on_call, name):
     on_call.await_resolved(alert)
     assert "A client certificate (shop) expires in 10 days" in alert["cause"]
     assert "Issue a new certificate" in alert["next_step"]
-
-
-def store_earlier_sizes(panel, name, sizes):
-    """Replace the size history, which has one sample in 5 minutes, by minutes ago."""
-    script = f"""
-from datetime import timedelta
-from django.utils import timezone
-from clusters.models import Cluster
-samples = Cluster.objects.get(name={name!r}).space_samples
-samples.all().delete()
-for minutes, size in {sizes}.items():
-    at = timezone.now() - timedelta(minutes=minutes)
-    samples.create(every=300, at=at, size=size, in_use=size)
-"""
-    panel.manage("shell", "-c", script)
 
 
 @contextmanager

@@ -156,7 +156,7 @@ def test_free_space_makes_a_full_database_writable(
     endpoint = page(watched, name)["endpoints"][0]
     fill(endpoint)
     wait_for_health(name, lambda v: v["code"] == "no_space")
-    button = f'href="/clusters/{name}/free-space/">Compact and defragment the database'
+    button = f'href="/clusters/{name}/fix-space/?options.'
     assert button in browser(f"/clusters/{name}/")
     status, answer = watched.ask("POST", f"/clusters/{name}/free-space/", {})
     assert status == 202

@@ -34,7 +34,7 @@ RULES = (*_QUOTA_RULES, RuleName.HOST_DISK_NEARLY_FULL)
 CRITICAL_DISK_PERCENT = 98
 # A sudden rise leaves no time to wait: 20 s instead of the default 10 minutes.
 _SUDDEN_HOLD_DIVISOR = 30
-# After a cure and this long without growth, an alert no longer waits for a relapse.
+# After a cure and this long at one pace, an alert no longer waits for a relapse.
 _CURED_SECONDS = 100
 
 
@@ -104,9 +104,10 @@ def _report_shortage(
 
 def _end_if_cured(context: Context, cluster: Cluster) -> None:
     growth, now = Growth.from_facts(observed_facts(cluster)), context.now.timestamp()
-    is_quiet = now - max(growth.last.at, growth.restarted_at) >= _CURED_SECONDS
-    if is_quiet and now - growth.restarted_at < MAX_FLAPPING_SECONDS:
-        reason = say("The database has room again, and no longer grows.")
+    since = growth.last.began if growth.is_steady else growth.last.at
+    is_stable = now - max(since, growth.restarted_at) >= _CURED_SECONDS
+    if is_stable and now - growth.restarted_at < MAX_FLAPPING_SECONDS:
+        reason = say("The database has room again.")
         for rule in _QUOTA_RULES:
             context.findings.end(AlertKey(rule, str(cluster.pk)), reason)
 
