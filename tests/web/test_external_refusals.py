@@ -210,7 +210,7 @@ def test_pages_offer_only_what_works(cluster, root, is_allowed):
         ]
         forms |= {form.get("action") for form in page.all("form")}
     ends = {form.removeprefix(base) for form in forms if form.startswith(base)}
-    ends -= {"keys/", "keys/watch/", "keys/space/"}  # these only go to a prefix
+    ends -= {"keys/", "keys/watch/", "keys/space/", "keys/leases/"}  # only filters
     ends -= {"keys/writes/"}  # the permission itself
     for end in ends:
         row = ROWS[resolve(urlsplit(base + end).path).route]

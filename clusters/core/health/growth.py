@@ -120,10 +120,10 @@ def update_growth(growth: Growth, trend: Sequence[TrendPoint]) -> Growth:
     if not points[1:]:
         return _stop(growth)
     steps = [(b.at - a.at, b.in_use - a.in_use) for a, b in pairwise(points)]
+    growth = _note_batch(growth, points)
     if steps[-1][1] <= -_MIN_BYTES:
         return _note_compaction(growth, points[-1].at, -steps[-1][1])
     growth = _note_pace(growth, points[-1].at, _rate(steps[-1:]))
-    growth = _note_batch(growth, points)
     return _note_writes(growth, points, [s for s in steps if s[1] > -_MIN_BYTES])
 
 
@@ -141,12 +141,13 @@ def _note_pace(growth: Growth, now: float, rate: float) -> Growth:
 def _note_batch(growth: Growth, points: Sequence[TrendPoint]) -> Growth:
     (before, new), batches = points[-2:], growth.batches
     added = new.in_use - before.in_use
-    if added < _MIN_BYTES or (batches and batches[-1].at == new.at):
-        return growth
+    ended_at = batches[-1].at if batches else 0
     batch = Batch(before.at, new.at, added, before.revision)
-    if batches and batches[-1].at == before.at:
-        batch = batches[-1]._replace(at=new.at, added=batches[-1].added + added)
+    if ended_at == before.at and abs(added) >= _MIN_BYTES:  # a compaction is no pause
+        batch = batches[-1]._replace(at=new.at, added=batches[-1].added + max(added, 0))
         batches = batches[:-1]
+    elif added < _MIN_BYTES or ended_at == new.at:
+        return growth
     return growth._replace(batches=(*batches[-PARTS:], batch))
 
 

@@ -488,9 +488,7 @@ CLUSTER_ACTIONS = (
         label=say("Fix the space shortage…"),
         summary=say("Reclaim space, and set the quota and auto-compaction."),
         details=say(
-            "It takes a snapshot first. The options are quota_backend_bytes, "
-            "auto_compaction_mode and auto_compaction_retention. Without any, it sets "
-            "the recommended ones."
+            "It takes a snapshot first. Without options, it sets the recommended ones."
         ),
         examples=(
             "shop --dry-run",

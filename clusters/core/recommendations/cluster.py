@@ -173,7 +173,7 @@ def _for_unknown_cas(situation: ClusterSituation) -> Iterator[RecommendedAction]
 def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     """Yield the candidates for the main issue of the health summary."""
     code = situation.code
-    if code in SPACE_CODES and situation.space:
+    if code in SPACE_CODES and situation.space and situation.space.size:
         yield from space_candidates(situation)
     elif code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and situation.can_accept:
         is_id = code == IssueCode.OTHER_ID

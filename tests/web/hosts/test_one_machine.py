@@ -31,9 +31,9 @@ def test_loopback_endpoints_name_their_machine(visitor, manage, shop):
     assert ONLY_THERE not in manage("show_cluster", "shop").out
 
 
-def test_the_overview_links_to_the_spread(visitor, shop):
+def test_the_overview_suggests_no_spread_without_another_host(visitor, shop):
     root = visitor.get("/clusters/shop/").root
-    assert root.id("quorum").one("a", href=SPREAD)
+    assert not root.id("quorum").all("a", href=SPREAD)
     assert root.id("actions-menu").one("a", href=SPREAD)
 
 

@@ -64,7 +64,7 @@ def test_kubernetes_gets_a_quota_but_no_auto_compaction(demo, monkeypatch):
         Evidence, "has_kubernetes", property(lambda _: True, lambda *_: None)
     )
     assert codes(options={RETENTION: "5m"}) == ["kubernetes_auto_compaction"]
-    assert codes(options={QUOTA: "3GiB"}) == RESTARTS
+    assert codes(options={QUOTA: "3GiB"}) == [*RESTARTS, "kubernetes_compacts"]
 
 
 def test_a_single_member_loses_its_quorum_only_for_new_options(docker):
