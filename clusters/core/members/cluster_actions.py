@@ -492,7 +492,7 @@ CLUSTER_ACTIONS = (
         ),
         examples=(
             "shop --dry-run",
-            "shop quota_backend_bytes=4GiB auto_compaction_retention=5m --wait",
+            "shop quota_backend_bytes=4GiB --wait",
             "shop --keep-options --wait",
         ),
         arguments=(
