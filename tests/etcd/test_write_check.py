@@ -87,7 +87,7 @@ def test_a_database_over_its_quota_fails_before_any_alarm(site_with, line):
     site.build()
     failed = verify(site)
     assert failed.code == "writes_blocked"
-    assert f"etcdpanel free-space {site.spec.name}" in str(failed.advice)
+    assert f"etcdpanel show-cluster {site.spec.name}" in str(failed.advice)
 
 
 def test_missing_credentials_never_hide_an_alarm(site_with, line):

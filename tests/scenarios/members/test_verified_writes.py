@@ -61,7 +61,7 @@ def test_free_space_shrinks_every_member(discovery_panel, name):
     endpoint = create(discovery_panel, name, "docker", "3.7")
     assert not all(accepts(endpoint) for _ in range(1000))
     assert (
-        "free-space"
+        "show-cluster"
         in blocked(discovery_panel.driven, f"/clusters/{name}/clear-alarms/")["advice"]
     )
 
