@@ -257,7 +257,10 @@ def test_certificates(field, code, notice):
 
 @pytest.mark.parametrize(
     ("days", "title"),
-    [(5, "expires in 5 days, on 2027-01-20 08:00 UTC"), (-1, "expired on 2027-01-14")],
+    [
+        (5, "expires in 5 days, on 2027-01-20 08:00 UTC"),
+        (-1, "expired on 2027-01-14 08:00 UTC"),
+    ],
 )
 def test_the_title_says_when_a_certificate_expires(days, title):
     evidence = {"server_certificates": (certificate(days),), "has_kubernetes": False}
