@@ -1,5 +1,6 @@
 """The write check against every etcd release, with and without authentication."""
 
+import uuid
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -21,6 +22,7 @@ from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
 pytestmark = [
+    pytest.mark.django_db,
     pytest.mark.guarantee,
     pytest.mark.parametrize("line", LINES),
     pytest.mark.real,
@@ -49,7 +51,7 @@ def verify(site, login=None, *, restores_snapshot=False):
         spec=site.spec,
         step=verify_writes(site.spec),
         backends=SimpleNamespace(etcd=lambda _: etcd),
-        operation="op-1",
+        operation=str(uuid.uuid4()),
         fence=1,
         guard=lambda: None,
         stop=lambda: False,
