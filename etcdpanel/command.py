@@ -8,10 +8,19 @@ import platform
 import sys
 from pathlib import Path
 
+from clusters.core.command_lookup import may_ask_for_page, resolve_words
 from etcdpanel import __version__
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import run_with_streams
+
+# A verb before its noun, where the verb alone is a command of the launcher or of Django
+_SWAPPED = (
+    ["stop", "member"],
+    ["check", "cluster"],
+    ["migrate", "cluster"],
+    ["test", "channel"],
+)
 
 
 @with_large_frame_stack
@@ -19,8 +28,14 @@ def main() -> int:
     return run_with_streams(_dispatch)
 
 
-def _dispatch() -> int:
+def _dispatch() -> int:  # noqa: PLR0911 (one for each kind of command)
     program, *args = sys.argv
+    name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
+    if args[:2] in _SWAPPED:
+        from etcdpanel.suggestions import report_unknown_command
+
+        report_unknown_command(name, args)
+        return 1
     # `help run` is `run --help`.
     if args[:1] == ["help"] and hyphenate(args[1:2]) in LAUNCHER_COMMANDS:
         args = [args[1], "--help"]
@@ -33,7 +48,6 @@ def _dispatch() -> int:
     if (code := run_standalone(args)) is not None:
         return code
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
-    name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
     # Shell completion is left to Django, which knows all commands.
     if "DJANGO_AUTO_COMPLETE" not in os.environ and (
         output := get_help_or_version(name, args)
@@ -44,7 +58,8 @@ def _dispatch() -> int:
 
     if (code := run_remotely(name, args)) is not None:
         return code
-    return _run_here(name, args)
+    is_help = args[:1] == ["help"]
+    return _run_here(name, [*args[:is_help], *resolve_words(args[is_help:])])
 
 
 def _run_here(name: str, args: list[str]) -> int:
@@ -69,7 +84,7 @@ def get_help_or_version(name: str, args: list[str]) -> str:
 
     Does not load Django, so it works even with invalid settings.
     """
-    if args[:1] in ([], ["help"], ["--help"], ["-h"]):
+    if may_ask_for_page(args):
         from etcdpanel.help_page import render_help
 
         return render_help(name, args)

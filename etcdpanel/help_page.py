@@ -1,4 +1,4 @@
-"""The pages of help: the everyday commands, and all of them by subject.
+"""The pages of help: the nouns, and the verbs of each.
 
 The lines come from the declared actions and the commands' source, without Django.
 That is quick, and works while a setting is wrong or the panel has no home yet.
@@ -8,8 +8,10 @@ import ast
 import gettext as gettext_module
 import os
 import textwrap
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection
 
+from clusters.core.command_lookup import normalize_word
+from clusters.core.command_names import NOUNS, TOP_LEVEL
 from etcdpanel import __version__
 from etcdpanel.home import from_environment
 from etcdpanel.installation import ROOT
@@ -48,135 +50,141 @@ USER_COMMANDS = {
     "createsuperuser": _("Add a user with the Admin role."),
     "changepassword": _("Set a user's password."),
 }
-# A command belongs to the first subject that has one of the words of its name.
-SUBJECTS = {
-    _("Command line"): {"login", "logout", "whoami", "completion"},
-    _("Keys"): {"keys", "etcdctl", "access"},
-    _("Alerts"): {
-        *("alert", "alerts", "silence", "silences"),
-        *("channel", "channels", "deliveries", "heartbeat"),
-    },
-    _("Security"): {
-        *("tls", "ca", "certificate", "certificates", "server", "secret"),
-        *("auth", "etcd", "permission"),
-    },
-    _("Users"): {"api", "role", "user", "users", "password", "audit", "factor"},
-    _("Discovery"): {"discovery", "store", "stores"},
-    _("Backups"): {
-        *("snapshot", "snapshots", "destination", "destinations"),
-        *("backup", "restore", "recover"),
-        *("panel", "takeover"),
-    },
-    _("Hosts and operations"): {
-        *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll"),
-        "rollout",
-    },
-    _("Members"): {"member", "members", "leader", "resize", "spread", "logs"},
-    _("Maintenance"): {
-        *("options", "upgrade", "downgrade", "restart"),
-        *("space", "compact", "defragment", "alarms", "maintenance"),
-    },
-    _("Clusters"): {
-        *("cluster", "clusters", "credentials", "connection"),
-        *("checkup", "prometheus", "apply", "migration", "late"),
-    },
-}
-SUBJECT_ORDER = (
-    *(_("Panel"), "Command line", "Clusters", "Keys", "Members", "Maintenance"),
-    *("Backups", "Alerts", "Security", "Hosts and operations", "Discovery", "Users"),
+OWN_COMMANDS = (
+    PANEL_COMMANDS
+    | LOGIN_COMMANDS
+    | STANDALONE_COMMANDS
+    | SERVER_COMMANDS
+    | USER_COMMANDS
 )
-# The words after `help`, with their subjects. None is the name of a command.
+NOUN_TITLES = {
+    "": _("Commands without a noun"),
+    "cluster": _("Clusters, managed by the panel or external"),
+    "member": _("The members of a cluster"),
+    "snapshot": _("Snapshots and continuous backup. To restore: cluster restore"),
+    "key": _("Many keys at once. To get or put one: etcdctl CLUSTER get KEY"),
+    "migration": _("Migrations from an external cluster to a managed one"),
+    "host": _("The machines and Docker engines where members run"),
+    "operation": _("Operations: the changes to clusters, with their steps and logs"),
+    "alert": _("Alerts, silences, alert rules and the heartbeat"),
+    "certificate": _("The certificates and CAs of a cluster"),
+    "option": _("The etcd options of a cluster"),
+    "maintenance": _("Maintenance windows and automatic maintenance"),
+    "tls": _("Enabling TLS on a running cluster"),
+    "auth": _("The etcd authentication of a cluster"),
+    "etcd-user": _("The etcd users of a cluster"),
+    "etcd-role": _("The etcd roles of a cluster"),
+    "destination": _("Backup destinations: buckets and folders"),
+    "channel": _("Notification channels for alerts"),
+    "rollout": _("Rollouts: changes to many clusters, one after another"),
+    "discovery": _("Discovery stores and their tokens"),
+    "user": _("The panel's users. For etcd's users: etcd-user"),
+    "token": _("API tokens"),
+    "audit": _("The audit log"),
+    "panel": _("The panel's own data"),
+}
+# The words after `help`, with the nouns that each shows
 TOPICS = {
-    **{s.lower().replace(" ", "-"): (s,) for s in SUBJECT_ORDER if " and " not in s},
-    **dict.fromkeys(("hosts", "operations"), ("Hosts and operations",)),
-    "all": SUBJECT_ORDER,
+    **{word: (noun,) for noun in NOUNS for word in (noun, f"{noun}s")},
+    **dict.fromkeys(("backup", "backups"), ("snapshot", "destination", "panel")),
+    "security": ("tls", "certificate", "auth", "etcd-user", "etcd-role"),
+    "panel": ("", "panel"),
+    "command-line": ("",),
+    "all": tuple(NOUN_TITLES),
 }
-# With them, the first page fits a terminal of 24 lines.
-EVERYDAY_COMMANDS = (
-    *("run", "stop", "login", "create-cluster", "list-clusters", "show-cluster"),
-    *("etcdctl", "logs", "list-alerts", "snapshot-cluster", "restore-cluster"),
-    "delete-cluster",
-)
+# The first page fits a terminal of 80 by 24: the first noun gets two lines, the next
+# ones a line each, and the rest half a line.
+_WIDE_NOUNS = 9
+_EVERYDAY = "run stop status login logs apply etcdctl"
 
 
 def render_help(program: str, args: list[str]) -> str:
     """Return the page that `args` ask for, or "" if they ask for none."""
-    match args:
+    match list(map(normalize_word, args)):
         case [] | ["help" | "--help" | "-h"]:
             lines = _overview(program, get_translator())
-        case ["help", topic] if topic.lower() in TOPICS:
-            lines = _topic(TOPICS[topic.lower()], get_translator())
-        case ["help", topic] if f"{topic.lower()}s" in TOPICS:
-            return render_help(program, ["help", f"{topic}s"])
+        case ["help", topic] if topic in TOPICS:
+            lines = _topic(program, TOPICS[topic], get_translator())
+        case [noun] | [noun, "help" | "--help" | "-h"] if noun in NOUNS:
+            lines = _topic(program, [noun], get_translator())
         case _:
             return ""
     return "\n".join([*lines, ""])
 
 
 def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
-    summaries = PANEL_COMMANDS | STANDALONE_COMMANDS | LOGIN_COMMANDS
-    summaries |= iter_panel_commands(EVERYDAY_COMMANDS)
+    nouns = list(NOUNS)
+    cells = [_list_verbs(noun, 40) for noun in nouns[_WIDE_NOUNS:]]
+    usage = translate(_("NOUN VERB [CLUSTER] [ARGUMENTS]"))
     return [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
+        f"{program} {usage} [--dry-run] [--wait] [--json]",
         "",
-        f"  {program} [--url URL] {translate(_('COMMAND [OPTIONS]'))}",
-        "",
-        *_rows({name: summaries[name] for name in EVERYDAY_COMMANDS}, translate),
-        "",
-        translate(_("A command's options: %s help COMMAND")) % program,
-        translate(_("More commands: %s help TOPIC, with one of")) % program,
-        *textwrap.wrap(" ".join(TOPICS), initial_indent="  ", subsequent_indent="  "),
-        translate(_("Django's own commands: %s")) % f"{program} help --all",
+        _list_verbs(nouns[0], 80, lines=2),
+        *(_list_verbs(noun, 80) for noun in nouns[1:_WIDE_NOUNS]),
+        *(f"{cells[at]:<40}{cells[at + 1]}" for at in range(0, len(cells), 2)),
+        f"{translate(NOUN_TITLES[''])}: {_EVERYDAY} …",
+        translate(
+            _("More: %(name)s NOUN, %(name)s NOUN VERB --help, %(name)s help all")
+        )
+        % {"name": program},
         translate(_("Home of this panel: %s")) % from_environment().path,
     ]
 
 
-def _topic(subjects: Iterable[str], translate: Callable[[str], str]) -> list[str]:
-    grouped, lines = group_by_subject(), []
-    for subject in subjects:
-        lines += ["", translate(subject), *_rows(grouped[subject], translate)]
-    return lines[1:]
+def _list_verbs(noun: str, width: int, lines: int = 1) -> str:
+    return textwrap.fill(
+        " ".join(NOUNS[noun]),
+        width,
+        initial_indent=f"  {noun:<13}",
+        subsequent_indent=" " * 15,
+        max_lines=lines,
+        placeholder=" …",
+        break_on_hyphens=False,
+    )
 
 
-def _rows(summaries: dict[str, str], translate: Callable[[str], str]) -> list[str]:
-    width = max(map(len, summaries)) + 2
-    return [
-        f"  {name:<{width}}{translate(summary)}" for name, summary in summaries.items()
-    ]
+def _topic(
+    program: str, nouns: Collection[str], translate: Callable[[str], str]
+) -> list[str]:
+    lines = []
+    for noun in nouns:
+        summaries = list_commands(noun)
+        if len(nouns) == 1:
+            summaries = {name.split()[-1]: text for name, text in summaries.items()}
+        width = max(map(len, summaries)) + 2
+        rows = (f"  {name:<{width}}{translate(s)}" for name, s in summaries.items())
+        lines += [translate(NOUN_TITLES[noun]), *rows, ""]
+    command = f"{noun} VERB" if noun and len(nouns) == 1 else "COMMAND"
+    lines.append(
+        translate(_("Options and examples: %s")) % f"{program} {command} --help"
+    )
+    if "" in nouns:
+        lines.append(
+            translate(_("Django's own commands: %s")) % f"{program} help --all"
+        )
+    return lines
 
 
-def group_by_subject() -> dict[str, dict[str, str]]:
-    """Map each subject to its commands' names and summaries."""
-    found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
-    found["Panel"] = PANEL_COMMANDS | SERVER_COMMANDS
-    without_django = LOGIN_COMMANDS | STANDALONE_COMMANDS
-    for name, summary in (*without_django.items(), *iter_panel_commands()):
-        found.setdefault(get_subject(name), {})[name] = summary
-    found["Users"] |= USER_COMMANDS
-    return found
+def list_commands(noun: str) -> dict[str, str]:
+    """Return the summaries of a noun's commands, or with "" of those without one."""
+    if not noun:
+        modules = {name: _read_summary(name) for name in TOP_LEVEL}
+        return PANEL_COMMANDS | modules | OWN_COMMANDS
+    return {
+        f"{noun} {word}": verb.summary or _read_summary(verb.module)
+        for word, verb in NOUNS[noun].items()
+    }
 
 
-def get_subject(name: str) -> str:
-    words = set(name.split("-"))
-    known = (subject for subject, own in SUBJECTS.items() if own & words)
-    # Only now, because of `show-ssh-key` and `rotate-secret-key`
-    return next(known, "Keys" if "key" in words else _("Other commands"))
-
-
-def iter_panel_commands(only: Collection[str] = ()) -> Iterator[tuple[str, str]]:
-    """Yield the name and summary of these or all commands, without the old names."""
+def _read_summary(module: str) -> str:
     # Imported here: the launcher also imports this module, and must stay small.
     from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
-    from clusters.core.old_names import OLD_COMMANDS
 
-    for path in sorted((CLUSTERS_DIR / "management/commands").glob("[!_]*.py")):
-        name = path.stem.replace("_", "-")
-        if only and name not in only:
-            continue
-        if action := ACTION_BY_COMMAND.get(path.stem):
-            yield name, str(action.summary)
-        elif path.stem not in OLD_COMMANDS:
-            yield name, parse_summary(path.read_text(encoding="utf-8"))
+    if action := ACTION_BY_COMMAND.get(module):
+        return str(action.summary)
+    path = CLUSTERS_DIR / f"management/commands/{module}.py"
+    return parse_summary(path.read_text(encoding="utf-8"))
 
 
 def parse_summary(source: str) -> str:

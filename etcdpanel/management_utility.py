@@ -8,6 +8,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
+from clusters.core.command_lookup import get_module
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel.help_page import USER_COMMANDS
 from etcdpanel.suggestions import report_unknown_command
@@ -18,7 +19,7 @@ class PanelManagementUtility(ManagementUtility):
     """Runs a command by its name, written with hyphens or with underscores."""
 
     def fetch_command(self, subcommand: str) -> BaseCommand:
-        name = subcommand.replace("-", "_")
+        name = get_module(subcommand)
         if self.settings_exception is None and name not in get_commands():
             self.exit_unknown_command(subcommand)
         if self.settings_exception is None and name in USER_COMMANDS:
@@ -38,7 +39,8 @@ class PanelManagementUtility(ManagementUtility):
         return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
 
     def exit_unknown_command(self, command: str) -> NoReturn:
-        report_unknown_command(self.prog_name, command, get_commands())
+        words = self.argv[self.argv.index(command, 1) :]
+        report_unknown_command(self.prog_name, words, get_commands())
         sys.exit(1)
 
 

@@ -1,51 +1,172 @@
-"""Report an unknown command, with the names that the user may have meant."""
+"""Report an unknown command, with the commands that the user may have meant."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 
-from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel.help_page import EVERYDAY_COMMANDS, SERVER_COMMANDS, STANDALONE_COMMANDS
-from etcdpanel.installation import LAUNCHER_COMMANDS, LOGIN_COMMANDS
+from clusters.core.command_lookup import (
+    find_command,
+    get_old_name,
+    normalize_word,
+    to_current_words,
+)
+from clusters.core.command_names import NOUNS, TOP_LEVEL, VERBS
+from etcdpanel.help_page import OWN_COMMANDS, get_translator
 from etcdpanel.up.console import print_error
 
 MAX_SUGGESTIONS = 5
-# The names that other tools use, with the commands that do the same here.
-_SYNONYMS = {
-    ("list", "ls", "ps", "clusters"): ["list-clusters"],
-    ("status", "health", "info", "describe"): ["list-clusters", "show-cluster"],
-    ("members", "list-members", "show-member", "endpoints"): ["show-cluster"],
-    ("get", "put", "del", "watch", "keys", "list-keys"): ["etcdctl"],
-    ("backup", "backup-cluster"): ["snapshot-cluster", "backup-panel"],
-    ("backups", "list-backups"): ["list-snapshots"],
-    ("new", "init"): ["create-cluster"],
-    ("rm", "destroy", "remove-cluster"): ["delete-cluster", "disconnect-cluster"],
-    ("scale", "scale-cluster"): ["resize-cluster"],
-    ("defrag",): ["defragment-cluster"],
-    ("up", "serve"): ["run"],
-    ("down", "quit"): ["stop"],
-}
 
 
-def report_unknown_command(program: str, command: str, known: Iterable[str]) -> None:
-    current = (name.replace("_", "-") for name in known if name not in OLD_COMMANDS)
-    own = (*LAUNCHER_COMMANDS, *SERVER_COMMANDS, *LOGIN_COMMANDS, *STANDALONE_COMMANDS)
-    names = sorted([*own, *current])
-    print_error(f"Unknown command: {command}")
-    if found := suggest_commands(command.replace("_", "-").lower(), names):
-        print_error(f"Did you mean {' or '.join(found)}?")
-    print_error(f"All commands: {program} help all")
+def _by_synonym(table: dict[str, str]) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for ours, synonyms in table.items():
+        for synonym in synonyms.split(", "):
+            found.setdefault(synonym, []).append(ours)
+    return found
 
 
-def suggest_commands(command: str, names: list[str]) -> list[str]:
-    """Return the synonyms, the commands that contain the word, or the closest name.
+# The words and commands of other tools, by ours that do the same
+_WORD_SYNONYMS = _by_synonym(
+    {
+        "member": "node, peer",
+        "host": "node, machine, server",
+        "snapshot": "backup, snap",
+        "key": "kv",
+        "certificate": "cert",
+        "operation": "op, job, task",
+        "destination": "bucket, place",
+        "channel": "webhook, notification",
+        "discovery": "store",
+        "option": "config, setting, flag",
+        "maintenance": "window, maintenance-window",
+        "migration": "migrate",
+        "etcd-role": "role",
+        "token": "api-token",
+        "show": "get, describe, inspect, info, view, status, health, log, watch, wait",
+        "list": "get, show, describe, view, status, ps, history, log, export",
+        "create": "new, init, make, take, issue, register",
+        "set": "update, edit, change, configure, modify, rename, unset, set-role",
+        "delete": "del, destroy, drop, unset, clear",
+        "revoke": "delete, remove, rm",
+        "resize": "scale, grow, shrink",
+        "cancel": "abort, stop, kill",
+        "verify": "test, check, validate",
+        "compare": "diff",
+        "download": "export, fetch",
+        "upload": "import",
+        "silence": "mute, ack",
+        "unsilence": "unmute",
+        "undrain": "uncordon",
+        "drain": "cordon, evacuate",
+        "deny": "disallow, withdraw",
+        "end": "cancel, abort, finish",
+        "prepare": "create, start",
+        "upgrade": "create, start",
+        "analyze": "analyse",
+        "compact": "compaction",
+    }
+)
+_COMMAND_SYNONYMS = _by_synonym(
+    {
+        "status": "health, info, panel status, panel show",
+        "run": "up, serve, panel start, panel run",
+        "stop": "down, quit, panel stop",
+        "logs": "member logs, cluster logs",
+        "etcdctl": "get, put, del, watch, txn, lease, key get, key list, key ls, "
+        "key put, key set, key show, key del, key delete, key watch",
+        "cluster list": "list, ls, ps",
+        "cluster show": "endpoint, endpoints, alarm list",
+        "cluster clear-alarms": "alarm, alarm disarm",
+        "cluster undo-restore": "migration undo",
+        "member list": "cluster members, member health",
+        "member add": "member promote",
+        "key copy": "make-mirror",
+        "migration prepare": "make-mirror, cluster migrate, migrate cluster",
+        "snapshot save": "backup, cluster backup, cluster snapshot",
+        "panel backup": "backup",
+        "alert silence": "silence add, silence create",
+        "alert unsilence": "silence expire, silence delete, silence remove",
+        "user reset-password": "user passwd",
+        "etcd-user set": "user passwd, etcd-user passwd",
+    }
+)
 
-    Those that begin with it come first: `snapshot` suggests `snapshot-cluster`.
-    """
-    for words, meant in _SYNONYMS.items():
-        if command in words:
-            return meant
-    containing = [name for name in names if command in name.split("-")]
-    containing.sort(
-        key=lambda n: (not n.startswith(command), n not in EVERYDAY_COMMANDS)
+
+def report_unknown_command(
+    program: str, words: Sequence[str], others: Iterable[str] = ()
+) -> None:
+    """Print the error. `others` are the names of Django's commands."""
+    _ = get_translator()
+    noun = normalize_word(words[0])
+    is_pair = any(normalize_word(word) in NOUNS for word in words[:2])
+    print_error(_("Unknown command: %s") % " ".join(words[: 1 + is_pair])[:100])
+    if found := suggest_commands(words, others):
+        print_error(_("Did you mean %s?") % " / ".join(f"{program} {n}" for n in found))
+    page = noun if noun in NOUNS else "help"
+    print_error(_("More commands: %s") % f"{program} {page}")
+
+
+def suggest_commands(words: Sequence[str], others: Iterable[str] = ()) -> list[str]:
+    """Return the commands for a synonym, a swapped order or a misspelling."""
+    typed = [normalize_word(word[:60]) for word in words[:3]]
+    first, second, third = [*typed, "", ""][:3]
+    found = (
+        _COMMAND_SYNONYMS.get(f"{first} {second}")
+        or _find_pair(first, second)
+        or _find_containing(f"{first}-{second}-{third}")
+        or _find_containing(f"{first}-{second}")
+        or (first in NOUNS and _find_containing(second))
+        or _COMMAND_SYNONYMS.get(first)
+        or _COMMAND_SYNONYMS.get(first.replace("-", " "))
+        or _find_pair(*first.partition("-")[::2])
+        or _find_single(first, others)
     )
-    return containing[:MAX_SUGGESTIONS] or get_close_matches(command, names, n=1)
+    return list(dict.fromkeys(found))[:MAX_SUGGESTIONS]
+
+
+def _find_meanings(word: str, known: Iterable[str]) -> list[str]:
+    singular = word.removesuffix("s")
+    synonyms = _WORD_SYNONYMS.get(word) or _WORD_SYNONYMS.get(singular)
+    if word in known:
+        return [word]
+    return [word, singular, *(synonyms or get_close_matches(word, known, 1, 0.75))]
+
+
+def _find_pair(first: str, second: str) -> list[str]:
+    """Find a noun and one of its verbs, in either order."""
+    return [
+        command
+        for one, other in ((first, second), (second, first))
+        for noun in _find_meanings(one, NOUNS)
+        for verb in _find_meanings(other, NOUNS.get(noun, ()))
+        if (command := find_command(noun, verb))
+    ]
+
+
+def _find_containing(typed: str) -> list[str]:
+    """Find the commands whose current or old name has all parts of the words."""
+    wanted = _to_parts(typed)
+    if typed.endswith("-") or not wanted:
+        return []
+    return [name for name in VERBS if wanted <= _to_parts(name)] or [
+        name for name in VERBS if wanted <= _to_parts(f"{name} {get_old_name(name)}")
+    ]
+
+
+def _to_parts(name: str) -> set[str]:
+    return {part.removesuffix("s") for part in name.replace("-", " ").split()}
+
+
+def _find_single(word: str, others: Iterable[str]) -> list[str]:
+    if word in NOUNS:
+        return []
+    meanings = _find_meanings(word, ())
+    names = {*NOUNS, *TOP_LEVEL, *OWN_COMMANDS}
+    if named := [one for one in meanings if one in names]:
+        return named
+    verbs = (find_command(noun, one) for noun in NOUNS for one in meanings)
+    closest = get_close_matches(word, {*names, *others, *map(get_old_name, VERBS)}, 1)
+    return (
+        list(filter(None, verbs))
+        or _find_containing(word)
+        or [to_current_words(name, ())[0] for name in closest]
+    )

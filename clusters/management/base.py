@@ -23,6 +23,8 @@ from clusters.actions.audit.entries import ClusterArgument
 from clusters.actions.policy import EntryPoint
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.core.command_lookup import get_module, get_old_name, to_current_words
+from clusters.core.command_names import TOP_LEVEL, VERBS
 from clusters.core.errors import (
     ConflictError,
     NotFoundError,
@@ -36,15 +38,22 @@ from clusters.management.parser import (
     DjangoVersion,
     ExampleHelpFormatter,
     RefusedOption,
+    prepare_arguments,
     redirect_messages,
 )
 from clusters.management.tables import shorten
 from clusters.management.terminal.current import current_terminal
 from clusters.management.terminal.interface import Terminal
+from clusters.management.verb_arguments import OWNER, split_lists
+from clusters.management.verb_parser import (
+    accept_cluster_argument,
+    adapt_parser,
+    select_examples,
+)
 from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
 from clusters.queries.advisory import collect_advisory
-from clusters.queries.lookup import find_operation, find_snapshot
+from clusters.queries.lookup import find_operation, find_snapshot, require_owner
 from clusters.queries.texts import showing_details, translate
 
 MAX_LIMIT = 1000
@@ -83,7 +92,7 @@ class PanelCommand(EntryPoint, BaseCommand):
     is_managed_only = False
 
     examples: tuple[str, ...] = ()
-    # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.
+    # The invocation: `manage.py list_clusters` or `etcdpanel cluster list`.
     invoked_as = "manage.py"
 
     requires_system_checks = ()  # slower than the command itself
@@ -109,6 +118,10 @@ class PanelCommand(EntryPoint, BaseCommand):
     @property
     def terminal(self) -> Terminal:
         return current_terminal()
+
+    @property
+    def subcommand(self) -> str:
+        return self.invoked_as.partition(" ")[2]
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
         """Return the access that these arguments need. Anyone may make a dry run."""
@@ -139,7 +152,7 @@ class PanelCommand(EntryPoint, BaseCommand):
         try:
             self.authorize(args)
         except PanelError as error:
-            command = self.invoked_as.rpartition(" ")[2].replace("_", "-")
+            command = get_old_name(self.subcommand)
             cluster = self._find_cluster_for_audit(args)
             record_refusal(
                 self.actor, "command.run", error.code, target=command, cluster=cluster
@@ -176,9 +189,17 @@ class PanelCommand(EntryPoint, BaseCommand):
             self.invoked_as = parser.prog
             if self.terminal.is_in_web_process:
                 redirect_messages(parser, self.stdout, self.stderr)
-            lines = [
-                f"  {parser.prog} {arguments}".rstrip() for arguments in self.examples
-            ]
+            examples: Sequence[str] = self.examples
+            if subcommand in VERBS:
+                arrange = adapt_parser(parser, subcommand).arrange
+                prepare_arguments(
+                    parser, translation.override(shell_language())(arrange)
+                )
+                examples = select_examples(subcommand, examples)
+            else:
+                accept_cluster_argument(parser, get_module(subcommand))
+                prepare_arguments(parser, partial(split_lists, parser))
+            lines = [f"  {parser.prog} {arguments}".rstrip() for arguments in examples]
             parser.epilog = "\n".join([_("Examples:"), *lines]) if lines else None
         return parser
 
@@ -190,8 +211,14 @@ class PanelCommand(EntryPoint, BaseCommand):
         super().add_base_argument(parser, *args, **kwargs)
 
     def command_line(self, name: str, *arguments: str) -> str:
-        """Format another command line in the style that this one was invoked with."""
-        program, _space, subcommand = self.invoked_as.rpartition(" ")
+        """Format the command line of another module, spelled as this one was invoked.
+
+        A script or an older client that uses an old spelling gets the same output.
+        """
+        program, _space, subcommand = self.invoked_as.partition(" ")
+        if subcommand in VERBS or subcommand in TOP_LEVEL:
+            words = to_current_words(name, arguments)
+            return " ".join([program or "manage.py", *words])
         is_django = program in {"", "manage.py"} or "_" in subcommand
         command = name if is_django else name.replace("_", "-")
         return " ".join([program or "manage.py", command, *arguments])
@@ -204,12 +231,18 @@ class PanelCommand(EntryPoint, BaseCommand):
         with showing_details(is_allowed=not self.actor.is_cluster_limited):
             self._handle(Namespace(**options))
 
+    def _require_allowed(self, args: Namespace) -> None:
+        if self.actor.user is not None:
+            self._authorize_and_audit(args)
+        if owner := getattr(args, OWNER, None):
+            field = "snapshot" if "snapshot" in args else "operation"
+            require_owner(owner, field, getattr(args, field), self.actor.scope)
+        if self.is_managed_only:
+            require_managed(args.name)
+
     def _handle(self, parsed: Namespace) -> None:
         try:
-            if self.actor.user is not None:
-                self._authorize_and_audit(parsed)
-            if self.is_managed_only:
-                require_managed(parsed.name)
+            self._require_allowed(parsed)
             warn = partial(self._print_warning, parsed)
             with collect_advisory(warn) as self.advisory:
                 code = self.run(parsed)

@@ -26,6 +26,6 @@ def add_renamed_flag(
     old = next(name for name, current in flags.items() if current == flag)
     options["dest"] = old.removeprefix("--").replace("-", "_")
     parser.add_argument(flag, **options)
-    if parser.prog.rpartition(" ")[2].replace("-", "_") not in OLD_COMMANDS:
+    if parser.prog.partition(" ")[2].replace("-", "_") not in OLD_COMMANDS:
         options["help"] = SUPPRESS
     parser.add_argument(old, **options)

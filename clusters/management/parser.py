@@ -2,6 +2,7 @@
 
 import sys
 from argparse import Action, ArgumentParser, Namespace
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import django
@@ -69,3 +70,15 @@ def redirect_messages(
         stream.write(message, style_func=str, ending="")
 
     vars(parser)["_print_message"] = print_message
+
+
+def prepare_arguments(
+    parser: ArgumentParser, prepare: Callable[[Sequence[str]], list[str]]
+) -> None:
+    """Pass each command line through `prepare`; Django fixes the parser's class."""
+    parse = parser.parse_args
+
+    def parse_args(args: Sequence[str], namespace: Any = None) -> Any:
+        return parse(prepare(args), namespace)
+
+    vars(parser)["parse_args"] = parse_args

@@ -104,6 +104,23 @@ def find_history(reference: str, *, scope: ClusterScope) -> tuple[str, str]:
     return row.cluster_name, str(row.pk)
 
 
+def require_owner(name: str, field: str, reference: str, scope: ClusterScope) -> None:
+    """Refuse the ID of a snapshot or an operation, by `field`, of another cluster."""
+    rows: QuerySet[Snapshot] | QuerySet[Operation]
+    if field == "snapshot":
+        found = find_snapshot(reference, by_cluster=False, scope=scope)
+        rows = Snapshot.objects.filter(pk=found)
+    else:
+        rows = Operation.objects.filter(pk=find_operation(reference, scope=scope))
+    if not rows.filter(cluster_name=name).exists():
+        text = say(
+            "{id} does not belong to a cluster named {name}.",
+            id=reference,
+            name=name[:60],
+        )
+        raise field_error(field, "invalid", text)
+
+
 def _is_cluster(name: str, scope: ClusterScope) -> bool:
     return scope.filter(Cluster.objects.filter(name=name), "pk").exists()
 

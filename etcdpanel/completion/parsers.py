@@ -34,8 +34,8 @@ def describe_commands() -> dict[str, CommandEntry]:
     """Describe the commands of the help page; old names have no summary."""
     summaries = {
         name: summary
-        for commands in help_page.group_by_subject().values()
-        for name, summary in commands.items()
+        for noun in help_page.NOUN_TITLES
+        for name, summary in help_page.list_commands(noun).items()
     }
     old_names = [name.replace("_", "-") for name in OLD_COMMANDS]
     parsers = {

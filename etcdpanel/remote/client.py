@@ -79,11 +79,12 @@ class RemoteCommand:
                 self._handler.close_file()
 
     def _describe(self, program: str) -> dict[str, Any]:
+        command, *verb = self._command.split(" ")
         return {
             "protocol": PROTOCOL,
             "program": program,
-            "command": self._command,
-            "arguments": self._arguments,
+            "command": command,
+            "arguments": [*verb, *self._arguments],
             "terminal": {
                 "stdin_tty": self._terminal.is_interactive(),
                 "stdout_tty": sys.stdout.isatty(),
@@ -208,6 +209,6 @@ def _encoding_error(error: UnicodeError) -> ClientError:
     return ClientError(
         f"The command's input or output does not fit the shell's encoding: {error}",
         "Use UTF-8 for the locale and the input. An operation that has started "
-        "continues. Check it with: etcdpanel list-operations",
+        "continues. Check it with: etcdpanel operation list",
         code="client_encoding",
     )

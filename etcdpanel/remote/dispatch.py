@@ -4,11 +4,12 @@ import json
 import os
 import re
 
+from clusters.core.command_lookup import get_old_name, may_ask_for_page, resolve_words
+from clusters.core.command_names import VERBS
 from etcdpanel import __version__
 from etcdpanel.installation import LOGIN_COMMANDS
 from etcdpanel.remote.errors import INTERRUPTED, ClientError, usage_error
 from etcdpanel.remote.selection import (
-    COMMANDS_DIR,
     is_local_command,
     is_panel_command,
     select_target,
@@ -23,24 +24,24 @@ _UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 def run_remotely(program: str, args: list[str]) -> int | None:
     """Return the exit code, or None if the command is to run in this process."""
     url, rest = split_url_option(args)
-    if url is not None and rest[:1] in ([], ["help"], ["--help"], ["-h"]):
+    if url is not None and may_ask_for_page(rest):
         from etcdpanel.help_page import render_help
 
         if page := render_help(program, rest):
             say(page.rstrip())
             return 0
     if rest[:1] == ["help"] and rest[1:] and not rest[1].startswith("-"):
-        rest = [rest[1], "--help"]
-    command, *arguments = rest or ["help"]
+        rest = [resolve_words(rest[1:])[0], "--help"]
+    command, *arguments = resolve_words(rest) or ["help"]
     try:
         return _run(program, url, command, arguments)
     except KeyboardInterrupt:
         return INTERRUPTED
     except ClientError as error:
         if error.code == "no_such_command" and not is_panel_command(command):
-            _report_unknown(program, command)
+            _report_unknown(program, rest)
         else:
-            _report(error, as_json="--json" in arguments)
+            _report(error, as_json="--json" in arguments, command=command)
         return error.exit_code
 
 
@@ -79,10 +80,12 @@ def _run(
     return RemoteCommand(Connection(target), command, arguments).run(program)
 
 
-def _report(error: ClientError, *, as_json: bool) -> None:
+def _report(error: ClientError, *, as_json: bool, command: str = "") -> None:
     advice = error.advice
     if error.code == "no_such_command":
         advice = f"The panel is older than this client ({__version__}). Upgrade it."
+        if command in VERBS:
+            advice += f" Until then, try: etcdpanel {get_old_name(command)} --help"
     if as_json:
         body = {"code": error.code, "detail": error.detail, "advice": advice}
         say(json.dumps({**body, "errors": {}}, indent=2))
@@ -91,8 +94,7 @@ def _report(error: ClientError, *, as_json: bool) -> None:
         print_error(line)
 
 
-def _report_unknown(program: str, command: str) -> None:
+def _report_unknown(program: str, words: list[str]) -> None:
     from etcdpanel.suggestions import report_unknown_command
 
-    names = [path.stem for path in COMMANDS_DIR.glob("[!_]*.py")]
-    report_unknown_command(program, command, names)
+    report_unknown_command(program, words)

@@ -4,9 +4,11 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+from clusters.core.command_lookup import get_old_name
 from clusters.management.terminal.interface import DATABASE_LOCATIONS, STANDARD_INPUT
 
 _OUTPUT_OPTIONS = ("--to", "--output")
+_POSITIONAL_FLAGS = {"--cluster", "--name", "--snapshot", "--file"}
 _FILE_VARIABLES = ("CACERT", "CERT", "KEY", "CA_FILE", "CERT_FILE", "KEY_FILE")
 
 
@@ -14,7 +16,7 @@ class Permissions:
     """Each `require_` method raises PermissionError unless the request is allowed."""
 
     def __init__(self, command: str, arguments: Sequence[str]) -> None:
-        self._command = command.replace("_", "-")
+        self._command = get_old_name(command)
         # `--to=x` becomes `--to`, `x`.
         self._words = [
             word
@@ -70,7 +72,9 @@ class Permissions:
             if is_option and any(full.startswith(option) for full in _OUTPUT_OPTIONS):
                 yield Path(value)
         if self._command in {"save-snapshot", "export-keys"}:
-            yield from map(Path, self._values[1:])
+            # The first value is the source, unless a flag names that or the file.
+            is_named = not _POSITIONAL_FLAGS.isdisjoint(self._words)
+            yield from map(Path, self._values if is_named else self._values[1:])
         elif self._command == "export-prometheus":
             yield Path("prometheus")
         elif self._command == "issue-certificate":

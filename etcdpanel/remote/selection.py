@@ -4,8 +4,10 @@ import os
 import sys
 from pathlib import Path
 
+from clusters.core.command_lookup import get_module, get_old_name, resolve_words
 from etcdpanel.installation import (
     LAUNCHER_COMMANDS,
+    LOGIN_COMMANDS,
     ROOT,
     SERVER_COMMANDS,
     default_home,
@@ -42,9 +44,25 @@ def split_url_option(args: list[str]) -> tuple[str | None, list[str]]:
             url = value if equals else next(remaining, "")
             continue
         rest.append(argument)
-        if argument == "--" or rest[0].replace("_", "-") in COMMANDS_WITH_OWN_URL:
+        if argument == "--" or _has_own_url(rest[:2]):
             break
     return url, [*rest, *remaining]
+
+
+def _has_own_url(words: list[str]) -> bool:
+    command = resolve_words(words)[0]
+    if get_old_name(command) in COMMANDS_WITH_OWN_URL:
+        return True
+    # After a misspelled command, the API token must not go to a webhook's URL.
+    typed = " ".join(words).lower()
+    is_related = any(word in typed for word in ("chan", "heartbeat", "hook"))
+    return (
+        is_related
+        and typed != "channel"
+        and not (
+            is_panel_command(command) or command in {*LOCAL_COMMANDS, *LOGIN_COMMANDS}
+        )
+    )
 
 
 def select_target(url_option: str | None, command: str) -> Target | None:
@@ -72,9 +90,9 @@ def select_target(url_option: str | None, command: str) -> Target | None:
 
 
 def is_local_command(command: str) -> bool:
-    if command.replace("_", "-") in LOCAL_COMMANDS or command.startswith("-"):
+    if get_old_name(command) in LOCAL_COMMANDS or command.startswith("-"):
         return True
-    module = command.replace("-", "_")
+    module = get_module(command)
     if not module.isidentifier() or is_panel_command(command):
         return False
     # A command that is unknown here may be one of a newer panel.
@@ -87,7 +105,7 @@ def is_local_command(command: str) -> bool:
 
 
 def is_panel_command(command: str) -> bool:
-    module = command.replace("-", "_")
+    module = get_module(command)
     return module.isidentifier() and os.access(COMMANDS_DIR / f"{module}.py", os.F_OK)
 
 

@@ -34,7 +34,7 @@ class RunCommandBody(StrictSerializer):
         default="etcdpanel",
         help_text="The name to use in help and hints.",
     )
-    command = StrictCharField(max_length=100, help_text="Such as `list-clusters`.")
+    command = StrictCharField(max_length=100, help_text="Such as `cluster list`.")
     arguments = BoundedListField(
         child=StrictCharField(max_length=MAX_ARGUMENT_LENGTH, allow_blank=True),
         max_length=MAX_ARGUMENTS,

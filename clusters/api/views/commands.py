@@ -24,6 +24,8 @@ from clusters.api.responses.commands import CommandLineAnswer
 from clusters.api.streaming import STREAM_HEADERS
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.connection_limit import release_connection
+from clusters.core.command_lookup import get_old_name, resolve_words
+from clusters.core.command_names import VERBS
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
 from clusters.management.remote.catalog import load_remote_command
@@ -79,15 +81,16 @@ class Commands(_TokenView):
         body = RunCommandBody(data=request.data)
         body.is_valid(raise_exception=True)
         given = body.validated_data
-        name, arguments = given["command"], given["arguments"]
+        name, *arguments = resolve_words([given["command"], *given["arguments"]])
         actor = replace(self.get_actor(), via=Via.COMMAND)
         try:
             command = load_remote_command(name)
         except PanelError as error:
             is_unknown = error.code == "no_such_command"
             outcome = Outcome.REJECTED if is_unknown else Outcome.DENIED
+            target = get_old_name(name) if name in VERBS else name
             record_refusal(
-                actor, "command.run", error.code, target=name, outcome=outcome
+                actor, "command.run", error.code, target=target, outcome=outcome
             )
             raise
         if command.access not in _READS:

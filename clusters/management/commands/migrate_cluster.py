@@ -1,6 +1,7 @@
 """Move an external cluster under management from the command line."""
 
 from argparse import ArgumentTypeError, Namespace
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -24,7 +25,11 @@ from clusters.management.base import ExitCode
 from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.host_checks import await_host_checks
 from clusters.management.migration_lines import migration_lines, pair_lines
-from clusters.management.prompts import add_accept, with_accepted_warnings
+from clusters.management.prompts import (
+    add_accept,
+    read_confirmation,
+    with_accepted_warnings,
+)
 from clusters.management.provisioning import ProvisioningCommand
 from clusters.models.operation import Operation, OperationKind
 from clusters.queries import OperationProgress
@@ -60,27 +65,31 @@ class Command(ProvisioningCommand):
             action="store_true",
             help=_("step 2: verify a copy, and predict the write pause"),
         )
-        step("--confirm", metavar="TARGET", help=_("step 3: replace the target's data"))
+        step(
+            "--confirm",
+            metavar="TARGET",
+            help=_("the target's name, to replace its data"),
+        )
         add(
             "--host",
             dest="hosts",
             action="append",
             default=[],
             metavar="NAME",
-            help=_("with --prepare, a host of the target (repeatable)"),
+            help=_("a host of the target (repeatable)"),
         )
         add(
             "--version",
             default="",
             metavar="X.Y.Z",
-            help=_("with --prepare, the target's etcd version (default: the newest)"),
+            help=_("the target's etcd version (default: the newest)"),
         )
         add(
             "--client-ports",
             type=_parse_ports,
             default=(),
             metavar="P,P,P",
-            help=_("with --confirm, a new client port for each member of the target"),
+            help=_("a new client port for each member of the target"),
         )
         add(
             "--dry-run",
@@ -91,6 +100,10 @@ class Command(ProvisioningCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
+        if self.subcommand == "migration cut-over" and not args.dry_run:
+            question = _("Type %s to confirm: ")
+            preamble = self._describe_cut_over(args)
+            args.confirm = read_confirmation(self, args, args.to, question, preamble)
         _require_one_step(args)
         self.source, names = args.name, (args.name, args.to)
         if args.prepare:
@@ -111,6 +124,9 @@ class Command(ProvisioningCommand):
             _("Do it anyway? [y/N] "),
         )
         return self.report_operation(args, operation)
+
+    def _describe_cut_over(self, args: Namespace) -> Iterator[str]:
+        yield preview_cut_over(self.actor, args.name, args.to).summary
 
     def _preview(self, args: Namespace) -> ExitCode:
         found = preview_cut_over(self.actor, args.name, args.to, args.client_ports)

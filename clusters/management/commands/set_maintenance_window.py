@@ -65,7 +65,7 @@ class Command(PanelCommand):
             "--time",
             action=StoreAction,
             metavar="START-END",
-            help=_("such as 22:00-04:00; without it, the window is shown"),
+            help=_("such as 22:00-04:00"),
         )
         what.add_argument("--remove", action="store_true", help=_("remove the window"))
         parser.add_argument(

@@ -29,7 +29,7 @@ class Command(RolloutCommand):
             "rollout",
             nargs="?",
             type=uuid_or_prefix,
-            help=_("ID of the rollout (default: list them)"),
+            help=_("ID of the rollout"),
         )
         self.add_wait_arguments(parser)
 

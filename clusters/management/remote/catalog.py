@@ -2,6 +2,7 @@
 
 from django.core.management import get_commands, load_command_class
 
+from clusters.core.command_lookup import get_module
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.management.base import PanelCommand, local_only_error
@@ -9,7 +10,7 @@ from clusters.management.base import PanelCommand, local_only_error
 
 def load_remote_command(name: str) -> PanelCommand:
     """Return a new instance of a command that declares its access."""
-    module = name.replace("-", "_")
+    module = get_module(name)
     app = get_commands().get(module)
     if app is None:
         raise ConflictError(

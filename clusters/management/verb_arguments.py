@@ -1,0 +1,146 @@
+"""Bring the arguments that a user typed into the form that argparse expects."""
+
+# argparse has no public way to inspect its arguments.
+# ruff: noqa: SLF001
+
+import re
+from argparse import SUPPRESS, Action, ArgumentParser, _AppendAction
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from difflib import get_close_matches
+from typing import NoReturn
+
+from django.utils.translation import gettext as _
+
+# The optional cluster before the ID of a snapshot or an operation
+OWNER = "owner_cluster"
+# Where they are repeatable, these flags also take commas. No others do: a comma is part
+# of a key, a path, a label or an option's value.
+_LISTS = (
+    *("--host", "--hosts", "--to", "--cluster", "--member", "--member-name"),
+    *("--client-port", "--peer-port", "--server-name", "--name-server", "--address"),
+    *("--state", "--accept"),
+)
+# etcd allows a comma in a role's name, so the old spellings must not split these.
+_ROLE_LISTS = ("--role", "--grant", "--revoke")
+# The flags that their command splits itself, by destination. Repeats are joined.
+_JOINED = ("client_ports", "days", "member_url", "panel_url")
+# `cluster connect` has etcdctl's names for the files, and takes the others too.
+_ETCDCTL_FLAGS = {
+    "--ca-file": "--cacert",
+    "--cert-file": "--cert",
+    "--key-file": "--key",
+}
+_FLAG = re.compile(r"--?[^\W\d][^\s=]*(=.*)?", re.DOTALL)
+
+
+def is_repeatable(action: Action | None) -> bool:
+    return isinstance(action, _AppendAction)
+
+
+def split_lists(
+    parser: ArgumentParser, words: Sequence[str], flags: Collection[str] = _LISTS
+) -> list[str]:
+    """Turn `--host a,b` into `--host=a --host=b`."""
+    result: list[str] = []
+    for at, word in enumerate(words):
+        if word == "--":
+            return [*result, *words[at:]]
+        is_value = bool(result) and not word.startswith("-")
+        flag, value = (result[-1], word) if is_value else word.partition("=")[::2]
+        action = parser._option_string_actions.get(flag)
+        is_list = flag in flags and is_repeatable(action)
+        if is_list and (items := _split(value)) != [value]:
+            result[len(result) - is_value :] = [f"{flag}={one}" for one in items]
+        else:
+            result.append(word)
+    return result
+
+
+def _split(value: str) -> list[str]:
+    items = (item.strip() for item in re.split("[,\uff0c]", value))
+    return list(filter(None, items)) or [value]
+
+
+@dataclass(frozen=True, slots=True)
+class VerbArguments:
+    """Takes flags and positional arguments in any order, and the latter as flags."""
+
+    parser: ArgumentParser
+    renamed: Mapping[str, str]
+    positional_flags: Mapping[str, Action]
+    # The commands that stand for a flag of the same module
+    commands_by_flag: Mapping[str, str]
+
+    def arrange(self, words: Sequence[str]) -> list[str]:
+        flags: list[str] = []
+        unnamed: list[str] = []
+        values: dict[Action, list[str]] = {}
+        rest = iter(words)
+        for word in rest:
+            if word in {"-h", "--help"}:
+                return [word]
+            if word == "--":
+                unnamed += rest
+            elif not _FLAG.fullmatch(word):
+                unnamed.append(word)
+            elif (action := self._find_action(word.partition("=")[0])).nargs == 0:
+                flags.append(word)
+            else:
+                values.setdefault(action, []).append(self._read_value(word, rest))
+        for action, given in values.items():
+            for flag in action.option_strings[-1:]:
+                flags += (f"{flag}={value}" for value in self._merge(action, given))
+        flags = split_lists(self.parser, flags, (*_LISTS, *_ROLE_LISTS))
+        positionals = list(self._order_positionals(unnamed, values))
+        return [*flags, "--", *positionals] if positionals else flags
+
+    def _find_action(self, flag: str) -> Action:
+        known = {**self.positional_flags, **self.parser._option_string_actions}
+        aliases = _ETCDCTL_FLAGS if "--cacert" in known else self.renamed
+        return known.get(aliases.get(flag, flag)) or self._refuse_flag(flag, known)
+
+    def _refuse_flag(self, flag: str, known: Mapping[str, Action]) -> NoReturn:
+        shown = [name for name, action in known.items() if action.help != SUPPRESS]
+        meant = [name for name in shown if name.startswith(flag)]
+        if command := self.commands_by_flag.get(flag):
+            meant = [f"{self.parser.prog.split()[0]} {command}"]
+        meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.75)
+        advice = _("Did you mean %s?") % ", ".join(meant) if meant else _("See --help.")
+        self.parser.error(_("This command has no flag %s.") % flag[:60] + f" {advice}")
+
+    def _read_value(self, word: str, rest: Iterator[str]) -> str:
+        if "=" in word:
+            return word.partition("=")[2]
+        if (value := next(rest, "--")) == "--" or _FLAG.fullmatch(value):
+            self.parser.error(_("%s needs a value.") % word)
+        return value
+
+    def _merge(self, action: Action, values: list[str]) -> list[str]:
+        """Refuse a second value where argparse would drop the first."""
+        if is_repeatable(action) or action.nargs in {"*", "+"}:
+            return values
+        distinct = list(dict.fromkeys(values))
+        if distinct[1:] and (action.dest not in _JOINED or action.type is int):
+            name = "/".join(action.option_strings) or action.metavar
+            self.parser.error(_("Give %s only once.") % name)
+        return [",".join(distinct)]
+
+    def _order_positionals(
+        self, unnamed: list[str], named: Mapping[Action, list[str]]
+    ) -> Iterator[str]:
+        actions = self.parser._get_positional_actions()
+        spare = len(unnamed) - sum(a.nargs is None and a not in named for a in actions)
+        for action in actions:
+            given = self._merge(action, named[action]) if action in named else []
+            if action.nargs in {"*", "+"}:
+                given, unnamed = [*given, *unnamed], []
+            elif unnamed and not given and (action.nargs is None or spare > 0):
+                given = [unnamed.pop(0)]
+                spare -= action.nargs == "?"
+            elif not given and action.required and actions[0].dest != OWNER:
+                self.parser.error(_("%s is missing.") % action.metavar)
+            for value in given:  # only lists of clusters and of roles have "+"
+                yield from _split(value) if action.nargs == "+" else [value]
+        if unnamed:
+            self.parser.error(_("Unexpected argument: %s") % unnamed[0][:60])
