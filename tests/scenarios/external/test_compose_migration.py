@@ -81,13 +81,13 @@ def test_no_acknowledged_write_is_lost(panel, name, publish):
 
     with writer.going_on():
         until(lambda: writer.kept, explain=lambda: writer.last_error)
-        recipe.run("connect-cluster", password)
-        recipe.run("--prepare")
-        assert "Expected write pause" in recipe.run("--rehearse")
+        recipe.run("cluster connect", password)
+        recipe.run("migration prepare")
+        assert "Expected write pause" in recipe.run("migration rehearse")
         publish(ports[3:])
-        recipe.run("change-connection", password)
+        recipe.run("cluster set-connection", password)
         on_source = len(writer.kept)
-        assert "users 1" in recipe.run("--client-ports")
+        assert "users 1" in recipe.run("--client-port")
         until(lambda: len(writer.kept) > on_source, explain=lambda: writer.last_error)
 
     assert not recipe.remaining

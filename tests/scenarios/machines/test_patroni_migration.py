@@ -49,14 +49,14 @@ def read_states(postgres):
 def move(site, source, primary, replica, files):
     own = {GUIDE_SOURCE: ",".join(source.urls), "certs": str(files.folder)}
     recipe = Recipe(site.panel, "Patroni", own)
-    recipe.run("connect-cluster")
-    recipe.run("create-cluster")
-    assert "Expected write pause" in recipe.run("--rehearse")
-    recipe.run("issue-certificate")
+    recipe.run("cluster connect")
+    recipe.run("cluster create")
+    assert "Expected write pause" in recipe.run("migration rehearse")
+    recipe.run("certificate issue")
     primary.patronictl("pause", "--wait")
     for node in (replica, primary):
         node.stop()
-    assert "Equal at revision" in recipe.run("--confirm")
+    assert "Equal at revision" in recipe.run("migration cut-over")
     assert not recipe.remaining
     for node in (primary, replica):
         configure_as_in_guide(node, site.endpoints("shop"), files)
