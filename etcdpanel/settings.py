@@ -8,6 +8,7 @@ from datetime import timedelta
 from django.utils.translation import gettext_lazy as _
 
 from etcdpanel import (
+    __version__,
     allowed_hosts,
     database,
     env,
@@ -31,6 +32,7 @@ FORWARD_COMMANDS = env.boolean("ETCDPANEL_FORWARD_COMMANDS", default=True)
 
 # Settings read by the engine
 
+PANEL_VERSION = __version__
 PANEL_HOME = HOME.path
 PANEL_ETCD_IMAGE = env.text("ETCDPANEL_ETCD_IMAGE", default="quay.io/coreos/etcd")
 PANEL_DNS_IMAGE = env.text("ETCDPANEL_DNS_IMAGE", default="coredns/coredns:1.15.0")

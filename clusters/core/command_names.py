@@ -193,7 +193,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "list": Verb("list_alerts", first=_CLUSTER),
         "silence": Verb("silence_alerts", first=_CLUSTER),
         "unsilence": Verb("expire_silence"),
-        "list-silences": Verb("list_silences"),
+        "list-silences": Verb("list_silences", first=_CLUSTER),
         "list-rules": Verb("list_alert_rules"),
         "set-rule": Verb("set_alert_rule"),
         "enable-rule": _switch(
@@ -352,10 +352,16 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "list": Verb(
             "show_rollout",
             summary=_("List the latest applies and upgrades of many clusters."),
-            examples=("",),
+            examples=("", "shop"),
             without="rollout --wait --timeout",
+            first=_CLUSTER,
         ),
-        "show": Verb("show_rollout", examples=("1f3a9c2e --wait",), requires="rollout"),
+        "show": Verb(
+            "show_rollout",
+            examples=("1f3a9c2e --wait",),
+            without="--cluster",
+            requires="rollout",
+        ),
         "upgrade": Verb("upgrade_clusters"),
         "pause": Verb("control_rollout", "pause", _("Pause a rollout."), _ID),
         "resume": Verb("control_rollout", "resume", _("Resume a paused rollout."), _ID),

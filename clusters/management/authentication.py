@@ -65,22 +65,27 @@ def print_auth(command: PanelCommand, args: Namespace, view: AuthView) -> None:
         if view.enabled
         else _("Authentication is not enabled, so users and roles have no effect.")
     )
-    users = [(_printable(u.name), _join(u.roles)) for u in view.users]
-    roles = [
+    for table in filter(None, (user_table(view), role_table(view))):
+        command.print_line("\n".join(["", *table]))
+    if names := view.certificates_without_access:
+        command.print_line()
+        command.print_line(_("Certificates without access: %s") % _join(names))
+
+
+def user_table(view: AuthView) -> list[str]:
+    rows = [(_printable(user.name), _join(user.roles)) for user in view.users]
+    return format_table([(_("USER"), _("ROLES")), *rows]) if rows else []
+
+
+def role_table(view: AuthView) -> list[str]:
+    rows = [
         (_printable(role.name), *cells)
         for role in view.roles
         for cells in [(p.access, p.description) for p in role.permissions]
         or [("-", "-")]
     ]
-    for headings, rows in (
-        ((_("USER"), _("ROLES")), users),
-        ((_("ROLE"), _("ACCESS"), _("KEY RANGE")), roles),
-    ):
-        for line in ("", *format_table([headings, *rows])) if rows else ():
-            command.print_line(line)
-    if names := view.certificates_without_access:
-        command.print_line()
-        command.print_line(_("Certificates without access: %s") % _join(names))
+    headings = (_("ROLE"), _("ACCESS"), _("KEY RANGE"))
+    return format_table([headings, *rows]) if rows else []
 
 
 def _join(names: tuple[str, ...]) -> str:

@@ -28,6 +28,10 @@ _WORST_FIRST = (
 )
 
 
+def has_problem(cluster: ClusterRow) -> bool:
+    return cluster.verdict.state not in OK_STATES or bool(cluster.warnings)
+
+
 def worst_first(clusters: Iterable[ClusterRow]) -> list[ClusterRow]:
     return sorted(
         clusters,

@@ -22,7 +22,23 @@ def add_snapshot_argument(parser: CommandParser) -> None:
 
 
 def snapshot_table(rows: Sequence[SnapshotRow]) -> list[str]:
-    headings = (
+    return format_table([_headings(), *map(_snapshot_row, rows)])
+
+
+def snapshot_details(row: SnapshotRow) -> list[str]:
+    fields = dict(zip(_headings(), _snapshot_row(row), strict=True)) | {
+        _("ID"): row.id,
+        _("VERSION"): row.etcd_version,
+        _("VERIFICATION"): row.proof,
+        "SHA-256": row.sha256,
+        _("FILE"): row.path if row.is_here else "",
+        _("DESTINATIONS"): ", ".join(row.places),
+    }
+    return format_table([(name, value or "-") for name, value in fields.items()])
+
+
+def _headings() -> tuple[str, ...]:
+    return (
         _("ID"),
         _("TAKEN (UTC)"),
         _("CLUSTER"),
@@ -35,7 +51,6 @@ def snapshot_table(rows: Sequence[SnapshotRow]) -> list[str]:
         _("MEMBERS"),
         _("NOTES"),
     )
-    return format_table([headings, *map(_snapshot_row, rows)])
 
 
 def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:

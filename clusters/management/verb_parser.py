@@ -44,7 +44,8 @@ def adapt_parser(parser: ArgumentParser, name: str) -> VerbArguments:
 def accept_cluster_argument(parser: ArgumentParser, module: str) -> None:
     """Let the old spelling of a list take its cluster without `--cluster`."""
     verbs = find_verbs(module).values()
-    if any(verb.first.startswith("--cluster ") for verb in verbs):
+    is_list = any(verb.first.startswith("--cluster ") for verb in verbs)
+    if is_list and not parser._get_positional_actions():
         parser.add_argument("cluster", nargs="?", default=SUPPRESS, help=SUPPRESS)
 
 

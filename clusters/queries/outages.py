@@ -1,6 +1,6 @@
 """Which of the panel's own components are down."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from django.db.models import F, QuerySet
@@ -55,6 +55,17 @@ def have_workers_stopped() -> bool:
     """Return whether no worker is active. A new panel still awaits its first one."""
     is_overdue = AlertEvaluation.objects.exclude(evaluated_at__range=_RECENT).exists()
     return is_overdue and not has_run_task_recently()
+
+
+def recent_worker_activity() -> datetime | None:
+    """Return when a worker was last active, or None if that is not recent."""
+    evaluations = AlertEvaluation.objects.filter(evaluated_at__range=_RECENT)
+    tasks = Installation.objects.filter(last_task_at__range=_RECENT)
+    times = (
+        *evaluations.values_list("evaluated_at", flat=True),
+        *tasks.values_list("last_task_at", flat=True),
+    )
+    return max(filter(None, times), default=None)
 
 
 def has_run_task_recently(seconds_ahead: float = 0) -> bool:

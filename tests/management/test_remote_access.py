@@ -40,7 +40,9 @@ READS = {
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
     *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),
-    *("show_rollout", "analyze_cluster", "show_migration"),
+    *("show_rollout", "analyze_cluster", "show_migration", "status"),
+    *("list_members", "list_options", "show_snapshot"),
+    *("list_etcd_users", "list_etcd_roles"),
     "export_client_access",  # its action gives a viewer no certificate
 }
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
@@ -58,7 +60,7 @@ FILTERED = {
     *("list_clusters", "list_operations", "list_snapshots", "export_prometheus"),
     *("list_alerts", "list_alert_rules", "list_silences", "silence_alerts"),
     *("expire_silence", "whoami", "list_audit", "set_maintenance_window"),
-    *("apply", "upgrade_clusters", "show_rollout", "control_rollout"),
+    *("apply", "upgrade_clusters", "show_rollout", "control_rollout", "status"),
 }
 REFUSAL_CODES = {"only_looks", "superuser_needed", "token_read_only", "token_limited"}
 

@@ -28,6 +28,7 @@ FILTERED = {
     "list_alerts": ("--json", f'"{OWN}"'),
     "list_silences": ("--json", f'"{OWN}"'),
     "list_audit": ("--json", f'"{OWN}"'),
+    "status": ("--json", f'"{OWN}"'),
     "whoami": ("--json", f'"{OWN}"'),
     "list_alert_rules": ("--json", "member_down"),
     "silence_alerts": ("--all --duration 1h --json", "token_limited"),
@@ -134,6 +135,13 @@ def test_output_has_nothing_of_another_cluster(admin, other, name, tmp_path):
     assert expected in output
     assert OTHER not in output
     assert list(Silence.objects.values()) == silences
+
+
+@pytest.mark.parametrize("name", ["status", "set_maintenance_window"])
+def test_an_optional_cluster_outside_the_limit_is_not_found(admin, other, name):
+    actor = token_actor(admin, clusters=[OWN], read_only=True)
+    assert run(actor, name, OTHER) == f"name: There is no cluster named {OTHER}.\n"
+    assert '"errors"' not in run(actor, name, f"{OWN} --json")
 
 
 def test_show_cluster_omits_operations_of_an_earlier_cluster_of_its_name(admin, other):

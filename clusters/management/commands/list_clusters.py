@@ -13,9 +13,9 @@ from clusters.actions.token_scope import TokenScope
 from clusters.core.health.status import ClusterState
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import (
-    OK_STATES,
     cluster_table,
     get_state_word,
+    has_problem,
     validate_states,
     worst_first,
 )
@@ -53,7 +53,7 @@ class Command(PanelCommand):
         states = args.state or STATES
         found = [
             row
-            for row in _all_clusters(self.actor.scope)
+            for row in all_clusters(self.actor.scope)
             if row.verdict.state in states or get_state_word(row.verdict) in states
         ]
         clusters = worst_first(found)
@@ -61,7 +61,7 @@ class Command(PanelCommand):
             self.print_json([asdict(cluster) for cluster in clusters])
         else:
             self._show(args, clusters)
-        all_ok = all(c.verdict.state in OK_STATES and not c.warnings for c in clusters)
+        all_ok = not any(map(has_problem, clusters))
         return ExitCode.DONE if all_ok or not args.check else ExitCode.UNHEALTHY
 
     def _show(self, args: Namespace, clusters: list[ClusterRow]) -> None:
@@ -74,7 +74,7 @@ class Command(PanelCommand):
             self.print_line(_("There are no clusters yet. Create one with: %s") % line)
 
 
-def _all_clusters(scope: ClusterScope) -> list[ClusterRow]:
+def all_clusters(scope: ClusterScope) -> list[ClusterRow]:
     """Return the rows of all pages."""
     rows: list[ClusterRow] = []
     after: str | None = ""

@@ -25,7 +25,7 @@ class Command(PanelCommand):
     """Prints one line per silence, the latest start first."""
 
     help = gettext_noop("List the silences of alerts.")
-    examples = ("", "--state expired")
+    examples = ("", "--state expired", "--cluster shop")
     access = AccessLevel.VIEW
     token_scope = TokenScope.FILTERED
 
@@ -33,12 +33,20 @@ class Command(PanelCommand):
         parser.add_argument(
             "--state", default=CURRENT, help=choices_help(STATE_FILTERS)
         )
+        parser.add_argument(
+            "--cluster",
+            default="",
+            metavar="NAME",
+            help=_("only those of this cluster"),
+        )
         add_limit(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         validate_limit(args.limit)
         state = parse_choice("state", args.state, STATE_FILTERS)
-        silences, more = silence_list(state, limit=args.limit, scope=self.actor.scope)
+        silences, more = silence_list(
+            state, cluster=args.cluster, limit=args.limit, scope=self.actor.scope
+        )
         if args.json:
             self.print_json([asdict(silence) for silence in silences])
         elif silences:

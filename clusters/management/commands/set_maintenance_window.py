@@ -14,7 +14,7 @@ from clusters.actions.automatic_maintenance import (
     set_window,
 )
 from clusters.actions.submission import AccessLevel
-from clusters.actions.token_scope import TokenScope
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.errors import field_error
 from clusters.core.maintenance import split_range
 from clusters.core.text import say
@@ -50,7 +50,7 @@ class Command(PanelCommand):
         "--default",
     )
     access = AccessLevel.CHANGE
-    token_scope = TokenScope.FILTERED  # by the two actions
+    token_scope = TokenScope.FILTERED  # by the two actions, and by `run`
 
     def add_arguments(self, parser: CommandParser) -> None:
         where = parser.add_mutually_exclusive_group(required=True)
@@ -82,6 +82,10 @@ class Command(PanelCommand):
             help=_("such as Europe/Berlin or UTC+8 (default: UTC)"),
         )
 
+    def required_access(self, args: Namespace) -> AccessLevel | None:
+        is_change = args.time is not None or args.remove
+        return self.access if is_change else AccessLevel.VIEW
+
     def run(self, args: Namespace) -> ExitCode:
         wanted = _read_window(args)
         if wanted or args.remove:
@@ -89,6 +93,8 @@ class Command(PanelCommand):
                 set_default_window(self.actor, wanted)
             else:
                 set_window(self.actor, args.name, wanted)
+        elif args.name:
+            require_token_scope(self.actor, TokenScope.CLUSTER, args.name)
         found = maintenance_window(args.name or "")
         if args.json:
             self.print_json({"window": found and asdict(found)})

@@ -31,12 +31,18 @@ class Command(RolloutCommand):
             type=uuid_or_prefix,
             help=_("ID of the rollout"),
         )
+        parser.add_argument(
+            "--cluster",
+            default="",
+            metavar="NAME",
+            help=_("only those of this cluster"),
+        )
         self.add_wait_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         if args.rollout:
             return self.follow(args, resolve_rollout_id(args.rollout, self.actor.scope))
-        found = rollout_list(self.actor.scope)
+        found = rollout_list(self.actor.scope, cluster=args.cluster)
         if args.json:
             self.print_json([asdict(each) for each in found])
             return ExitCode.DONE

@@ -49,12 +49,18 @@ class SilenceRow:
 def silence_list(
     state: str = CURRENT,
     *,
+    cluster: str = "",
     before: str = "",
     limit: int = PAGE_SIZE,
     scope: ClusterScope = ALL_CLUSTERS,
 ) -> tuple[tuple[SilenceRow, ...], str | None]:
-    """Return one page of silences, the latest start first, and the next cursor."""
+    """Return one page of silences, the latest start first, and the next cursor.
+
+    Those of a `cluster` include the silences for all clusters.
+    """
     rows = scope.filter(_with_state())
+    if cluster:
+        rows = rows.filter(Q(cluster__name=cluster) | Q(cluster=None, host=None))
     if state == CURRENT:
         rows = rows.filter(ends_at__gt=Now())
     elif state != ALL:

@@ -235,9 +235,14 @@ def find_existing(rollout: RolloutView) -> set[str]:
     return set(rows.values_list("name", flat=True))
 
 
-def rollout_list(scope: ClusterScope = ALL_CLUSTERS) -> list[RolloutView]:
+def rollout_list(
+    scope: ClusterScope = ALL_CLUSTERS, *, cluster: str = ""
+) -> list[RolloutView]:
     """Return the latest rollouts, without their operations."""
-    rows = _visible(scope).prefetch_related("turns")[:MAX_LISTED]
+    rows = _visible(scope)
+    if cluster:
+        rows = rows.filter(turns__cluster_name=cluster)
+    rows = rows.prefetch_related("turns")[:MAX_LISTED]
     return [_describe(row, {}) for row in rows]
 
 

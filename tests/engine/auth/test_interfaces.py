@@ -126,6 +126,10 @@ def test_commands_manage_users_and_roles(cluster, manage, monkeypatch, tmp_path)
     run("revoke_permission", "app", "/app/", "--prefix")
     (role, _root) = run("show_auth", "--json").json()["roles"]
     assert [p["access"] for p in role["permissions"]] == ["write"]
+    assert run("list_etcd_roles", "--json").json()[0] == role
+    assert "[a, c)" in run("list_etcd_roles").out
+    assert run("list_etcd_users", "--json").json()[0]["roles"] == ["app", "root"]
+    assert "app, root" in run("list_etcd_users").out
     run(
         "set_credentials",
         "--user=b",

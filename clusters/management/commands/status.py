@@ -1,0 +1,163 @@
+"""Show the state of the panel and its clusters on the command line."""
+
+from argparse import Namespace
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.management.base import MAX_LIMIT, ExitCode, PanelCommand
+from clusters.management.commands.list_clusters import all_clusters
+from clusters.management.list_tables import (
+    cluster_table,
+    get_state_word,
+    has_problem,
+    operation_table,
+    worst_first,
+)
+from clusters.models.operation import OperationState
+from clusters.queries import ClusterRow
+from clusters.queries.alerts.listing import AlertFilter, alert_counts
+from clusters.queries.codes import translate_code
+from clusters.queries.operations.progress import OperationRow
+from clusters.queries.panel_status import (
+    PanelSummary,
+    RunState,
+    panel_home,
+    panel_summary,
+)
+
+MAX_SHOWN = 10
+_ALERT_COUNTS = ("critical", "warning", "silenced", "pending")
+
+
+class Command(PanelCommand):
+    """Also works while the panel is stopped, and before its first start."""
+
+    help = gettext_noop("Show the state of the panel and its clusters.")
+    examples = ("", "shop", "--check --json")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "name",
+            nargs="?",
+            default="",
+            metavar="CLUSTER",
+            help=_("name of the cluster"),
+        )
+        parser.add_argument(
+            "--check",
+            action="store_true",
+            help=_("exit with code 5 if the panel or a cluster has a problem"),
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        is_web = self.terminal.is_in_web_process
+        panel = panel_summary(self.actor.scope, is_in_web_process=is_web)
+        home = None if self.actor.user else panel_home()
+        clusters, operations, alerts = [], [], dict.fromkeys(_ALERT_COUNTS, 0)
+        if has_data := panel.state != RunState.NEVER_STARTED:
+            clusters = self._find_clusters(args.name)
+            operations = self._find_operations(args.name)
+            found = alert_counts(AlertFilter(cluster=args.name, scope=self.actor.scope))
+            alerts = {name: getattr(found, name) for name in _ALERT_COUNTS}
+        if args.json:
+            self.print_json(
+                {
+                    "panel": asdict(panel) | {"home": home},
+                    "clusters": [asdict(cluster) for cluster in clusters],
+                    "operations": [asdict(operation) for operation in operations],
+                    "alerts": alerts,
+                }
+            )
+        else:
+            self.print_line("\n".join(_panel_lines(panel, home)))
+            if has_data:
+                self._print_activity(args.name, operations, alerts)
+                self._print_clusters(clusters, is_named=bool(args.name))
+        all_ok = panel.is_healthy and not any(map(has_problem, clusters))
+        return ExitCode.DONE if all_ok or not args.check else ExitCode.UNHEALTHY
+
+    def _find_clusters(self, name: str) -> list[ClusterRow]:
+        if not name:
+            return worst_first(all_clusters(self.actor.scope))
+        require_token_scope(self.actor, TokenScope.CLUSTER, name)
+        return [queries.cluster_page(name, scope=self.actor.scope)]
+
+    def _find_operations(self, name: str) -> list[OperationRow]:
+        return [
+            operation
+            for state in (OperationState.RUNNING, OperationState.QUEUED)
+            for operation in queries.operation_list(
+                cluster_name=name, state=state, limit=MAX_LIMIT, scope=self.actor.scope
+            )[0]
+        ]
+
+    def _print_activity(
+        self, name: str, operations: Sequence[OperationRow], alerts: dict[str, int]
+    ) -> None:
+        text = _(
+            "Firing alerts: %(critical)d critical, %(warning)d warning, "
+            "%(silenced)d silenced"
+        )
+        self.print_line("\n" + text % alerts)
+        if alerts["critical"] or alerts["warning"]:
+            self.print_line(f"    {self.command_line('list_alerts')} {name}".rstrip())
+        self.print_line(_("Unfinished operations: %d") % len(operations))
+        if operations:
+            self.print_table(operation_table(operations[:MAX_SHOWN]))
+        self._print_rest(len(operations), "list_operations")
+
+    def _print_clusters(
+        self, clusters: Sequence[ClusterRow], *, is_named: bool
+    ) -> None:
+        self.print_line()
+        if not clusters:
+            line = self.command_line("create_cluster", "NAME", "--wait")
+            self.print_line(_("There are no clusters yet. Create one with: %s") % line)
+        elif not is_named:
+            counts = Counter(get_state_word(cluster.verdict) for cluster in clusters)
+            states = (f"{n} {translate_code(state)}" for state, n in counts.items())
+            self.print_line(_("Clusters: %s") % _(", ").join(states))
+        affected = list(filter(has_problem, clusters))
+        if shown := clusters if is_named else affected[:MAX_SHOWN]:
+            self.print_table(cluster_table(shown))
+        self._print_rest(len(affected), "list_clusters")
+        if affected:
+            line = self.command_line("show_cluster", affected[0].name)
+            self.print_line(_("Cause and next step: %s") % line)
+
+    def _print_rest(self, total: int, module: str) -> None:
+        if total > MAX_SHOWN:
+            rest = {"count": total - MAX_SHOWN, "command": self.command_line(module)}
+            self.print_line(_("%(count)d more: %(command)s") % rest)
+
+
+def _panel_lines(panel: PanelSummary, home: str | None) -> Iterator[str]:
+    states = {
+        RunState.RUNNING: _("running at %s") % panel.url,
+        RunState.WORKERS_ONLY: _("this command did not reach a web process"),
+        RunState.STOPPED: _("not running"),
+        RunState.NEVER_STARTED: _("never started on this home"),
+    }
+    yield f"etcdpanel {panel.version}: {states[panel.state]}"
+    if home:
+        yield _("Home of this panel: %s") % home
+    if panel.has_workers:
+        yield _("Workers are active.")
+    elif panel.state != RunState.RUNNING:
+        yield _("Start it with “etcdpanel run”, or start its services.")
+    if panel.state == RunState.NEVER_STARTED:
+        yield _("To use a panel on another machine: etcdpanel login URL")
+    elif panel.state == RunState.STOPPED:
+        yield _("Members keep running, but the states below may be out of date.")
+    for problem in panel.problems:
+        yield from (problem.cause, problem.next_step)
