@@ -128,7 +128,7 @@ def _forward(address: str, encrypted: str) -> bool:
 
 _CHECK_OPERATIONS = say(
     "An operation that has started continues. Before you repeat the command, run: "
-    "etcdpanel list-operations"
+    "etcdpanel operation list"
 )
 
 

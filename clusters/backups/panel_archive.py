@@ -116,7 +116,7 @@ def _unlock(first_line: bytes, passphrase: str) -> str:
         raise PanelError(
             say("This file is not a panel archive."),
             code="not_an_archive",
-            advice=say("Use a file that etcdpanel backup-panel wrote."),
+            advice=say("Use a file that etcdpanel panel backup wrote."),
         )
     number, _space, key = first_line.removeprefix(_MAGIC).partition(b" ")
     if number.isdigit() and int(number) > FORMAT:

@@ -8,6 +8,7 @@ from math import inf
 from typing import Any
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.command_lookup import to_current_words
 from clusters.core.text import NOTHING, Text
 
 
@@ -122,5 +123,5 @@ def build_warning(
 
 def panel_remedy(cluster: str, text: Text, kind: RemedyKind, *arguments: str) -> Remedy:
     """Return the remedy that runs one of the panel's commands on the cluster."""
-    command = " ".join(("etcdpanel", kind.replace("_", "-"), cluster, *arguments))
+    command = " ".join(("etcdpanel", *to_current_words(kind, (cluster, *arguments))))
     return Remedy(text=text, kind=kind, commands=(command,))

@@ -76,6 +76,19 @@ def to_current_words(command: str, arguments: Sequence[str]) -> list[str]:
     return [name, *(renamed.get(word, word) for word in words), *literal]
 
 
+def to_current_line(line: str) -> str:
+    """Respell an `etcdpanel` command line as `NOUN VERB`; leave other text as it is."""
+    program, *words = line.split(" ")
+    if program != "etcdpanel" or not words:
+        return line
+    return " ".join([program, *to_current_words(words[0], words[1:])])
+
+
+def get_line_module(line: str) -> str:
+    """Return the module that a command line runs, in either spelling."""
+    return get_module(resolve_words(line.removeprefix("etcdpanel ").split())[0])
+
+
 def _count_positionals(words: Sequence[str]) -> int:
     return next((at for at, word in enumerate(words) if word[:2] == "--"), len(words))
 

@@ -92,13 +92,13 @@ class PanelState:
         if self.has_seen_higher:
             return say(
                 "Use the other panel, and stop this one. If the other one is lost, "
-                "restore its newest backup, or run as an admin: "
-                "etcdpanel take-over-panel"
+                "restore its newest backup, or run as an admin: etcdpanel panel "
+                "take-over"
             )
         if self.awaits_takeover:
             return say(
                 "Stop the previous panel if it still runs. Then run as an admin: "
-                "etcdpanel take-over-panel"
+                "etcdpanel panel take-over"
             )
         return NOTHING
 

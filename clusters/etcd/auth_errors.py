@@ -47,7 +47,7 @@ def credentials_required_error() -> BackendError:
         ),
         code=CREDENTIALS_REQUIRED,
         advice=say(
-            "Set the etcd credentials on the cluster's page or with etcdpanel "
+            "Set the etcd credentials on the cluster's page or with etcdpanel auth "
             "set-credentials. Or take the snapshot yourself: etcdctl --user root "
             "snapshot save FILE"
         ),
@@ -81,6 +81,6 @@ def missing_root_role_error(login: EtcdLogin) -> BackendError:
 
 
 CHANGE_CREDENTIALS_ADVICE: Text = say(
-    "Set the current credentials on the cluster's page or with etcdpanel "
+    "Set the current credentials on the cluster's page or with etcdpanel auth "
     "set-credentials. After a restore, users and passwords are those of the snapshot."
 )

@@ -24,7 +24,7 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
         if manual:
             yield _("With etcdctl:")
     elif action.offer == ActionKind.HOSTS:
-        yield f"    etcdpanel show-host {action.host}"
+        yield f"    etcdpanel host show {action.host}"
     yield from (f"    {line}" for line in manual)
     if action.fallback_request is not None:
         yield action.fallback_words

@@ -29,7 +29,7 @@ class ForeignFolderError(BackendError):
             code="snapshot_folder_mismatch",
             advice=say(
                 "Mount the same snapshots folder for the web server and all workers. "
-                "If the folder was replaced, run: etcdpanel adopt-snapshot-folder"
+                "If the folder was replaced, run: etcdpanel snapshot adopt-folder"
             ),
         )
 

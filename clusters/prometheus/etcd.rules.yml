@@ -142,7 +142,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.cluster }} will reach its quota within 4 hours."
-          description: Find the writer with etcdpanel analyze-cluster, and check that compaction runs.
+          description: Find the writer with etcdpanel cluster analyze, and check that compaction runs.
 
       - alert: EtcdDatabaseFragmented
         expr: |

@@ -32,7 +32,7 @@ scrape_configs:
           credentials_file: etcdpanel.token
 
   # Each cluster with TLS has its own CA, and so needs its own job. For the cluster
-  # `shop`, `etcdpanel issue-certificate shop prometheus` writes the three files.
+  # `shop`, `etcdpanel certificate issue shop prometheus` writes the three files.
   #
   # - job_name: etcdpanel-members-shop
   #   http_sd_configs:

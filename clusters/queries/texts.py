@@ -15,6 +15,7 @@ from typing import Any
 
 from django.utils.translation import gettext
 
+from clusters.core.command_lookup import to_current_line
 from clusters.core.text import DETAILS, Text, Value
 from clusters.queries import codes
 from clusters.queries.message_times import mark_times
@@ -31,6 +32,9 @@ _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
     "who": codes.format_actor,
     "words": codes.translate_code,
     "statuses": codes.translate_codes,
+    # Earlier versions stored command lines in their old spelling.
+    "command": to_current_line,
+    "second": to_current_line,
 }
 
 

@@ -24,7 +24,7 @@ def connection_lost_error(panel: str) -> ClientError:
     return ClientError(
         f"The connection to {panel} was lost.",
         "An operation that has started continues. Check it with: etcdpanel "
-        "list-operations",
+        "operation list",
         code="connection_lost",
     )
 

@@ -108,7 +108,8 @@ def _read_token(url: str) -> str:
     if not token.strip():
         raise usage_error(
             "No API token was given.",
-            "Create one on the panel's page of API tokens, or with create-api-token.",
+            "Create one on the panel's page of API tokens, or with "
+            "`etcdpanel token create`.",
         )
     return token.strip()
 

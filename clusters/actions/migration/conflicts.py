@@ -74,7 +74,7 @@ def overwrite_target(actor: Actor, name: str, key: str, *, fingerprint: str) -> 
         raise ConflictError(
             say("Some keys of this transaction are not listed."),
             code="transaction_incomplete",
-            advice=say("Copy the keys with `etcdpanel copy-keys`, then choose Keep."),
+            advice=say("Copy the keys with `etcdpanel key copy`, then choose Keep."),
         )
     handled = request_once(
         target,

@@ -258,7 +258,7 @@ def _require_no_rollout(plans: Sequence[ClusterPlan]) -> None:
             _describe_busy(other.cluster_name),
             code="rollout_running",
             advice=say(
-                "Wait for it, or cancel it: etcdpanel show-rollout {id}",
+                "Wait for it, or cancel it: etcdpanel rollout cancel {id}",
                 id=str(other.rollout_id),
             ),
             extra={"rollout": str(other.rollout_id)},

@@ -76,8 +76,8 @@ def _describe_missing_access(cluster: Cluster, name: str) -> str:
         return ""
     text = say(
         "Authentication is on, and the etcd user {user} had no permissions when the "
-        "panel last checked. Give it a role with add-etcd-user or change-etcd-user, or "
-        "choose another user with --as.",
+        "panel last checked. Give it a role with etcdpanel etcd-user add or etcdpanel "
+        "etcd-user grant-role, or choose another user with --as.",
         user=name,
     )
     return translate(text)

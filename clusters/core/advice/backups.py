@@ -40,7 +40,7 @@ FOREIGN_FOLDER_SHOWN = 300
 _CHECK_LINK = Remedy(
     text=say("Check the link to the destination and the panel's worker."),
     kind=RemedyKind.LIST_DESTINATIONS,
-    commands=("etcdpanel list-destinations",),
+    commands=("etcdpanel destination list",),
 )
 
 
@@ -236,7 +236,7 @@ def _offsite(
     elif not places:
         why = say("There is no backup destination outside the panel's disk.")
         do = say("Add a destination: an S3 bucket, or a folder on another disk.")
-        command = "etcdpanel add-destination NAME ADDRESS"
+        command = "etcdpanel destination add NAME ADDRESS"
         remedy = Remedy(text=do, kind=RemedyKind.ADD_DESTINATION, commands=(command,))
     date = format_date(newest.verified or 0)
     last = say("The newest verified off-site snapshot is from {date}.", date=date)

@@ -8,6 +8,7 @@ from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast, estimate_new_
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Remedy, RemedyKind, panel_remedy
+from clusters.core.command_lookup import to_current_words
 from clusters.core.etcd.auto_compaction import kept_seconds
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.topology import failures_survived
@@ -239,10 +240,10 @@ def _maintain(facts: SpaceFacts, kind: RemedyKind, text: Text) -> Remedy:
 
 def suggest_maintenance(name: str, kind: RemedyKind) -> Text:
     return say(
-        "The panel can do this once you allow maintenance: etcdpanel allow-maintenance "
-        "{name}, then etcdpanel {command} {name}.",
+        "The panel can do this once you allow maintenance: etcdpanel maintenance "
+        "allow {name}, then etcdpanel {command} {name}.",
         name=name,
-        command=kind.replace("_", "-"),
+        command=to_current_words(kind, [name])[0],
     )
 
 

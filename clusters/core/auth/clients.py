@@ -74,15 +74,15 @@ def gateway_warning(cluster: str, tls: TlsMode) -> Problem:
         "and APISIX, are refused even if their certificate is named after a user, and "
         "Patroni loses its leader. Each needs a gateway certificate ({issue}) and a "
         "user with a password ({add}).",
-        issue=f"etcdpanel issue-certificate {cluster} NAME --for-gateway",
-        add=f"etcdpanel add-etcd-user {cluster} NAME --role ROLE",
+        issue=f"etcdpanel certificate issue {cluster} NAME --for-gateway",
+        add=f"etcdpanel etcd-user add {cluster} NAME --role ROLE",
     )
     if tls == TlsMode.OFF:
         text = say(
             "With authentication on, clients of etcd's HTTP gateway, such as curl, "
             "Patroni and APISIX, are refused until they log in, and Patroni loses its "
             "leader. Each needs a user with a password ({add}).",
-            add=f"etcdpanel add-etcd-user {cluster} NAME --role ROLE",
+            add=f"etcdpanel etcd-user add {cluster} NAME --role ROLE",
         )
     return advisory_warning("gateway_clients_refused", text)
 

@@ -16,9 +16,13 @@ def example_user(cluster: str, state: AuthState, key: str) -> tuple[str, list[st
         is_valid = not any(validate_request(user, days=1))
         if is_valid and any(each.covers(wanted) for each in state.permissions_of(user)):
             return user, []
-    add_role = [] if key in state.roles else [f"add-etcd-role {cluster} {key}"]
-    admit = f"add-etcd-user {cluster} {key} --no-password --role {key}"
+    add_role = [] if key in state.roles else [f"etcd-role add {cluster} {key}"]
+    admit = f"etcd-user add {cluster} {key} --no-password --role {key}"
     if key in state.users:
-        admit = f"change-etcd-user {cluster} {key} --grant {key}"
-    commands = [*add_role, f"grant-permission {cluster} {key} readwrite {key}", admit]
+        admit = f"etcd-user grant-role {cluster} {key} {key}"
+    commands = [
+        *add_role,
+        f"etcd-role grant-permission {cluster} {key} readwrite {key}",
+        admit,
+    ]
     return key, [f"etcdpanel {command}" for command in commands]

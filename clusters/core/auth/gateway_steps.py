@@ -20,9 +20,9 @@ def gateway_steps(cluster: str, target: Target) -> tuple[GatewayStep, ...]:
     user = GatewayStep(
         "user",
         say("Give each client a user with a password. For Patroni:"),
-        f"etcdpanel add-etcd-role {cluster} patroni\n"
-        f"etcdpanel grant-permission {cluster} patroni readwrite /service/ --prefix\n"
-        f"etcdpanel add-etcd-user {cluster} patroni --role patroni",
+        f"etcdpanel etcd-role add {cluster} patroni\n"
+        f"etcdpanel etcd-role grant-permission {cluster} patroni readwrite /service/ --prefix\n"
+        f"etcdpanel etcd-user add {cluster} patroni --role patroni",
     )
     settings = GatewayStep(
         "settings",
@@ -67,7 +67,7 @@ def _certificate(cluster: str) -> GatewayStep:
             "Issue a gateway certificate for each client, and replace its client.crt "
             "and client.key. It also works while authentication is off:"
         ),
-        f"etcdpanel issue-certificate {cluster} patroni --for-gateway --to gateway",
+        f"etcdpanel certificate issue {cluster} patroni --for-gateway --to gateway",
     )
 
 

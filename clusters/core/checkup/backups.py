@@ -47,7 +47,7 @@ def check_panel_archive(facts: ClusterFacts) -> Results:
 
 
 def check_archives(archives: ArchiveFacts, now: float) -> Iterator[Finding]:
-    """Warn only once archives have stopped, since `backup-panel` may be in use."""
+    """Warn only once archives have stopped, since `panel backup` may be in use."""
     newest = archives.newest
     if (newest or 0) > now - MAX_ARCHIVE_AGE_DAYS * DAY:
         return
@@ -58,9 +58,9 @@ def check_archives(archives: ArchiveFacts, now: float) -> Iterator[Finding]:
     if newest:
         evidence = say("The newest archive is from {date}.", date=format_date(newest))
     text = say("As an admin, approve an encrypted destination for panel archives.")
-    command = "etcdpanel approve-destination NAME --archives"
+    command = "etcdpanel destination approve NAME --archives"
     if archives.is_approved:
-        text, command = say("Check the destinations."), "etcdpanel list-destinations"
+        text, command = say("Check the destinations."), "etcdpanel destination list"
     yield Finding(
         code=ItemCode.NO_PANEL_ARCHIVE,
         severity=Severity.WARNING if newest else Severity.INFO,

@@ -40,7 +40,7 @@ def tls_notice(spec: ClusterSpec, export_format: str) -> tuple[str, ...]:
     )
     if spec.in_containers or (spec.capabilities.units and export_format != "compose"):
         need = "The members reuse the panel's TLS files. If missing, install them"
-    command = f"etcdpanel export-cluster {spec.name}"
+    command = f"etcdpanel cluster export {spec.name}"
     return (
         need,
         f"with the script from: {command} --format {export_format} --keys",

@@ -28,8 +28,8 @@ def not_managed_error(name: str) -> ConflictError:
         ),
         code=NOT_MANAGED,
         advice=say(
-            "Use the tool that installed the cluster, or move it under management with "
-            "`migrate-cluster`."
+            "Use the tool that installed the cluster, or move it under management "
+            "with `etcdpanel migration prepare`."
         ),
     )
 
@@ -39,8 +39,8 @@ def maintenance_not_allowed_error(name: str) -> ConflictError:
         say("{name} is read-only: maintenance is not allowed.", name=name),
         code=MAINTENANCE_NOT_ALLOWED,
         advice=say(
-            "Allow it on the cluster's Settings tab, or with etcdpanel "
-            "allow-maintenance {name}.",
+            "Allow it on the cluster's Settings tab, or with etcdpanel maintenance "
+            "allow {name}.",
             name=name,
         ),
     )

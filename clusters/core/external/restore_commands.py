@@ -189,8 +189,8 @@ class ManualRestore:
         )
         description = say(
             "Set ETCDPANEL_TOKEN to an operator's API token. If the machine cannot "
-            "reach the panel, copy the file there first (etcdpanel save-snapshot {id} "
-            "{file}); the commands then only check it.",
+            "reach the panel, copy the file there first (etcdpanel snapshot download "
+            "{id} {file}); the commands then only check it.",
             id=source.snapshot_id[:8],
             file=self._file,
         )
@@ -286,7 +286,7 @@ class ManualRestore:
     def _accept(self) -> Iterator[ManualStep]:
         if not self._source.is_connected:
             return
-        words = ["etcdpanel", "accept-cluster-id", self._source.manifest.cluster]
+        words = ["etcdpanel", "cluster", "accept-id", self._source.manifest.cluster]
         words += ["--cluster-id", self.new_cluster_id] if self.new_cluster_id else []
         yield ManualStep(
             "accept",

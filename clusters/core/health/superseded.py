@@ -54,7 +54,7 @@ def describe_unreached_member(data: SupersededData) -> Finding:
     )
     confirm = say(
         "If the machine is gone for good, confirm that by removing the host: {command}",
-        command=f"etcdpanel remove-host {data.host} --accept host_has_data",
+        command=f"etcdpanel host remove {data.host} --accept host_has_data",
     )
     if data.is_host_in_use:
         confirm = say(
@@ -172,7 +172,7 @@ def _reading_advice(data: SupersededData) -> Text:
     # Without TLS, the panel would need a password if authentication is on.
     read = say(
         "To read them, restore its snapshot as a new cluster: {command}.",
-        command=f"etcdpanel restore-cluster {snapshot} --as NAME --tls",
+        command=f"etcdpanel cluster restore {snapshot} --as NAME --tls",
     )
     if not data.has_cluster:
         return read
@@ -180,7 +180,7 @@ def _reading_advice(data: SupersededData) -> Text:
         "To copy the missing keys into {cluster}, review this, then run it without "
         "--dry-run: {command}.",
         cluster=data.cluster,
-        command=f"etcdpanel restore-keys {snapshot} --cluster {data.cluster} "
+        command=f"etcdpanel key restore {snapshot} --cluster {data.cluster} "
         "--prefix '' --dry-run",
     )
     return say("{first} {then}", first=read, then=merge)

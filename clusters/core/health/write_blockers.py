@@ -93,9 +93,9 @@ def needs_credentials(
             why=reason,
         ),
         advice=say(
-            "Set the credentials of a root user (etcdpanel set-credentials {name}), "
-            "then clear the alarms (etcdpanel clear-alarms {name}). After a restore, "
-            "users and passwords are those of the snapshot.",
+            "Set the credentials of a root user (etcdpanel auth set-credentials "
+            "{name}), then clear the alarms (etcdpanel cluster clear-alarms {name}). "
+            "After a restore, users and passwords are those of the snapshot.",
             name=spec.name,
         ),
     )
@@ -112,7 +112,7 @@ def write_failed(spec: ClusterSpec, reason: Text) -> Failed:
 
 def _refer_to_next_step(spec: ClusterSpec) -> Text:
     return say(
-        "Follow the next step on the cluster's page, or in etcdpanel show-cluster "
+        "Follow the next step on the cluster's page, or in etcdpanel cluster show "
         "{name}.",
         name=spec.name,
     )
@@ -131,21 +131,21 @@ def _corruption_failure(
                 "panel could not confirm that all members have the same data."
             ),
             advice=say(
-                "Start all members and take a snapshot (etcdpanel snapshot-cluster "
+                "Start all members and take a snapshot (etcdpanel snapshot save "
                 "{name}), which compares their data. Replace the member that differs, "
                 "then clear the alarms.",
                 name=spec.name,
             ),
         )
     advice = say(
-        "Replace the member (etcdpanel replace-member {name} {member} --accept "
+        "Replace the member (etcdpanel member replace {name} {member} --accept "
         "member_not_lost), which also disarms its alarm.",
         name=spec.name,
         member=names[0],
     )
     if spec.size == 1:
         advice = say(
-            "Restore a snapshot (etcdpanel restore-cluster {name} --in-place).",
+            "Restore a snapshot (etcdpanel cluster restore {name} --in-place).",
             name=spec.name,
         )
     reason = say(

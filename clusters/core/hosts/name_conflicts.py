@@ -8,9 +8,9 @@ def name_conflict_advice(observed: ObservedObject) -> Text:
     """Return the advice; what a panel has created may hold a live cluster's data."""
     if observed.installation:
         return say(
-            "Choose another name. It is part of the cluster {cluster}, which may be in "
-            "use. If its panel is lost, an admin can run: etcdpanel take-over-cluster "
-            "{cluster}",
+            "Choose another name. It is part of the cluster {cluster}, which may be "
+            "in use. If its panel is lost, an admin can run: etcdpanel cluster "
+            "take-over {cluster}",
             cluster=observed.cluster,
         )
     return say(

@@ -31,7 +31,7 @@ def no_quorum_error() -> Unavailable:
     return Unavailable(
         say("The cluster has no quorum, so its keys cannot be read or changed."),
         code=NO_QUORUM,
-        advice=say("Follow the cluster's next step (etcdpanel show-cluster NAME)."),
+        advice=say("Follow the cluster's next step (etcdpanel cluster show NAME)."),
     )
 
 
@@ -148,7 +148,7 @@ def writes_not_allowed_error(name: str) -> ConflictError:
         say("The keys of {name} are read-only: writing is not allowed.", name=name),
         code="key_writes_not_allowed",
         advice=say(
-            "Allow it on the cluster's Keys tab, or with etcdpanel allow-key-writes "
+            "Allow it on the cluster's Keys tab, or with etcdpanel key allow-writes "
             "{name}.",
             name=name,
         ),

@@ -22,8 +22,8 @@ CAUSE = say(
     "panel is restored from a backup, or when a copy of it manages the same cluster."
 )
 ADVICE = say(
-    "Adopt the running members on the cluster's page, or with adopt-members. Until "
-    "then the panel does not repair or reconfigure this cluster."
+    "Adopt the running members on the cluster's page, or with etcdpanel member adopt. "
+    "Until then the panel does not repair or reconfigure this cluster."
 )
 OUTDATED_ISSUE = HealthIssue(code=IssueCode.DEFINITION_OUTDATED, what=CAUSE, do=ADVICE)
 UNKNOWN_CA = say(

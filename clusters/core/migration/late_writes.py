@@ -12,7 +12,7 @@ from clusters.core.text import say
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
 COPY_UNLISTED = say(
-    "To find the others, run `etcdpanel copy-keys` with --dry-run. Copy them with "
+    "To find the others, run `etcdpanel key copy` with --dry-run. Copy them with "
     "--keep-existing, which spares the target's newer values. Keys that were deleted "
     "on the target come back. Then end the migration."
 )
@@ -122,12 +122,12 @@ def join_transactions(writes: Iterable[RecordedWrite]) -> dict[str, int]:
 def history_replaced_error(name: str, *, is_source: bool) -> ConflictError:
     advice = say(
         "Compare each late write on the migration's page, or with `etcdpanel "
-        "resolve-late-write`, and keep or overwrite what the target has."
+        "migration resolve-late-write`, and keep or overwrite what the target has."
     )
     if is_source:
         advice = say(
             "Only the source's backups can still have its late writes. Restore those "
-            "that you need with `etcdpanel restore-keys`, then end the migration."
+            "that you need with `etcdpanel key restore`, then end the migration."
         )
     return ConflictError(
         say("{name} has been reset or restored since the cut-over.", name=name),

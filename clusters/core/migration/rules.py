@@ -17,7 +17,7 @@ from clusters.core.tls_state import TlsMode
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
 UNCOPIED = "late_writes_uncopied"
-COPY_KEYS = say("To copy only some keys into a cluster, use `etcdpanel copy-keys`.")
+COPY_KEYS = say("To copy only some keys into a cluster, use `etcdpanel key copy`.")
 
 
 def application_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -56,13 +56,13 @@ def reset_problems(
     if good:
         way_back = say(
             "Its last snapshot before that is {id}, with {keys} keys. Restore the "
-            "source with the commands of `etcdpanel show-restore-commands {id}`.",
+            "source with the commands of `etcdpanel cluster restore-commands {id}`.",
             id=str(get_snapshot_id(good[-1].key))[:8],
             keys=f"{good[-1].keys:,}",
         )
     text = say(
         "The data of {name} went back: it was emptied or restored. {way_back} Once it "
-        "has the data that you want to move, run `etcdpanel accept-cluster-id {name}` "
+        "has the data that you want to move, run `etcdpanel cluster accept-id {name}` "
         "if its page asks for that, and rehearse again.",
         name=name,
         way_back=way_back,

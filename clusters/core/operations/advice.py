@@ -34,4 +34,4 @@ def with_command(advice: Text, command: str) -> Text:
 def repair_first(spec: ClusterSpec) -> Text:
     """Return the advice for a step that found members down, or an alarm."""
     advice = REPAIR_FIRST if spec.is_managed else _REACH_MEMBERS
-    return with_command(advice, f"etcdpanel show-cluster {spec.name}")
+    return with_command(advice, f"etcdpanel cluster show {spec.name}")

@@ -570,8 +570,8 @@ OPERATIONS: dict[str, OperationRules] = {
         progress_message=say("Finished members: {done} of {total}."),
         pauses_health_checks=False,
         external_advice=say(
-            "Compact and defragment it with `free-space`, and change its options with "
-            "the tool that installed it."
+            "Compact and defragment it with `etcdpanel cluster free-space`, and "
+            "change its options with the tool that installed it."
         ),
     ),
     "clean_up": OperationRules(

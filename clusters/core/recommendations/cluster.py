@@ -199,7 +199,7 @@ def _for_removed_data(situation: ClusterSituation) -> Iterator[RecommendedAction
             yield replace(snapshot, fallback=ActionKind.REPLACE)
             yield replace(snapshot, fallback=ActionKind.RECOVER)
             then = say(
-                "Then upload the file (etcdpanel upload-snapshot backup.db) and "
+                "Then upload the file (etcdpanel snapshot upload backup.db) and "
                 "restore it in place."
             )
             yield replace(snapshot, does=join_sentences(snapshot.does, then))

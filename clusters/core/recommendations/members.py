@@ -127,7 +127,7 @@ def _for_lost_quorum(
         offer=ActionKind.NO_WAY_OUT,
         words=say("The panel cannot recover this cluster"),
         does=say(
-            "If you have a snapshot file, upload it (etcdpanel upload-snapshot FILE) "
+            "If you have a snapshot file, upload it (etcdpanel snapshot upload FILE) "
             "and restore it."
         ),
     )

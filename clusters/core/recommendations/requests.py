@@ -6,6 +6,7 @@ from typing import Any
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Remedy
+from clusters.core.command_lookup import get_line_module
 from clusters.core.etcd.option_input import option_value
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.replacement import MEMBER_NOT_LOST
@@ -22,25 +23,25 @@ from clusters.core.text import NOTHING, Text, say
 _CLUSTER, _MEMBER = "/clusters/{name}/", "/clusters/{name}/members/{member}/"
 # The method, path and command of panel actions.
 _REQUESTS: Mapping[ActionKind, tuple[str, str, str]] = {
-    ActionKind.RESUME: ("PATCH", _CLUSTER, "change-cluster {name} --repair on"),
-    ActionKind.RETRY: ("POST", "/operations/{id}/retry/", "retry-operation {id}"),
-    ActionKind.ACCEPT: ("POST", f"{_CLUSTER}accept-id/", "accept-cluster-id {name}"),
-    ActionKind.ADOPT: ("POST", f"{_CLUSTER}adopt/", "adopt-members {name}"),
+    ActionKind.RESUME: ("PATCH", _CLUSTER, "cluster set {name} --repair on"),
+    ActionKind.RETRY: ("POST", "/operations/{id}/retry/", "operation retry {id}"),
+    ActionKind.ACCEPT: ("POST", f"{_CLUSTER}accept-id/", "cluster accept-id {name}"),
+    ActionKind.ADOPT: ("POST", f"{_CLUSTER}adopt/", "member adopt {name}"),
     ActionKind.DELETE: (
         "DELETE",
         _CLUSTER + "?confirm={name}",
-        "delete-cluster {name}",
+        "cluster delete {name}",
     ),
-    ActionKind.REMOVE: ("DELETE", _MEMBER, "remove-member {name} {member}"),
-    ActionKind.RECOVER: ("POST", f"{_CLUSTER}recover/", "recover-cluster {name}"),
+    ActionKind.REMOVE: ("DELETE", _MEMBER, "member remove {name} {member}"),
+    ActionKind.RECOVER: ("POST", f"{_CLUSTER}recover/", "cluster recover {name}"),
 }
 # The commands of those whose path is declared by a `ClusterAction`.
 _COMMANDS = {
-    ActionKind.REPLACE: "replace-member {name} {member}",
-    ActionKind.START: "start-member {name} {member}",
-    ActionKind.RESTART: "restart-member {name} {member}",
-    ActionKind.REPLACE_CA: "rotate-ca {name} --at-once",
-    ActionKind.CLEAR_ALARMS: "clear-alarms {name}",
+    ActionKind.REPLACE: "member replace {name} {member}",
+    ActionKind.START: "member start {name} {member}",
+    ActionKind.RESTART: "member restart {name} {member}",
+    ActionKind.REPLACE_CA: "certificate rotate-ca {name} --at-once",
+    ActionKind.CLEAR_ALARMS: "cluster clear-alarms {name}",
 }
 PANEL_ACTIONS = {*_REQUESTS, *_COMMANDS, ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA}
 
@@ -82,12 +83,12 @@ def _route(kind: ActionKind, action: RecommendedAction) -> tuple[str, str, str]:
     if remedy := action.remedy:
         command = remedy.commands[0].removeprefix("etcdpanel ")
     elif kind == ActionKind.RESTART and not action.member:
-        command = "restart-cluster {name}"
+        command = "cluster restart {name}"
     elif kind in _COMMANDS:
         command = _COMMANDS[kind]
     else:
         return _REQUESTS[kind]
-    declared = ACTION_BY_COMMAND[command.split()[0].replace("-", "_")]
+    declared = ACTION_BY_COMMAND[get_line_module(command)]
     return "POST", _CLUSTER + declared.path.replace("<str:member>", "{member}"), command
 
 
@@ -113,13 +114,13 @@ def _request(method: str, path: str, command: str, **body: object) -> PanelReque
 
 
 def build_cancel_request(operation: str) -> PanelRequest:
-    command = f"cancel-operation {operation}"
+    command = f"operation cancel {operation}"
     return _request("POST", f"/operations/{operation}/cancel/", command)
 
 
 def build_host_request(host: str, trouble: HostTrouble) -> PanelRequest | None:
     """Return the request that accepts a reinstalled machine, if the host needs it."""
-    path, command = f"/hosts/{host}/", f"change-host {host}"
+    path, command = f"/hosts/{host}/", f"host set {host}"
     if key := trouble.new_key:
         return _request("PATCH", path, f"{command} --host-key {key}", host_key=key)
     if trouble.code == "engine_changed":

@@ -42,7 +42,7 @@ def space_option_problems(
     if changes.keys() - SPACE_OPTIONS:
         text = say(
             "Only these options can be set here: {names}. Change others with "
-            "set-options.",
+            "etcdpanel option set.",
             names=", ".join(SPACE_OPTIONS),
         )
         yield field_problem("options", "option_invalid", text)
@@ -56,7 +56,7 @@ def space_option_problems(
     if _get_quota(target) < _get_quota(spec.options):
         text = say(
             "The quota is {quota}, and fixing a space shortage never lowers it. To "
-            "lower it, use set-options.",
+            "lower it, use etcdpanel option set.",
             quota=format_option(QUOTA, spec.options.get(QUOTA, DEFAULT_QUOTA)),
         )
         yield field_problem(f"options.{QUOTA}", "quota_lowered", text)

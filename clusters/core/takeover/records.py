@@ -95,7 +95,7 @@ def advice_for(cluster: str, manager: str) -> Text:
     return say(
         "Use the panel whose Hosts page shows the ID {panel}. If that panel is lost, "
         "disconnect the cluster here and take it over again. To disconnect it, which "
-        "leaves it running, run: etcdpanel disconnect-cluster {name}",
+        "leaves it running, run: etcdpanel cluster disconnect {name}",
         panel=manager,
         name=cluster,
     )

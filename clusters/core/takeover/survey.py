@@ -162,7 +162,7 @@ def _notes(spec: ClusterSpec, found: FoundResources) -> Iterator[Text]:
     if any(r.wants_login and not r.is_authenticated for r in found.reports):
         yield say(
             "Authentication is on. Snapshots and changes need the password of an etcd "
-            "user with the role root. After the takeover, run: etcdpanel "
+            "user with the role root. After the takeover, run: etcdpanel auth "
             "set-credentials {name}",
             name=spec.name,
         )

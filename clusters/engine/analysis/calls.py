@@ -50,7 +50,7 @@ def to_gap(part: str, cluster: Cluster, error: PanelError) -> Gap:
     advice = error.advice
     if error.code in {CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED}:
         set_credentials = say(
-            "Set the etcd credentials on the cluster's page or with etcdpanel "
+            "Set the etcd credentials on the cluster's page or with etcdpanel auth "
             "set-credentials."
         )
         advice = set_credentials if cluster.is_managed else CHANGE_CREDENTIALS

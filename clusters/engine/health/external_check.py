@@ -149,7 +149,7 @@ def _find_issues(
     if problem := next((a.problem for a in own if a.problem), None):
         code = IssueCode.AUTH_ON
         where = say(
-            "Change the credentials with etcdpanel change-connection {name}.",
+            "Change the credentials with etcdpanel cluster set-connection {name}.",
             name=spec.name,
         )
         do = say("{first} {second}", first=problem.advice, second=where)

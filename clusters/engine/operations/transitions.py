@@ -326,7 +326,7 @@ def _advise_spread(row: Operation) -> Text:
         return NOTHING
     advice = say(
         "Its quorum now depends on the host {host}. Once other hosts are usable, run "
-        "etcdpanel spread-cluster {name}.",
+        "etcdpanel cluster spread {name}.",
         host=crowded.name,
         name=spec.name,
     )

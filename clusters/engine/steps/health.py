@@ -173,7 +173,7 @@ def _timeout_advice(job: Job) -> Text:
     if not job.spec.is_managed or not job.step.host:
         return repair_first(job.spec) if job.formed else TRY_AGAIN
     advice = say("Check that the host is reachable, then retry.")
-    return with_command(advice, f"etcdpanel show-host {job.step.host}")
+    return with_command(advice, f"etcdpanel host show {job.step.host}")
 
 
 def _quorum_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:

@@ -276,8 +276,8 @@ def _snapshot_missing_failure() -> Failed:
         code="snapshot_missing",
         why=say("The snapshot is no longer in the panel's snapshot folder."),
         advice=say(
-            "Choose another snapshot on the Backups tab, or from `etcdpanel "
-            "list-snapshots`."
+            "Choose another snapshot on the Backups tab, or from `etcdpanel snapshot "
+            "list`."
         ),
         touched=False,
     )

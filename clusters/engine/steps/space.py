@@ -44,7 +44,7 @@ class CheckSpace(CheckChange):
         found = list(super().observe(replace(job, spec=replace(job.spec, rounds=()))))
         advice = say(
             "Free disk space, then retry. Or take a snapshot and run etcdpanel "
-            "free-space {name}, which needs room only for the current keys.",
+            "cluster free-space {name}, which needs room only for the current keys.",
             name=job.spec.name,
         )
         for member in job.spec.about:
@@ -242,8 +242,8 @@ def _disk_full_error(job: Job) -> BackendError:
         ),
         code="disk_full",
         advice=say(
-            "Restart the member now (etcdpanel restart-member {cluster} {name}), which "
-            "removes the file. Free disk space on {host} before you try again.",
+            "Restart the member now (etcdpanel member restart {cluster} {name}), "
+            "which removes the file. Free disk space on {host} before you try again.",
             cluster=job.spec.name,
             name=job.member.name,
             host=job.member.host,

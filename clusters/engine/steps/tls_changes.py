@@ -104,7 +104,7 @@ def _check_clients(job: Job) -> Outcome:
                 why=replace(why, params={"name": job.member.name, "client": client}),
                 advice=with_command(
                     say("Restart the member, then make this request again."),
-                    f"etcdpanel restart-member {job.spec.name} {job.member.name}",
+                    f"etcdpanel member restart {job.spec.name} {job.member.name}",
                 ),
             )
     done = Done(message=say("accepts and refuses the expected clients"))

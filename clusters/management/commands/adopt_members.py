@@ -25,7 +25,10 @@ class Command(PanelCommand):
             "--fingerprint",
             default="",
             metavar="HASH",
-            help=_("from show-cluster; refused if the differences have changed since"),
+            help=_(
+                "from etcdpanel cluster show; refused if the differences have changed "
+                "since"
+            ),
         )
 
     def run(self, args: Namespace) -> ExitCode:

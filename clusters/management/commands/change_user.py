@@ -39,7 +39,10 @@ class Command(PanelCommand):
             name=args.rename, role=args.role, is_active=args.active
         )
         if change == named_users.UserChange():
-            text = say("Give --role, --rename, --active or --no-active.")
+            text = say(
+                "Give --role or --rename, or use `etcdpanel user enable` or "
+                "`etcdpanel user disable`."
+            )
             raise SpecError([Problem(field="user", code="required", text=text)])
         user = named_users.update_user(self.actor, args.user, change)
         if args.json:

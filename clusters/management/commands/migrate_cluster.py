@@ -197,9 +197,10 @@ def _require_one_step(args: Namespace) -> None:
     is_cut_over = args.dry_run or args.confirm is not None
     if not (args.prepare or args.rehearse or is_cut_over):
         text = say(
-            "A migration has three steps. Create the target with --prepare. Verify a "
-            "copy and predict the write pause with --rehearse. Then stop all writers, "
-            "and replace the target's data with --confirm {target}.",
+            "A migration has three steps. Create the target with `etcdpanel migration "
+            "prepare`. Verify a copy and predict the write pause with `etcdpanel "
+            "migration rehearse`. Then stop all writers, and replace the target's "
+            "data with --confirm {target}.",
             target=args.to[:60],
         )
         raise field_error("step", "step_required", text)

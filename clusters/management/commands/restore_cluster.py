@@ -78,7 +78,10 @@ class Command(RestoreCommand):
         mode.add_argument(
             "--in-place",
             action="store_true",
-            help=_("restore into the snapshot's own cluster; undo-restore reverts it"),
+            help=_(
+                "restore into the snapshot's own cluster; etcdpanel cluster "
+                "undo-restore reverts it"
+            ),
         )
         parser.add_argument(
             "--host",

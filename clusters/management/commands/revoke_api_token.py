@@ -21,7 +21,8 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
-            "key", help=_("the ID that list-api-tokens shows, or the complete token")
+            "key",
+            help=_("the ID that etcdpanel token list shows, or the complete token"),
         )
 
     def run(self, args: Namespace) -> ExitCode:

@@ -153,7 +153,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     yield from next_step_lines(page)
     yield from further_remedy_lines(leading.remedies if leading else ())
     if page.outdated:
-        adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
+        adopt = f"member adopt {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
     warned = {warning.code for warning in page.warnings}
     for note in (note for note in summary.notes if note.code not in warned):

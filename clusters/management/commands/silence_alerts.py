@@ -41,7 +41,7 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         if args.all == bool(args.rule or args.cluster or args.host):
-            text = say("Give either --all, or any of --rule, --cluster and --host.")
+            text = say("Give either --all, or any of a cluster, --rule and --host.")
             raise SpecError([Problem(field="all", code="invalid", text=text)])
         created = actions.create_silence(
             self.actor,

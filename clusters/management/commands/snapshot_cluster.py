@@ -46,12 +46,12 @@ class Command(OperationStartCommand):
         parser.add_argument(
             "--snapshot",
             metavar="ID",
-            help=_("with --at or --revision: use the history of this snapshot"),
+            help=_("for a past time or revision: use the history of this snapshot"),
         )
         parser.add_argument(
             "--dry-run",
             action="store_true",
-            help=_("with --at or --revision: describe the snapshot and take none"),
+            help=_("for a past time or revision: describe it and take no snapshot"),
         )
         super().add_arguments(parser)
 

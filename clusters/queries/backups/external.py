@@ -19,8 +19,8 @@ def manual_restore_error(name: str, snapshot: str) -> ConflictError:
         ),
         code=NOT_MANAGED,
         advice=say(
-            "Run the restore commands on its members: see the snapshot's Restore page, "
-            "or etcdpanel show-restore-commands {snapshot}.",
+            "Run the restore commands on its members: see the snapshot's Restore "
+            "page, or etcdpanel cluster restore-commands {snapshot}.",
             snapshot=snapshot,
         ),
     )

@@ -37,8 +37,8 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
                 continue
         text = say(
             "{what} For the data of {when} UTC, choose the newest data on the Restore "
-            "page, or give `restore-cluster` the arguments `{id} --at latest` instead "
-            "of this snapshot.",
+            "page, or give `etcdpanel cluster restore` the arguments `{id} --at "
+            "latest` instead of this snapshot.",
             what=what,
             when=format_time(newest.at),
             # The ID of a cut-over's snapshot would select the source's history.
@@ -67,7 +67,7 @@ def left_behind_warnings(row: Snapshot) -> Iterator[Problem]:
     is_refused = any(application_problems(CheckupEvidence.read(source)))
     advice = say(
         "To move it without losing writes, choose Move under management on its page, "
-        "or run `migrate-cluster`."
+        "or run `etcdpanel migration prepare`."
     )
     text = say(
         "The new cluster does not get later writes to {name}. {advice}",

@@ -73,7 +73,9 @@ def restore_commands(
         raise ConflictError(
             say("This snapshot is not of an external cluster."),
             code="snapshot_not_external",
-            advice=say("The panel restores it: use Restore, or restore-cluster."),
+            advice=say(
+                "The panel restores it: use Restore, or etcdpanel cluster restore."
+            ),
         )
     for problem in unverified_problems(row):
         raise ConflictError(problem.text, code=problem.code)

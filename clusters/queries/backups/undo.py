@@ -140,7 +140,7 @@ def _explain_ports(cluster: Cluster, cut_over: Operation) -> Text:
         )
     return say(
         "{name} has taken the ports of {source}, whose clients would then use the "
-        "wrong data. To go back, run `etcdpanel delete-cluster {name} --snapshot`, "
+        "wrong data. To go back, run `etcdpanel cluster delete {name} --snapshot`, "
         "and restart the source on those ports.",
         **names,
     )

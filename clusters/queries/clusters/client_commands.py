@@ -135,7 +135,8 @@ def member_list_for_terminal(cluster: ClusterPage, search_path: str | None) -> s
     if cluster.external:
         return f"{_describe_external(cluster.external)}\n{command}".lstrip()
     needs_files = say(
-        "Clients need a certificate (issue-certificate {name} app). In its folder:",
+        "Clients need a certificate (etcdpanel certificate issue {name} app). In its "
+        "folder:",
         name=cluster.name,
     )
     note = translate(needs_files) if _has_tls(cluster) else ""

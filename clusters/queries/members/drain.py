@@ -156,7 +156,7 @@ def _notes(host: str, changes: Sequence[MemberChange]) -> Iterator[Text]:
 def _of_cluster(cluster: str, problem: Problem) -> Problem:
     text = say("{cluster}: {problem}", cluster=cluster, problem=problem.text)
     if problem.code in {"member_down", "no_quorum"}:
-        advice = with_command(REPAIR_FIRST, f"etcdpanel show-cluster {cluster}")
+        advice = with_command(REPAIR_FIRST, f"etcdpanel cluster show {cluster}")
         text = say("{first} {then}", first=text, then=advice)
     return replace(problem, text=text)
 

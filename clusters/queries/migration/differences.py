@@ -114,7 +114,7 @@ def _kept_settings(
             fields.remove("continuous")
             text = say(
                 "The source has continuous backup, and {name} does not. To keep it, "
-                "run `etcdpanel schedule-snapshots {name} --continuous`.",
+                "run `etcdpanel snapshot set-schedule {name} --continuous`.",
                 name=name,
             )
             yield Difference(DifferenceCode.CONTINUOUS_BACKUP_ENDS, text)

@@ -190,7 +190,7 @@ def _unless_refused(action: RecommendedAction) -> RecommendedAction:
         offer=ActionKind.TYPE,
         words=say("Take over with this panel"),
         does=state.cause,
-        commands=("etcdpanel take-over-panel",),
+        commands=("etcdpanel panel take-over",),
     )
 
 

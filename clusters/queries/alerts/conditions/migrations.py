@@ -60,13 +60,13 @@ def _describe(row: ClusterMigration, writes: list[RecordedWrite]) -> tuple[Text,
         return cause, join_sentences(move, refusal.advice)
     advice = say(
         "Then copy their writes on the migration's page, or with {command}.",
-        command=f"etcdpanel copy-late-writes {row.source_name} --dry-run",
+        command=f"etcdpanel migration copy-late-writes {row.source_name} --dry-run",
     )
     if writes and all(write.is_settled for write in writes):
         advice = say(
             "Then keep or overwrite each skipped key on the migration's page, or with "
             "{command}.",
-            command=f"etcdpanel resolve-late-write {row.source_name} KEY",
+            command=f"etcdpanel migration resolve-late-write {row.source_name} KEY",
         )
     if row.has_unlisted_writes:
         more = say("Some changes are not listed: they were too many, or compacted.")
