@@ -1,106 +1,148 @@
-"""Every `etcdpanel` command and flag that a message or a page names exists."""
+"""Every command that a message, page or doc prints parses, and has no old spelling.
+
+Commands that are built at run time are parsed by the page tour, by the tests of advice
+and check-up rules, and by `engine/health/test_status_advice.py`.
+"""
 
 import ast
 import re
-from functools import cache
 from pathlib import Path
 
 import pytest
-from django.core.management import get_commands
+from babel.messages.pofile import read_po
 
-from etcdpanel.completion.parsers import describe_commands
+from clusters.core.command_lookup import to_current_words
+from clusters.core.command_names import VERBS
+from tests.printed_commands import COMMAND_LINE, find_faults, find_old_names
 
 pytestmark = pytest.mark.quick
 
 ROOT = Path(__file__).resolve().parent.parent
-# A command line ends where the sentence, a quote, a tag or the pipeline goes on.
-COMMAND_LINE = re.compile(
-    r"(?<![\w/.-])etcdpanel +([a-z][a-z_-]*)((?:(?![.,:;] )[^\n)`”<|])*)"
-)
-# A row of a table of command lines, to which the program's name is added later.
-TEMPLATE = re.compile(r"[a-z]+(-[a-z]+)+ \{(name|act)\b")
-FLAG = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
-# Words that follow the product's name in prose.
-PROSE = {
-    *("administration", "and", "answers", "are", "cannot", "discovery", "does"),
-    *("for", "if", "lines"),
-}
-# The options after this command are another program's.
-PASSES_OPTIONS_ON = "etcdctl"
-commands = cache(describe_commands)
+# A row of a table of command lines, to which the program's name is added later
+TEMPLATE = re.compile(rf"({'|'.join(VERBS)}) VALUE\b")
+NAMES_COMMAND = re.compile(r'etcdpanel[ "]|manage\.py|command_line')
+FIELD = re.compile(r"\{\{.*?\}\}|\{\w+\}|%(\(\w+\))?s")
+OLD_NAMES_TABLE = re.compile(r"^## Old names$.*?(?=^## |\Z)", re.DOTALL | re.MULTILINE)
+# It lists what users might type, and prints none of it.
+SYNONYMS = ROOT / "etcdpanel/suggestions.py"
 
 
 def read_text(node):
     """Return a literal's text, also of an f-string or a list of arguments."""
     match node:
         case ast.Constant(value=str(text)):
-            return f"etcdpanel {text}" if TEMPLATE.match(text) else text
+            return FIELD.sub("VALUE", text)
         case ast.JoinedStr(values=parts):
             return "".join(read_text(part) or "VALUE" for part in parts)
         case ast.List(elts=[ast.Constant(value="etcdpanel"), *words]):
-            return join_arguments(words)
-        case ast.Call(func=ast.Attribute(attr="command_line"), args=words):
-            return join_arguments(words)
+            return " ".join(["etcdpanel", *(read_text(w) or "VALUE" for w in words)])
     return ""
 
 
-def join_arguments(words):
-    return " ".join(["etcdpanel", *(read_text(word) or "VALUE" for word in words)])
+def read_words(node, assignments):
+    """Return the arguments for an expression; a variable has its latest value."""
+    match node:
+        case ast.Starred(value=value) | ast.IfExp(body=value):
+            return read_words(value, assignments)
+        case ast.Tuple(elts=words) | ast.List(elts=words):
+            return [word for each in words for word in read_words(each, assignments)]
+        case ast.Name(id=name):
+            for one in sorted(assignments, key=lambda one: -one.lineno):
+                if one.end_lineno < node.lineno and ast.unparse(one.targets) == name:
+                    return read_words(one.value, assignments)
+    return [read_text(node) or "VALUE"]
 
 
 def read_messages(source):
-    tree = ast.parse(source)
-    docstrings = {node.value for node in ast.walk(tree) if isinstance(node, ast.Expr)}
-    return [
-        read_text(node)
-        for node in ast.walk(tree)
-        if not (isinstance(node, ast.Constant) and node in docstrings)
-    ]
+    nodes = list(ast.walk(ast.parse(source)))
+    skipped = {node.value for node in nodes if isinstance(node, ast.Expr)}  # docstrings
+    skipped.update(*(node.values for node in nodes if isinstance(node, ast.JoinedStr)))
+    assignments = [node for node in nodes if isinstance(node, ast.Assign)]
+    for node in nodes:
+        match node:
+            case ast.Call(func=ast.Attribute(attr="command_line"), args=arguments):
+                name, *words = read_words(ast.List(arguments), assignments)
+                yield " ".join(["etcdpanel", *to_current_words(name, words)])
+            case _ if node not in skipped and " " in (text := read_text(node)):
+                yield f"etcdpanel {text}" if TEMPLATE.match(text) else text
 
 
-def find_unknown(text):
-    """Yield the commands in a text that do not exist, and the flags that they lack."""
-    for word, rest in COMMAND_LINE.findall(text):
-        name = word.replace("_", "-")
-        if name in PROSE or name == PASSES_OPTIONS_ON:
-            continue
-        if name not in commands() and name.replace("-", "_") not in get_commands():
-            yield name
-            continue
-        arguments = commands()[name]["arguments"] if name in commands() else []
-        known = {flag for each in arguments for flag in each["flags"]}
-        yield from (
-            f"{name} {flag}" for flag in FLAG.findall(rest) if flag not in known
-        )
+def read_markdown(source):
+    """Join the lines of a code span, and leave out the table of old names."""
+    source = re.sub(r"```\w*", "", OLD_NAMES_TABLE.sub("", source))
+    return re.sub(r"`[^`]+`", lambda span: " ".join(span[0].split()), source)
 
 
-def test_messages_and_pages_name_only_commands_and_flags_that_exist():
-    sources = [*ROOT.glob("clusters/**/*.py"), *ROOT.glob("etcdpanel/**/*.py")]
-    texts = {
-        path: source if path.suffix == ".html" else "\n".join(read_messages(source))
-        for path in (*sources, *ROOT.glob("templates/**/*.html"))
-        if re.search('etcdpanel[ "]|command_line', source := path.read_text("utf-8"))
-    }
-    assert sum(len(COMMAND_LINE.findall(text)) for text in texts.values()) > 50
-    unknown = {
-        (str(path.relative_to(ROOT)), each)
-        for path, text in texts.items()
-        for each in find_unknown(text)
-    }
-    assert unknown == set()
+def read_file(path):
+    source = path.read_text("utf-8")
+    match path.suffix:
+        case ".py":
+            is_relevant = NAMES_COMMAND.search(source) or any(find_old_names(source))
+            source = "\n".join(read_messages(source)) if is_relevant else ""
+        case ".po":
+            translations = (str(one.string) for one in read_po(source.splitlines()))
+            source = FIELD.sub("VALUE", "\n".join(translations))
+        case ".html":
+            source = re.sub(r' (id|class)="[^"]*"', "", FIELD.sub("VALUE", source))
+        case ".md":
+            source = read_markdown(source)
+    return source.replace("\\\n", "")
+
+
+def check(text):
+    return sorted({*find_faults(text), *find_old_names(text)})
 
 
 @pytest.mark.parametrize(
-    ("source", "unknown"),
+    ("patterns", "at_least"),
     [
-        ('say("Run etcdpanel restart-member {a} {b} --wait. Or use --other.")', []),
-        ('say("Run (etcdpanel revive-member {a}).")', ["revive-member"]),
-        ('"free-space {name} --force"', ["free-space --force"]),
-        ('f"etcdpanel free-space {name} --force"', ["free-space --force"]),
-        ('["etcdpanel", "free-space", name, "--force"]', ["free-space --force"]),
-        ('self.command_line("free_space", name, "--force")', ["free-space --force"]),
+        pytest.param("clusters/**/*.py etcdpanel/**/*.py", 100, id="messages"),
+        pytest.param("clusters/locale/**/*.po", 50, id="translations"),
+        pytest.param("templates/**/*.html", 5, id="pages"),
+        pytest.param("docs/**/*.md README.md CONTRIBUTING.md", 300, id="docs"),
+        pytest.param(
+            "deploy/**/* etcdpanel/deploy/**/* clusters/prometheus/*.yml Makefile "
+            "docker-compose.dev.yml",
+            5,
+            id="deployment",
+        ),
     ],
 )
-def test_the_check_reads_each_way_of_naming_a_command(source, unknown):
-    text = "\n".join(read_messages(f"message = {source}"))
-    assert sorted(set(find_unknown(text))) == unknown
+def test_printed_commands_parse_and_have_no_old_spelling(patterns, at_least):
+    paths = {path for pattern in patterns.split() for path in ROOT.glob(pattern)}
+    texts = {path: read_file(path) for path in paths - {SYNONYMS} if path.is_file()}
+    assert sum(len(COMMAND_LINE.findall(text)) for text in texts.values()) >= at_least
+    faults = [
+        f"{path.relative_to(ROOT)}: {fault}"
+        for path, text in sorted(texts.items())
+        for fault in check(text)
+    ]
+    if faults:
+        pytest.fail("\n".join(faults), pytrace=False)
+
+
+@pytest.mark.parametrize(
+    ("source", "fault"),
+    [
+        ('"Run etcdpanel member restart {a} {b} --wait. Or use --other."', ""),
+        ('"Use `etcdpanel cluster resize`, or `cluster restore --in-place`."', ""),
+        ('f"etcdpanel cluster resize {name} {size}"', ""),
+        ('self.command_line("pin_snapshot", name, "--off")', ""),
+        ('"Run (etcdpanel member revive {a})."', "no such verb"),
+        ('"Run etcdpanel revive."', "no such command"),
+        ('"etcdpanel member restart {a}"', "MEMBER is missing"),
+        ('"etcdpanel cluster show a b"', "Unexpected argument"),
+        ('"etcdpanel audit list --format xml"', "invalid choice"),
+        ('"etcdpanel stop --now"', "unrecognized"),
+        ('"Use `tls enable --finish`."', "no flag --finish"),
+        ('"cluster free-space {name} --force"', "no flag --force"),
+        ('["etcdpanel", "cluster", "show", name, "--force"]', "no flag --force"),
+        ('(a, "--force")\nself.command_line("free_space", *words)', "no flag --force"),
+        ('"Use free-space."', "old spelling"),
+        ('"manage.py list_clusters"', "old spelling"),
+        ('"etcdpanel cluster spread a --hosts m1"', "old spelling"),
+    ],
+)
+def test_the_check_reads_each_way_of_naming_a_command(source, fault):
+    found = "".join(check("\n".join(read_messages(f"words = {source}"))))
+    assert fault in found if fault else not found

@@ -109,7 +109,7 @@ def test_a_source_with_an_unaccepted_reset_is_refused(source, target, store):
     reset(source)
 
     found = {p.code: str(p.text) for p in migration_problems(source, target)}
-    assert f"show-restore-commands {str(good.pk)[:8]}" in found["source_reset"]
+    assert f"cluster restore-commands {str(good.pk)[:8]}" in found["source_reset"]
 
 
 def test_a_source_behind_its_rehearsal_is_not_cut_over(source, target, store):

@@ -26,7 +26,7 @@ def test_a_restored_panel_refuses_changes_until_it_takes_over():
     with pytest.raises(ConflictError) as refused:
         actions.add_host(ACTOR, "more", "process")
     assert refused.value.code == "awaiting_takeover"
-    assert "etcdpanel take-over-panel" in str(refused.value.advice)
+    assert "etcdpanel panel take-over" in str(refused.value.advice)
     assert not Host.objects.filter(name="more").exists()
 
     state = take_over(ACTOR)

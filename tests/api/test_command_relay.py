@@ -292,7 +292,7 @@ def test_death_of_the_web_process_is_reported(remote, broker, balancer, impatien
 
     assert done.returncode == 1
     assert "The web process that ran this command has stopped" in done.stderr
-    assert "etcdpanel list-operations" in done.stderr
+    assert "etcdpanel operation list" in done.stderr
     assert bob_exists()
 
 

@@ -19,7 +19,7 @@ def test_an_item_is_opened_dismissed_and_restored(tab_with, docker, viewport):
     ).open("/clusters/shop/")
     item = page.locator("#checkup-even_size")
     item.locator("summary").click()
-    expect(item.get_by_text("etcdpanel resize-cluster shop 3")).to_be_visible()
+    expect(item.get_by_text("etcdpanel cluster resize shop 3")).to_be_visible()
     assert page.evaluate("document.documentElement.scrollWidth") <= viewport["width"]
     item.get_by_role("button", name="Dismiss").click()
     expect(item).to_be_hidden()

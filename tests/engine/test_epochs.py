@@ -388,7 +388,7 @@ def test_the_next_step_is_no_action_that_would_be_refused(cluster, world, stop_c
 
     step = find_next_steps(["a"])["a"]
     assert not step.request
-    assert ("etcdpanel take-over-panel" in step.commands) == is_awaiting
+    assert ("etcdpanel panel take-over" in step.commands) == is_awaiting
 
 
 def test_a_sync_reads_the_epoch_before_it_deletes_a_copy(vault, finish):

@@ -89,7 +89,7 @@ def test_a_database_over_its_quota_fails_before_any_alarm(site_with, line):
     site.build()
     failed = verify(site)
     assert failed.code == "writes_blocked"
-    assert f"etcdpanel show-cluster {site.spec.name}" in str(failed.advice)
+    assert f"etcdpanel cluster show {site.spec.name}" in str(failed.advice)
 
 
 def test_missing_credentials_never_hide_an_alarm(site_with, line):
@@ -103,7 +103,7 @@ def test_missing_credentials_never_hide_an_alarm(site_with, line):
         # Older releases let anybody disarm an alarm.
         if EtcdMaintenance(endpoint, ROOT).alarms():
             assert outcome.code == "writes_blocked"
-            assert "etcdpanel set-credentials" in str(outcome.advice)
+            assert "etcdpanel auth set-credentials" in str(outcome.advice)
         else:
             assert isinstance(outcome, Done)
 

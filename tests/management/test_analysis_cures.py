@@ -1,13 +1,12 @@
 """The panel accepts the commands that an analysis advises, in their order."""
 
-import shlex
-
 import pytest
 
 from clusters.models import Operation
 from tests import builders
 from tests.core.analysis.builders import GB, MB, analyze, result, stored, written
 from tests.core.analysis.test_finding import CASES
+from tests.printed_commands import load_printed
 
 RESULTS = {
     **{name: measured for name, (measured, *_) in CASES.items()},
@@ -32,8 +31,8 @@ def test_every_advised_command_starts_its_operation(manage, members):
     kinds = set()
 
     for command, cure in cures.items():
-        program, name, *words, wait = shlex.split(command)
-        answer = manage(name.replace("-", "_"), *words)
+        program, (*words, wait) = command.split()[0], load_printed(command)
+        answer = manage(*words)
 
         assert (program, wait, answer.code) == ("etcdpanel", "--wait", 0), answer.err
         operation = Operation.objects.get(state="queued")

@@ -73,6 +73,6 @@ def test_a_name_revokes_a_certificate_only_if_it_is_unambiguous(manage):
 def test_show_cluster_prints_a_command_with_the_files(manage):
     shown = manage("show_cluster", "a").out
 
-    assert "issue-certificate a app" in shown
+    assert "certificate issue a app" in shown
     assert "--cert=client.crt" in shown
     assert "http://" not in shown

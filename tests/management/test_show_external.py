@@ -1,4 +1,4 @@
-"""show-cluster and list-clusters with an external cluster."""
+"""cluster show and cluster list with an external cluster."""
 
 from dataclasses import replace
 
@@ -26,7 +26,7 @@ def test_a_full_single_member_is_not_called_healthy(manage):
     check_with("k8s", [replace(one, report=replace(one.report, alarms=("NOSPACE",)))])
     out = manage("show_cluster", "k8s").out
     assert "healthy" not in out
-    assert "allow-maintenance k8s, then etcdpanel free-space k8s" in out
+    assert "maintenance allow k8s, then etcdpanel cluster free-space k8s" in out
     assert "k8s has no snapshots yet" in manage("show_restore_commands", "k8s").err
 
 
@@ -34,7 +34,7 @@ def test_a_new_cluster_id_is_accepted_by_its_value(manage):
     (one,) = answers_of(["m"])
     check_with("k8s", [one])
     check_with("k8s", [replace(one, report=replace(one.report, cluster_id=0xABC))])
-    assert "accept-cluster-id k8s --cluster-id abc" in manage("show_cluster", "k8s").out
+    assert "cluster accept-id k8s --cluster-id abc" in manage("show_cluster", "k8s").out
 
 
 def test_defragmenting_an_affected_release_is_a_warning(manage):

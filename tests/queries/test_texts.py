@@ -62,3 +62,17 @@ def test_rewording_keeps_the_placeholders():
         assert placeholders(new) == ([] if old == hides_keys else placeholders(old)), (
             old
         )
+
+
+@pytest.mark.parametrize(
+    ("stored", "shown"),
+    [
+        ("etcdpanel enable-tls a --finish", "etcdpanel tls finish a"),
+        ("etcdpanel restore-keys a --prefix ''", "etcdpanel key restore a --prefix ''"),
+        ("etcdpanel cluster free-space a", "etcdpanel cluster free-space a"),
+        ("etcdctl move-leader 1f", "etcdctl move-leader 1f"),
+    ],
+)
+def test_stored_command_line_uses_the_current_spelling(stored, shown):
+    message = {"text": "Run: {command}", "params": {"command": stored}}
+    assert texts.translate_stored(message) == f"Run: {shown}"

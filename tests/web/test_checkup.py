@@ -56,7 +56,7 @@ def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api
         *("release_unsupported", "even_size", "no_tls", "no_offsite_backup"),
         "no_panel_archive",
     }
-    assert found["even_size"]["commands"] == ["etcdpanel resize-cluster shop 3"]
+    assert found["even_size"]["commands"] == ["etcdpanel cluster resize shop 3"]
     assert all(resolve(item["link"]) for item in found.values())
     unchecked = {rule["code"] for rule in response.json()["unchecked"]}
     assert unchecked == {"no_compaction", "no_authentication"}
@@ -115,7 +115,7 @@ def test_the_panel_archive_is_reported_once_for_all_clusters(cluster, client, an
 
 
 def test_commands_show_dismiss_and_restore(cluster):
-    assert "etcdpanel enable-tls shop" in run("show_checkup", "shop")
+    assert "etcdpanel tls enable shop" in run("show_checkup", "shop")
     for item in json.loads(run("show_checkup", "shop", "--json"))["items"]:
         run("dismiss_checkup", "shop", item["code"])
     assert run("show_checkup", "shop", "--check").count("Dismissed by") == 5

@@ -96,7 +96,7 @@ def test_rest_names_the_host_with_the_higher_epoch_and_the_next_step(admin_clien
     after = admin_client.post("/api/v1/takeover/").json()
 
     assert (refusal.status_code, refusal.json()["code"]) == (409, "panel_superseded")
-    assert "etcdpanel take-over-panel" in refusal.text
+    assert "etcdpanel panel take-over" in refusal.text
     assert (before["status"], after["status"]) == ("superseded", "active")
     assert [row["name"] for row in before["hosts"] if row["is_higher"]] == ["m1"]
     assert "m1" in [row["name"] for row in after["hosts"] if row["is_pending"]]

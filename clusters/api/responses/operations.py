@@ -71,9 +71,7 @@ class OperationAnswer(OperationRowAnswer):
         "Rollout progress, as a sentence; empty unless the operation changes one "
         "member at a time."
     )
-    latest_member = described(
-        "The member that `roll-back-member` rolls back; otherwise empty."
-    )
+    latest_member = described("The member that can be rolled back; otherwise empty.")
     last_event = described("Number of the newest log line.")
 
 

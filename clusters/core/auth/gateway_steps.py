@@ -21,7 +21,8 @@ def gateway_steps(cluster: str, target: Target) -> tuple[GatewayStep, ...]:
         "user",
         say("Give each client a user with a password. For Patroni:"),
         f"etcdpanel etcd-role add {cluster} patroni\n"
-        f"etcdpanel etcd-role grant-permission {cluster} patroni readwrite /service/ --prefix\n"
+        f"etcdpanel etcd-role grant-permission {cluster} patroni readwrite "
+        "/service/ --prefix\n"
         f"etcdpanel etcd-user add {cluster} patroni --role patroni",
     )
     settings = GatewayStep(

@@ -144,5 +144,5 @@ def explained(cluster):
 def test_the_advice_has_the_command_but_not_the_cause(alerts):
     explained(nearly_full())
     alerts.lasting(60)
-    assert "Run: etcdpanel fix-space a " in shown().next_step
+    assert "Run: etcdpanel cluster fix-space a " in shown().next_step
     assert "one key" not in shown().cause + shown().next_step

@@ -171,7 +171,7 @@ def test_dead_host_is_one_alert_whichever_check_notices_first(alerts, first):
         "The panel cannot reach the host m1. No route to host. 2 clusters are "
         "affected: a, b. One more failure would cost the quorum: a, b."
     )
-    assert "For a: etcdpanel replace-member a etcd1 --host m2" in str(event.next_step)
+    assert "For a: etcdpanel member replace a etcd1 --host m2" in str(event.next_step)
     assert active_alerts() == [("host_down", "firing")]
 
 

@@ -154,7 +154,8 @@ def test_new_keys_get_only_time(quota, options):
 
 
 @pytest.mark.parametrize(
-    ("may_maintain", "command"), [(False, ""), (True, "etcdpanel free-space a --wait")]
+    ("may_maintain", "command"),
+    [(False, ""), (True, "etcdpanel cluster free-space a --wait")],
 )
 def test_an_external_cluster_gets_flags(may_maintain, command):
     measured = result(stored(old=160 * MB), written(), quota=190 * MB)

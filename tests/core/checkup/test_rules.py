@@ -383,7 +383,7 @@ def test_archives_that_have_stopped_are_a_warning():
     archives = ArchiveFacts(is_approved=True, newest=NOW - 3 * DAY)
     item = checkup(archives=archives).items["no_panel_archive"]
     assert item.severity == "warning"
-    assert item.remedies[0].commands == ("etcdpanel list-destinations",)
+    assert item.remedies[0].commands == ("etcdpanel destination list",)
 
 
 def test_v2_keys_are_a_warning_whose_dismissal_outlasts_more_writes():

@@ -810,4 +810,4 @@ def test_an_embedded_etcd_is_to_be_connected(environment):
     milvus = {"image": "milvusdb/milvus", "command": ["milvus", "run", "standalone"]}
     reading = read_services({"milvus": milvus | {"environment": environment}})
     assert codes(reading) == ["compose_no_etcd"]
-    assert "connect-cluster" in str(reading.problems[0].text)
+    assert "cluster connect" in str(reading.problems[0].text)

@@ -139,7 +139,7 @@ def test_known_cause_has_its_own_command(cause, processes, words, commands):
     assert (found.offer, str(found.words)) == (ActionKind.TYPE, words)
     assert found.commands == commands
     assert found.host in str(found.does)
-    assert found.fallback_request.command == "etcdpanel restart-member a etcd3"
+    assert found.fallback_request.command == "etcdpanel member restart a etcd3"
 
 
 def test_hung_members_are_restarted_together_if_there_is_no_quorum():
@@ -151,7 +151,7 @@ def test_hung_members_are_restarted_together_if_there_is_no_quorum():
         "/clusters/a/restart/",
     )
     assert str(describe_action(found)) == (
-        "Restart etcd1, etcd2 (etcdpanel restart-cluster a)."
+        "Restart etcd1, etcd2 (etcdpanel cluster restart a)."
     )
 
 

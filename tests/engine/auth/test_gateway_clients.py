@@ -1,13 +1,12 @@
 """Enabling authentication always warns about HTTP clients; Connect follows it."""
 
-import shlex
-
 import pytest
 
 from clusters.actions.authentication import read_auth
 from tests.engine.conftest import ACTOR
 from tests.etcd_auth import ENABLING_WARNINGS
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
+from tests.printed_commands import load_printed
 from tests.web.conftest import Visitor
 
 CODE = "gateway_clients_refused"
@@ -27,7 +26,7 @@ def test_the_page_gives_the_steps_and_asks(create, finish, operator, tls):
     page = operator.get(ENABLE)
     assert "such as curl, Patroni and APISIX, are refused" in page.text
     steps = page.root.id("gateway-steps").text
-    assert "etcdpanel add-etcd-user a patroni" in steps
+    assert "etcdpanel etcd-user add a patroni" in steps
     assert ("--for-gateway" in steps, "patronictl pause" in steps) == (tls, tls)
 
     assert operator.post(ENABLE, accept=OTHERS).status == 422
@@ -42,7 +41,7 @@ def test_the_command_proceeds_and_warns(create, finish, manage):  # noqa: F811
 
     assert (done.code, read_auth(ACTOR, "a").enabled) == (0, True)
     assert done.err.startswith(f"Warning ({CODE}): ")
-    assert "etcdpanel issue-certificate a NAME --for-gateway" in done.err
+    assert "etcdpanel certificate issue a NAME --for-gateway" in done.err
 
 
 def first_example(operator):
@@ -57,8 +56,8 @@ def test_connect_first_adds_a_user_if_none_may_write(create, finish, operator, m
     manage("add_etcd_user", "a", "app", "--no-password", "--role=app")
 
     *first, put, get = first_example(operator)
-    for _program, command, *arguments in map(shlex.split, first):
-        assert manage(command.replace("-", "_"), *arguments).code == 0
+    for line in first:
+        assert manage(*load_printed(line)).code == 0
 
     assert put == "etcdpanel etcdctl --as=hello a put hello world"
     assert first_example(operator) == [put, get]

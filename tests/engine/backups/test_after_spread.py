@@ -112,14 +112,14 @@ def test_a_recovery_onto_one_host_advises_a_spread(snapshot, spread, world, fini
 
     done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
 
-    assert done.explanation.endswith("run etcdpanel spread-cluster a."), done
+    assert done.explanation.endswith("run etcdpanel cluster spread a."), done
     for host in ("m4", "m5"):  # with two hosts, one still has the quorum
         assert "shared_host" not in items()
         power_on(world, host)
         observe()
     item = items()["shared_host"]
     assert item.title == "The quorum depends on the host m1"
-    assert (item.commands, item.severity) == (("etcdpanel spread-cluster a",), "info")
+    assert (item.commands, item.severity) == (("etcdpanel cluster spread a",), "info")
     assert finish(request_move()).state == "succeeded"
     assert "shared_host" not in items()
 

@@ -89,7 +89,9 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
     revision = fill(client)
     full = report_when("shop", has("no_compaction", "quota"))
     assert f"all {revision} revisions" in full.item("no_compaction").evidence[0]
-    assert full.item("quota").commands[0].startswith("etcdpanel fix-space shop ")
+    assert (
+        full.item("quota").commands[0].startswith("etcdpanel cluster fix-space shop ")
+    )
 
     def run(kind):
         operation = actions.change_members(ACTOR, "shop", ChangeRequest(kind=kind))

@@ -120,7 +120,7 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
         with pytest.raises(ConflictError) as raised:
             refused()
         assert raised.value.code == "cluster_not_managed"
-        assert "show-restore-commands" in str(raised.value.advice)
+        assert "cluster restore-commands" in str(raised.value.advice)
     with pytest.raises(ConflictError) as raised:
         actions.undo_restore(ACTOR, "prod", confirm="prod")
     assert raised.value.code == "cluster_not_managed"

@@ -196,7 +196,7 @@ def test_a_rejected_password_is_not_tried_at_every_check(tmp_path, monkeypatch) 
         for _ in range(5):
             page = check_until("prod", lambda page: page.warnings)
     assert "rejected the user root" in page.warnings[0].what
-    assert "change-connection prod" in page.warnings[0].do
+    assert "cluster set-connection prod" in page.warnings[0].do
     assert next(clock) <= 60  # at most three attempts
 
 

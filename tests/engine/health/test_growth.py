@@ -74,7 +74,9 @@ def test_the_next_step_stops_a_small_cluster_only_once_it_is_full(members):
 
     filling, nearly_full, full = steps
     assert filling.request is None
-    assert filling.commands[0].startswith("etcdpanel fix-space a auto_compaction")
+    assert filling.commands[0].startswith(
+        "etcdpanel cluster fix-space a auto_compaction"
+    )
     assert nearly_full.request.body["keep_options"]
     assert "breaks_quorum" not in nearly_full.request.body["accept"]
     assert {"breaks_quorum", "history_lost"} <= set(full.request.body["accept"])

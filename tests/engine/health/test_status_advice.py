@@ -3,7 +3,6 @@
 import uuid
 
 import pytest
-from django.core.management import load_command_class
 from django.urls import resolve
 
 from clusters import actions, queries
@@ -22,6 +21,7 @@ from clusters.queries import ChangeRequest
 from clusters.web.timeline import build_timeline
 from tests.engine.change_helpers import get_rejection_codes
 from tests.engine.conftest import ACTOR
+from tests.printed_commands import find_faults
 
 
 def lose(world, cluster, *members):
@@ -35,8 +35,8 @@ def lose(world, cluster, *members):
 @pytest.mark.parametrize(
     ("lost", "words", "command", "remedy"),
     [
-        (["etcd2"], "Replace etcd2", "replace-member a etcd2", "replace"),
-        (["etcd2", "etcd3"], "Recover the cluster", "recover-cluster a", ""),
+        (["etcd2"], "Replace etcd2", "member replace a etcd2", "replace"),
+        (["etcd2", "etcd3"], "Recover the cluster", "cluster recover a", ""),
     ],
 )
 def test_lost_data_has_one_next_step(cluster, world, lost, words, command, remedy):
@@ -61,7 +61,7 @@ def test_stopped_member_is_started_before_a_lost_one_is_replaced(
 
 def test_full_database_advises_free_space(cluster, world):
     world.fill("a-etcd1", 2 * 1024**3)
-    assert "    etcdpanel fix-space a " in "".join(
+    assert "    etcdpanel cluster fix-space a " in "".join(
         next_step_lines(lose(world, cluster))
     )
 
@@ -76,9 +76,8 @@ def test_each_advised_request_has_a_route_and_its_command_parses(cluster, kind):
     view = resolve(f"/api/v1{request.path.partition('?')[0]}").func.view_class
     assert view.__name__ != "NotFoundView"
     assert hasattr(view, request.method.lower())
-    _, name, *arguments = request.command.split()
-    command = load_command_class("clusters", name.replace("-", "_"))
-    assert command.create_parser("etcdpanel", name).parse_known_args(arguments)[1] == []
+    assert request.command.startswith("etcdpanel ")
+    assert list(find_faults(request.command)) == []
 
 
 def test_a_cluster_without_data_or_snapshot_is_not_told_to_recover(cluster, world):
@@ -95,7 +94,7 @@ def test_a_refusal_names_the_next_step(cluster, world):
     page = lose(world, cluster)
     assert [member.label for member in page.members] == ["hung", "hung", "not_serving"]
     for kind, member in (("start", "etcd1"), ("defragment", "")):
-        with pytest.raises(SpecError, match=r"Next step: .*restart-cluster a\)"):
+        with pytest.raises(SpecError, match=r"Next step: .*cluster restart a\)"):
             actions.change_members(ACTOR, "a", ChangeRequest(kind=kind, member=member))
 
 

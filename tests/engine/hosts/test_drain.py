@@ -76,7 +76,7 @@ def test_one_cluster_that_cannot_move_refuses_the_whole_drain(two_clusters, fini
     )
     assert get_refusal()["operation_running"].startswith("b: ")
     finish(stop)
-    assert "etcdpanel show-cluster b" in get_refusal()["member_down"]
+    assert "etcdpanel cluster show b" in get_refusal()["member_down"]
     assert list(get_refusal("m9")) == ["host_unknown"]
     with pytest.raises(NotFoundError):
         actions.drain_host(ACTOR, DrainRequest(host="m9"))

@@ -96,7 +96,7 @@ def test_an_alert_fires_until_the_old_host_is_removed(recovered):
     sweep.check_clusters()
     assert firing_alerts() == [f"{Cluster.objects.get().pk}/superseded_unreachable"]
     advice = queries.cluster_page("a").warnings[0].do
-    assert advice.endswith("etcdpanel remove-host world --accept host_has_data")
+    assert advice.endswith("etcdpanel host remove world --accept host_has_data")
     actions.remove_host(ACTOR, "world", accept=["host_has_data"])
     assert cluster_codes() == []
 

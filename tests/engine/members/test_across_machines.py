@@ -115,7 +115,7 @@ def test_a_member_joins_while_another_machine_is_unreachable(spanning, world, ch
 
 def test_a_member_on_an_unreachable_host_is_not_to_be_started(spanning, world):
     lose(world, "m3")
-    with pytest.raises(SpecError, match=r"Check the host m3.* replace-member a etcd3"):
+    with pytest.raises(SpecError, match=r"Check the host m3.* member replace a etcd3"):
         actions.change_members(ACTOR, "a", ChangeRequest(kind="add"))
     steps = queries.preview_replacement("a", "etcd3").text
     assert steps.count("a new member replaces it") == 1

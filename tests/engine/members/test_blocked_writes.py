@@ -74,7 +74,7 @@ def test_disk_full_during_defragmentation_advises_a_restart(
     monkeypatch.setattr(FakeMaintenance, "defragment", fail)
     done = change("defragment")
     assert done.code == "disk_full"
-    assert "etcdpanel restart-member a etcd" in done.advice
+    assert "etcdpanel member restart a etcd" in done.advice
 
 
 def test_every_restore_and_no_other_write_check_cancels_a_downgrade(

@@ -63,7 +63,7 @@ def test_snapshot_without_credentials_fails_with_advice(locked, finish):
     assert get_health_note().code == "auth_on"
     done = finish(actions.take_snapshot(ACTOR, "a"))
     assert (done.state, done.code) == ("failed", "login_needed")
-    assert "etcdpanel set-credentials" in done.advice
+    assert "etcdpanel auth set-credentials" in done.advice
 
 
 def test_a_scheduled_snapshot_is_repeated_once_the_panel_has_credentials(

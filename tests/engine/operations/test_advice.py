@@ -1,7 +1,5 @@
 """Following the advice of a failed operation leads to success."""
 
-import shlex
-
 import pytest
 from django.core.management import call_command
 
@@ -12,12 +10,12 @@ from clusters.engine.health import full_check
 from clusters.models import Operation
 from clusters.queries.members.change_requests import ChangeRequest
 from tests.engine.conftest import ACTOR
+from tests.printed_commands import load_printed
 
 
 def run_last_command(text):
     """Run the `etcdpanel` command line with which the text ends."""
-    name, *arguments = shlex.split(text.rpartition("etcdpanel ")[2])
-    call_command(name.replace("-", "_"), *arguments)
+    call_command(*load_printed(text.rpartition("etcdpanel ")[2]))
 
 
 def test_a_member_that_is_down_is_repaired_and_the_request_made_again(

@@ -135,13 +135,13 @@ def test_a_create_of_that_name_does_not_advise_removing_them(cluster, create, fi
     done = finish(create())
 
     assert done.state == "rejected"
-    assert "take-over-cluster a" in str(done)
+    assert "cluster take-over a" in str(done)
     assert "remove" not in done.advice
 
 
 def assert_no_removal_is_advised(done):
     assert (done.state, done.code) == ("rejected", "data_left")
-    assert "take-over-cluster a" in done.advice
+    assert "cluster take-over a" in done.advice
     assert "remove" not in done.advice
 
 

@@ -46,7 +46,7 @@ def test_superseded_members_are_disabled_and_their_writes_saved(site):
     assert not gone[0].succeeds(f"curl -fsm 3 http://{endpoint}/version")
     assert keys(site.endpoints(name)[0]) == {"key-before"}
 
-    snapshot = warning["do"].partition("restore-cluster ")[2].split()[0]
+    snapshot = warning["do"].partition("cluster restore ")[2].split()[0]
     copy = unique("copy")
     site.client.manage(
         *("restore-cluster", snapshot, "--as", copy, "--host", survivor.name),

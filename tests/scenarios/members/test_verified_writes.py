@@ -61,7 +61,7 @@ def test_free_space_shrinks_every_member(discovery_panel, name):
     endpoint = create(discovery_panel, name, "docker", "3.7")
     assert not all(accepts(endpoint) for _ in range(1000))
     assert (
-        "show-cluster"
+        "cluster show"
         in blocked(discovery_panel.driven, f"/clusters/{name}/clear-alarms/")["advice"]
     )
 
@@ -97,7 +97,7 @@ def test_a_corrupt_alarm_stays_until_its_member_is_replaced(discovery_panel, nam
     activate(endpoint, "CORRUPT", int(driven.members(name)[1]["id"], 16))
 
     assert (
-        f"replace-member {name} etcd2"
+        f"member replace {name} etcd2"
         in blocked(driven, f"{path}/clear-alarms/")["advice"]
     )
     assert next_step(driven, name, "replace")["member"] == "etcd2"

@@ -66,7 +66,7 @@ def test_commands_of_a_disconnected_cluster_come_from_the_manifest(admin_client,
     out = io.StringIO()
     call_command("show_restore_commands", "prod", "--installer=kubeadm", stdout=out)
     assert "=http://old:2380" in out.getvalue()
-    assert "accept-cluster-id" not in out.getvalue()
+    assert "cluster accept-id" not in out.getvalue()
 
 
 def test_refusals_point_to_the_commands(admin_client, row):
@@ -77,7 +77,7 @@ def test_refusals_point_to_the_commands(admin_client, row):
     ):
         answer = admin_client.post(f"/api/v1/{path}/", body | more, "application/json")
         assert answer.json()["code"] == "cluster_not_managed"
-        assert "show-restore-commands" in answer.json()["advice"]
+        assert "cluster restore-commands" in answer.json()["advice"]
 
 
 def test_backups_tab_says_that_no_host_can_verify(admin_client, row):
@@ -113,7 +113,7 @@ def test_undo_does_not_advise_another_restore(admin_client, row):
     path = "/api/v1/clusters/prod/undo-restore/"
     answer = admin_client.post(path, {"confirm": "prod"}, "application/json").json()
     assert answer["code"] == "cluster_not_managed"
-    assert "show-restore-commands" not in answer["advice"]
+    assert "cluster restore-commands" not in answer["advice"]
 
 
 def test_adding_an_unencrypted_destination_names_the_cluster(

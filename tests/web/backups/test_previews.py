@@ -196,7 +196,7 @@ def test_a_refused_undo_is_not_offered_and_has_no_form(history, visitor, manage)
         assert UNDO not in visitor.get(path).html
     page = visitor.get(UNDO)
     assert page.root.one("h1").text == "The restore of a cannot be undone"
-    assert "delete-cluster a --snapshot" in page.root.id("refused").text
+    assert "cluster delete a --snapshot" in page.root.id("refused").text
     assert (checkboxes(page), "id_confirm" in page.html) == ([], False)
     assert manage("undo_restore", "a", "--dry-run").code == 2
 

@@ -4,6 +4,7 @@ import re
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import partial
+from html import unescape
 from http import HTTPStatus
 
 from django.contrib.auth.models import User
@@ -11,6 +12,7 @@ from django.db.models.functions import Now
 from django.test import Client
 
 from clusters.models import Observation
+from tests.printed_commands import find_faults
 from tests.web.markup import parse
 from tests.web.pages.english import find_english
 from tests.web.pages.leftovers import find_leftovers
@@ -34,6 +36,7 @@ class Findings:
     unexpected: dict = field(default_factory=_BY_FAULT)
     missing_variables: dict = field(default_factory=_BY_FAULT)
     leftovers: dict = field(default_factory=_BY_FAULT)
+    wrong_commands: dict = field(default_factory=_BY_FAULT)
     untranslated: dict = field(default_factory=_BY_FAULT)
 
 
@@ -84,6 +87,9 @@ class Browser:
         path = response.request["PATH_INFO"]
         for leftover in find_leftovers(root, path):
             findings.leftovers[leftover].append(page)
+        is_manual = path.startswith("/help/")  # the docs are checked as files
+        for fault in () if is_manual else find_faults(unescape(response.text)):
+            findings.wrong_commands[fault].append(page)
         if self.language == CHINESE:
             for words in find_english(root, path):
                 findings.untranslated[words].append(page)

@@ -107,6 +107,10 @@ def test_no_page_shows_leftovers(findings):
     fail_for(with_pages(findings.leftovers), "These texts have leftovers:")
 
 
+def test_every_command_on_a_page_parses(findings):
+    fail_for(with_pages(findings.wrong_commands), "Correct these commands:")
+
+
 def test_chinese_pages_have_no_english(findings):
     fail_for(
         with_pages(findings.untranslated),
