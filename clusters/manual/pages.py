@@ -3,7 +3,7 @@
 import posixpath
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from html import escape
 from itertools import chain, count, pairwise
@@ -14,7 +14,7 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 INDEX = "README"
-_CODES = re.compile(r"`\w+`(?:, `\w+`)*")
+_CODES = re.compile(r"`\w[\w-]*`(?:, `\w[\w-]*`)*")
 _COMMENT = re.compile("<!--.*?-->", re.DOTALL)
 # A picture is one line, with a file for each theme.
 _PICTURE = re.compile(r'<picture>.*src="([^"]+)-light\.png".*alt="([^"]*)"')
@@ -25,12 +25,16 @@ _MARKDOWN.parse("*a*")
 
 @dataclass(slots=True)
 class Section:
-    """The text below a heading, or a table row that begins with codes."""
+    """The text below a heading, or a table row that begins with codes.
+
+    `messages` are the lines of its `log` code blocks, which the text explains.
+    """
 
     anchor: str
     title: str
     tag: str
     text: str = ""
+    messages: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +169,8 @@ def _split_into_sections(tokens: list[Token]) -> list[Section]:
             sections.append(current)
         elif token.type == "tr_close":
             current = heading
+        elif token.info == "log":
+            current.messages += token.content.splitlines()
         elif token is not title_token and (text := _get_text(token)):
             current.text += f"{text} "
     return sections

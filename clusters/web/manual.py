@@ -85,7 +85,8 @@ def show(request: HttpRequest, path: str = "") -> HttpResponse:
     query = " ".join(request.GET.get("q", "").split())[:MAX_QUERY_LENGTH]
     context = {"groups": manual.groups, "query": query, "max_length": MAX_QUERY_LENGTH}
     if query:
-        results = _get_search_index().search(query)
+        context["with_internals"] = with_internals = request.GET.get("internals") == "1"
+        results = _get_search_index().search(query, with_internals=with_internals)
         return render(request, "manual/search.html", context | {"results": results})
     if name not in manual.sources:
         return render(

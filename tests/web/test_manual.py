@@ -47,7 +47,7 @@ def follow(visitor):
 
 def results(visitor, query):
     found = visitor.get("/help/", q=query).root.one("div", cls="manual-results")
-    return [link["href"] for link in found.all("a")]
+    return [link["href"] for item in found.all("li") for link in item.all("a")]
 
 
 def test_every_page_is_reached_from_the_index_and_its_links_work(follow):
@@ -91,6 +91,8 @@ def test_pages_link_to_the_manual(visitor):
     for path, section in {
         "/": "",
         "/clusters/demo/backups/": "guides/backups/",
+        "/clusters/demo/keys/space/?part=live": "guides/analysis/",
+        "/clusters/demo/keys/leases/?part=live": "guides/keys/#find-and-revoke-leases",
         "/alerts/silences/": "guides/alerts/#silences",
         "/alerts/rules/": "reference/alert-rules/#code-no_quorum",
         f"/operations/{operation.pk}/": "reference/error-codes/#code-quorum_timeout",
@@ -132,6 +134,14 @@ def test_a_verdict_links_to_its_cause_but_not_to_a_note(notes, section):
     assert section in verdict_help(
         SimpleNamespace(state="degraded", code="quota_near", notes=found)
     )
+
+
+def test_the_internals_are_searched_on_request(visitor):
+    page = visitor.get("/help/", q="sequence test")
+    assert not any("/internals/" in url for url in results(visitor, "sequence test"))
+    offer = page.root.one("div", cls="manual-results").all("a")[0]["href"]
+    found = visitor.get(f"/help/{offer}").root.one("div", cls="manual-results")
+    assert "/internals/sequence-test/" in found.all("li")[0].one("a")["href"]
 
 
 def test_a_code_finds_its_row_first(visitor):

@@ -333,7 +333,7 @@ def alerts_and_channels(browser, _values):
 
 @visit
 def manual(browser, _values):
-    get_all(browser, "/help/", "?q=zones", "?q=0x0")
+    get_all(browser, "/help/", "?q=zones&internals=1", "?q=0x0")
     browser.get("/help/no-such/", status=HTTPStatus.NOT_FOUND)
 
 
