@@ -9,35 +9,42 @@ import argparse
 import os
 import re
 import textwrap
+from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
 
 import django
 from django.core.management import load_command_class
 
+from clusters.core.command_lookup import find_verbs, get_module, to_current_words
+from clusters.core.command_names import NOUNS, RENAMED_FLAGS, TOP_LEVEL
 from clusters.core.old_names import OLD_COMMANDS, OLD_FLAGS, OLD_ROLES, OLD_ROUTES
-from etcdpanel import help_page
+from clusters.management.verb_arguments import OWNER
+from etcdpanel.help_page import NOUN_TITLES
+from tests.promises.stored import read_recording
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/command-line.md"
 BEGIN, END = "<!-- generated -->", "<!-- end -->"
 WIDTH = 120
 DJANGO_FLAGS = {"--help", "--skip-checks"}
+# 0.5.0, the last release without `NOUN VERB`
+OLD_RELEASE = "command-line-f4805ff6"
+SECTIONS = {"": TOP_LEVEL} | {
+    noun: [f"{noun} {verb}" for verb in verbs] for noun, verbs in NOUNS.items()
+}
 
 
 def render(page):
     """Return the page with its generated parts brought up to date."""
     head, _, rest = page.partition("\n## Commands\n")
     commands, _, tail = rest.partition("\n## Old names\n")
-    notes = dict(re.findall(rf"(?ms)^### (\S+)\n.*?{END}\n(.*?)(?=^##|\Z)", commands))
+    section = rf"(?ms)^### ([^\n]+)\n.*?{END}\n(.*?)(?=^##|\Z)"
+    notes = dict(re.findall(section, commands))
     common = re.findall(r"(?m)^\| `(--[a-z-]+|[A-Z]+)", head)
-    own = dict(help_page.iter_panel_commands())
-    subjects = {
-        subject: listed
-        for subject, names in help_page.group_by_subject().items()
-        if (listed := [name for name in names if name in own])
-    }
-    parts = [head.rstrip(), "## Commands", _generated(_index(subjects))]
-    for subject, names in subjects.items():
-        parts.append(f"## {subject}")
+    parts = [head.rstrip(), "## Commands", _generated(_index())]
+    for noun, names in SECTIONS.items():
+        title = NOUN_TITLES[noun]
+        parts.append(f"## {noun}\n\n{title}." if noun else f"## {title}")
         for name in names:
             parts += [f"### {name}", _generated(_command(name, common))]
             parts.append(notes.pop(name, "").strip())
@@ -57,22 +64,31 @@ def _table(headings, rows):
     return "\n".join([f"| {' | '.join(headings)} |", "|---|---|", *lines])
 
 
-def _index(subjects):
+def _index():
     rows = (
-        (subject, ", ".join(f"[{name}](#{name})" for name in names))
-        for subject, names in subjects.items()
+        (f"[{noun}](#{noun})" if noun else "none", ", ".join(map(_link, names)))
+        for noun, names in SECTIONS.items()
     )
-    return _table(("subject", "commands"), rows)
+    return _table(("noun", "verbs"), rows)
+
+
+def _link(name):
+    return f"[{name.split()[-1]}](#{name.replace(' ', '-')})"
+
+
+def create_parser(name):
+    command = load_command_class("clusters", get_module(name))
+    return command.create_parser("etcdpanel", name)
 
 
 def _command(name, common):
-    command = load_command_class("clusters", name.replace("-", "_"))
-    parser = command.create_parser("etcdpanel", name)
+    parser = create_parser(name)
     arguments = [
         each
         for each in parser._actions
         if each.help != argparse.SUPPRESS and not DJANGO_FLAGS & {*each.option_strings}
     ]
+    arguments.sort(key=lambda each: bool(each.option_strings))
     flags = {flag for each in arguments for flag in each.option_strings}
     usage = " ".join(_usage(each) for each in arguments if not each.option_strings)
     text = f"`{f'etcdpanel {name} {usage}'.strip()}`: {parser.description}"
@@ -81,7 +97,9 @@ def _command(name, common):
     rows = [
         (f"`{_usage(each)}`", _help(each))
         for each in arguments
-        if _usage(each).split()[0] not in common and each.help != "name of the cluster"
+        if _usage(each).split()[0] not in common
+        and each.help != "name of the cluster"
+        and each.dest != OWNER
     ]
     parts = [textwrap.fill(text, WIDTH, break_on_hyphens=False)]
     if rows:
@@ -110,16 +128,45 @@ def _help(argument):
 
 
 def _old_names():
-    pairs = [*OLD_COMMANDS.items()]
-    for command, flags in OLD_FLAGS.items():
-        pairs += [(f"{command} {old}", f"{command} {flags[old]}") for old in flags]
-    pairs = [(old.replace("_", "-"), new.replace("_", "-")) for old, new in pairs]
+    released = read_recording(OLD_RELEASE)["commands"]
+    pairs = [pair for each in released.items() for pair in _old_spellings(*each)]
+    pairs.append(("set-role USER ROLE", "user set USER --role ROLE"))
     for old, new in OLD_ROLES.items():
-        pairs.append((f"set-role USER {old}", f"set-role USER {new}"))
+        pairs.append((f"set-role USER {old}", f"user set USER --role {new}"))
+    pairs.sort()
     for old, route in OLD_ROUTES.items():
         pairs.append((f"/api/v1/{old}", f"/api/v1/{route.path}"))
     pairs += _old_pages()
-    return _table(("old", "current"), ((f"`{old}`", f"`{new}`") for old, new in pairs))
+    rows = (
+        (f"`{old}`", ", ".join(f"`{new}`" for _, new in group))
+        for old, group in groupby(pairs, key=itemgetter(0))
+    )
+    return _table(("old", "current"), rows)
+
+
+def _old_spellings(module, released_flags):
+    """Yield a module's name and flags, each with its current form."""
+    old = module.replace("_", "-")
+    if module in OLD_COMMANDS:
+        yield old, to_current_words(module, [])[0]
+    for name, verb in find_verbs(module).items():
+        flag, _, value = (verb.first or verb.last).partition(" ")
+        if flag not in released_flags:
+            flag = value = ""
+        choice = "…" if verb.implies.isalpha() else ""
+        yield (
+            _join(old, choice, verb.implies, flag, value),
+            _join(name, verb.last and "…", value),
+        )
+    for flag, new in (
+        OLD_FLAGS.get(module, {}) | RENAMED_FLAGS.get(module, {})
+    ).items():
+        name, *words = to_current_words(module, ["", new])
+        yield f"{old} {flag}", _join(name, *words)
+
+
+def _join(*words):
+    return " ".join(filter(None, words))
 
 
 def _old_pages():
