@@ -16,13 +16,16 @@ MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
 
+QUOTES = "\"'`\u2018\u2019\u201c\u201d"
+_QUOTE_PAIRS = ('""', "''", "``", "\u2018\u2019", "\u201c\u201d")
+
 _NUMBER = r"[0-9]{1,15}(?:\.[0-9]{1,9})?"
 _INTEGER = re.compile(r"([+-]?\d(?:_?\d){0,63})(?:\.0*)?")
 # As Go templates, and so Helm, print numbers from a million up
 _SCIENTIFIC = re.compile(r"[1-9](?:\.[0-9]{1,16})?e\+[01][0-9]")
 _SIZE = re.compile(rf"({_NUMBER}) ?([kmgt]?)i?(?:b|bytes?)?")
 _SIZE_UNITS = {"": 1, "k": 1024, "m": 1024**2, "g": 1024**3, "t": 1024**4}
-_DURATION_PART = re.compile(rf"({_NUMBER}) ?([a-zA-Z]+) ?")
+_DURATION_PART = re.compile(rf"({_NUMBER}) ?([a-zA-Z\u4e00-\u9fff]+) ?")
 _DURATION = re.compile(rf"(?:{_DURATION_PART.pattern}){{1,6}}")
 _DURATION_UNITS = {
     **dict.fromkeys(("ms", "millisecond", "milliseconds"), MILLISECOND),
@@ -31,6 +34,13 @@ _DURATION_UNITS = {
     **dict.fromkeys(("h", "hr", "hrs", "hour", "hours"), HOUR),
     **dict.fromkeys(("d", "day", "days"), DAY),
     **dict.fromkeys(("w", "week", "weeks"), 7 * DAY),
+    "毫秒": MILLISECOND,
+    "秒": SECOND,
+    "分": MINUTE,
+    "分钟": MINUTE,
+    "小时": HOUR,
+    "天": DAY,
+    "周": 7 * DAY,
 }
 _CPUS = re.compile(r"[0-9]{1,4}(?:\.[0-9]{1,3})?|\.[0-9]{1,3}")
 _MILLICPUS = re.compile(r"([0-9]{1,6}) ?m")
@@ -41,16 +51,26 @@ def normalize(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", text).split())
 
 
+def unquote(text: str) -> str:
+    """Remove the white space and the quotation marks around a copied value."""
+    text = text.strip()
+    while text[1:] and text[0] + text[-1] in _QUOTE_PAIRS and text[0] not in text[1:-1]:
+        text = text[1:-1].strip()
+    return text
+
+
 def parse_integer(text: str) -> int | None:
     """Parse a decimal integer. A leading zero does not make it octal."""
+    text = unquote(text)
     if _SCIENTIFIC.fullmatch(text) and (number := Fraction(text)).denominator == 1:
         return int(number)
-    found = _INTEGER.fullmatch(text.strip())
+    found = _INTEGER.fullmatch(text)
     return int(found[1]) if found else None
 
 
 def parse_size(text: str) -> int | None:
     """Parse a size into bytes. As in Docker, 8g, 8GB, 8Gi and 8GiB are equal."""
+    text = unquote(text)
     if _SCIENTIFIC.fullmatch(text):
         return parse_integer(text)
     found = _SIZE.fullmatch(normalize(text).lower())
@@ -72,7 +92,7 @@ def parse_duration(text: str, unit: int) -> int | None:
     """
     if (number := parse_integer(text)) is not None:
         return number
-    text = normalize(text)
+    text = unquote(normalize(text))
     if not _DURATION.fullmatch(text):
         return None
     total = Fraction(0)
@@ -95,7 +115,7 @@ def duration_error(unit: int) -> Text:
 
 def parse_cpus(text: str) -> float | None:
     """Parse a CPU count in Docker (`0.5`) or Kubernetes (`500m`) notation."""
-    text = normalize(text)
+    text = unquote(normalize(text))
     if found := _MILLICPUS.fullmatch(text):
         return int(found[1]) / 1000
     return float(text) if _CPUS.fullmatch(text) else None

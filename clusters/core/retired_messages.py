@@ -4,6 +4,10 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "The command logs in with the key {path}, which the panel does not open. "
+        "Give that key, or remove -i from the address to use the panel's key."
+    ),
+    say(
         "The other members are connected to it, so it runs. Check the panel's "
         "connection to its client port."
     ),

@@ -30,12 +30,18 @@ def test_size_units_are_binary(text):
         ("0.1H", MINUTE, 6),
         ("2 weeks", DAY, 14),
         ("1d", HOUR, 24),
+        *((text, MINUTE, 90) for text in ('"90"', " '1h30m' ", "“90m”", "1小时30分钟")),
+        *((text, HOUR, None) for text in ('"1h', '"1h" "2h"', '""')),
         *((text, HOUR, None) for text in ("90m", "1.5", "-1h", "h", "", "1y", "1h30")),
         ("1M", MINUTE, None),
     ],
 )
 def test_durations_are_neither_rounded_nor_guessed(text, unit, count):
     assert parse_duration(text, unit) == count
+
+
+def test_a_size_may_be_quoted():
+    assert parse_size('"8Gi"') == parse_size("'8.589934592e+09'") == 8 * 1024**3
 
 
 def test_cpus_take_the_notation_of_kubernetes():

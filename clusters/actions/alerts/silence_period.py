@@ -4,8 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 from clusters.core.alerts.rule_settings import parse_seconds
 from clusters.core.errors import Problem, SpecError
-from clusters.core.quantities import normalize, parse_integer
+from clusters.core.quantities import parse_integer
 from clusters.core.text import Text, say
+from clusters.queries.times import TimeError, read_time
 
 MAX_DAYS = 365
 
@@ -53,17 +54,14 @@ def _parse_duration(duration: int | str) -> timedelta:
 
 
 def parse_time(field: str, text: str) -> datetime:
-    """Parse an ISO 8601 time, which is in UTC unless it has an offset."""
+    """Parse a time with its date, which is in UTC unless it has a zone."""
     try:
-        moment = datetime.fromisoformat(
-            normalize(text).upper().removesuffix("UTC").strip()
-        )
-        return moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC)
-    except (ValueError, OverflowError) as error:
+        return read_time(text, datetime.now(UTC), is_upcoming=True).start
+    except TimeError as error:
         hint = say(
             "Use a time such as 2030-01-31 18:00 (UTC) or 2030-01-31T18:00+08:00."
         )
-        raise _error(field, hint) from error
+        raise _error(field, error.reason or hint) from error
 
 
 def _error(field: str, text: Text) -> SpecError:

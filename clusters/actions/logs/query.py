@@ -3,7 +3,6 @@
 import base64
 import json
 import re
-import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -19,6 +18,7 @@ from clusters.core.logs.request import (
 )
 from clusters.core.quantities import SECOND, parse_duration, parse_integer
 from clusters.core.text import Text, quote, say
+from clusters.queries.times import TimeError, read_time, read_unix_time
 
 MAX_CURSOR_LENGTH = 4000
 _MEMBER_CURSOR = re.compile(r"[-:0-9a-z]{0,200}")
@@ -107,17 +107,16 @@ def _parse_text(text: str) -> str:
 def _parse_since(text: str) -> float:
     if not text:
         return 0.0
-    seconds = parse_duration(text, SECOND)
-    if seconds is not None and seconds >= 0:
-        return max(time.time() - min(seconds, _MAX_DURATION_SECONDS), 1.0)
+    now, seconds = datetime.now(UTC), parse_duration(text, SECOND)
+    if seconds is not None and seconds >= 0 and not read_unix_time(text, now):
+        return max(now.timestamp() - min(seconds, _MAX_DURATION_SECONDS), 1.0)
     try:
-        moment = datetime.fromisoformat(text.upper())
-    except ValueError:
+        return max(read_time(text, now).start.timestamp(), 1.0)
+    except TimeError as error:
         message = say(
             "Use a duration such as 15m or 2h, or a time such as 2026-01-31T08:00:00Z."
         )
-        raise _error("since", message) from None
-    return max(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp(), 1.0)
+        raise _error("since", error.reason or message) from None
 
 
 def _parse_tail(text: str, default: int) -> int:

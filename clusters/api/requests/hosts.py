@@ -21,7 +21,7 @@ class _SettingsBody(StrictSerializer):
                 required=False,
                 allow_blank=True,
                 allow_null=True,
-                max_length=row.max_length,
+                max_length=row.max_input_length,
                 write_only=name in SECRET_FIELDS,
                 help_text=str(row.help),
             )

@@ -7,11 +7,18 @@ from ipaddress import IPv6Address
 from clusters.core.errors import Problem, SpecError
 from clusters.core.external.request import MAX_ENDPOINT_LENGTH, MAX_ENDPOINTS
 from clusters.core.network.urls import address_problem, url_problem
+from clusters.core.quantities import QUOTES
 from clusters.core.spec import CLIENT_PORT
 from clusters.core.text import Text, quote, say
 
 _MAX_PORT = 65535
-_SEPARATORS = re.compile(r"[\s,]+")
+_SEPARATORS = re.compile(rf"[\s,;\u3001\uff0c{QUOTES}]+")
+# What precedes the list in a command, an environment file or YAML
+_SETTING = re.compile(
+    r"^[\s,]*(?:export[\s,]+)?(?:[\w-]*(?:endpoints?|client.urls|etcd.servers)"
+    r"(?:=|:(?=[\s,]))|--endpoints[\s,])",
+    re.IGNORECASE,
+)
 _PARTS = re.compile(r"(?P<host>\[[^\]]*\]|[^:\[\]]+)(?::(?P<port>[^:]*))?")
 _PORT = re.compile(r"[0-9]{1,5}")
 
@@ -29,7 +36,7 @@ def parse_endpoints(written: Iterable[str], *, has_tls: bool) -> tuple[str, ...]
                 "them in their own fields."
             )
         )
-    items = dict.fromkeys(filter(None, _SEPARATORS.split(text)))
+    items = dict.fromkeys(_split_list(text))
     if not items:
         missing = say("Give at least one endpoint, such as https://10.0.0.1:2379.")
         raise _error(missing, "required")
@@ -66,6 +73,15 @@ def name_for_wildcard(name: str) -> str:
     example = f"etcd{name[1:]}"
     is_valid = name.startswith("*.") and not set(name) & set("/:@?#")
     return example if is_valid and not _host_problem(example) else ""
+
+
+def _split_list(text: str) -> list[str]:
+    """Return the items, also of a list that was copied from a shell, JSON or YAML."""
+    text = _SEPARATORS.sub(" ", _SETTING.sub("", text)).strip()
+    is_ipv6 = re.match(r"\[[0-9a-fA-F:.]*(?:%\w*)?\]", text)
+    if text.startswith("[") and text.endswith("]") and not is_ipv6:
+        text = text[1:-1]
+    return [item for item in text.split() if item != "-"]
 
 
 def _parse(item: str, default_scheme: str) -> str:

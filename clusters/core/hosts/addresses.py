@@ -30,9 +30,6 @@ _ADDRESS = re.compile(
     r"(?P<path>/[\w./@+-]*)?",
     re.ASCII | re.IGNORECASE,
 )
-# As typed in a shell: `ssh -i key.pem -p 2222 admin@db1`, with options on either side.
-_SSH_OPTION = re.compile(r"""\s++-([ilp])\s*+("[^"]++"|'[^']++'|\S++)""")
-_SSH_COMMAND = re.compile(r"ssh\s++(?P<target>\S++)")
 _SCHEME = re.compile(r"([a-z][a-z0-9+]*)://", re.IGNORECASE)
 _PASSWORD = re.compile(r"[^/@]*:[^/]*@")
 
@@ -92,7 +89,7 @@ def get_socket(address: str) -> str:
 
 def parse_ssh_address(written: str, field: str, *, with_socket: bool = False) -> str:
     """Return ssh://USER@HOST[:PORT], followed by a socket path if `with_socket`."""
-    scheme, rest = _split_scheme(_from_ssh_command(written), field)
+    scheme, rest = _split_scheme(written, field)
     found = _match(rest)
     if found is None or scheme not in {"", "ssh"}:
         raise _invalid(
@@ -107,16 +104,11 @@ def parse_ssh_address(written: str, field: str, *, with_socket: bool = False) ->
     return f"ssh://{found['user'] or DEFAULT_USER}@{found['host'].lower()}{port}{path}"
 
 
-def get_identity_file(written: str) -> str:
-    """Return the key file that an address in the form of an ssh command names."""
-    return _ssh_options(written).get("i", "")
-
-
 def parse_engine_address(written: str, *, has_tls: bool) -> str:
     """Return the unix://, tcp:// or ssh:// address of a Docker engine."""
     if written.startswith("/") or written.lower().startswith("unix:"):
         return _parse_socket(written)
-    scheme, rest = _split_scheme(_from_ssh_command(written), "address")
+    scheme, rest = _split_scheme(written, "address")
     found = _match(rest)
     if scheme == "ssh" or (not scheme and found and not _is_tcp(found, tls=has_tls)):
         return parse_ssh_address(written, "address", with_socket=True)
@@ -163,20 +155,6 @@ def _is_tcp(found: re.Match[str], *, tls: bool) -> bool:
         return False
     is_docker_port = found["port"] in {str(DEFAULT_PORT), str(TLS_PORT)}
     return tls or is_docker_port or is_local_url(f"tcp://{found['host']}")
-
-
-def _ssh_options(written: str) -> dict[str, str]:
-    return {name: value.strip("\"'") for name, value in _SSH_OPTION.findall(written)}
-
-
-def _from_ssh_command(written: str) -> str:
-    found = _SSH_COMMAND.fullmatch(_SSH_OPTION.sub("", written))
-    if found is None:
-        return written
-    options, target = _ssh_options(written), found["target"].removeprefix("ssh://")
-    if "l" in options:  # overrides a user in the target
-        target = f"{options['l']}@{target.rpartition('@')[2]}"
-    return f"ssh://{target}:{options['p']}" if "p" in options else f"ssh://{target}"
 
 
 def _split_scheme(written: str, field: str) -> tuple[str, str]:

@@ -8,6 +8,7 @@ from clusters.core import keys
 from clusters.core.errors import Problem, SpecError, field_problem
 from clusters.core.etcd.images import split_reference
 from clusters.core.hosts import addresses, systemd_layout
+from clusters.core.hosts.pasted_ssh import MAX_PASTED_LENGTH
 from clusters.core.spec import HostKind
 from clusters.core.text import Text, say
 
@@ -37,6 +38,12 @@ class HostField:
     help: Text
     max_length: int
     parse: Callable[[str, str], str]
+    takes_pasted_ssh: bool = False
+
+    @property
+    def max_input_length(self) -> int:
+        """Return the limit before a pasted text is reduced to the value."""
+        return MAX_PASTED_LENGTH if self.takes_pasted_ssh else self.max_length
 
 
 def trim(written: str) -> str:
@@ -113,6 +120,7 @@ HOST_FIELDS: Mapping[str, HostField] = {
             "with TLS, or at unix:///PATH."
         ),
         max_length=280,
+        takes_pasted_ssh=True,
         # Its syntax depends on the kind of host; see core.hosts.settings.
         parse=lambda written, _field: written,
     ),
@@ -161,6 +169,7 @@ HOST_FIELDS: Mapping[str, HostField] = {
         label=say("Jump host"),
         help=say("USER@HOST[:PORT] of an SSH server that accepts the same key."),
         max_length=280,
+        takes_pasted_ssh=True,
         parse=addresses.parse_ssh_address,
     ),
     "jump_host_key": HostField(

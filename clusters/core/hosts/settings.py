@@ -1,23 +1,26 @@
 """The settings of a host, and the rules for changing them."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, TypeVar
 
 from clusters.core import keys
-from clusters.core.errors import Problem, SpecError, field_problem
-from clusters.core.hosts import addresses
+from clusters.core.errors import Problem, SpecError, field_error, field_problem
+from clusters.core.hosts import addresses, pasted_ssh
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.addresses import Server, Transport
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS, parse_fields, trim
 from clusters.core.network.engine_address import is_local_url
+from clusters.core.quantities import unquote
 from clusters.core.spec import HostKind
 from clusters.core.text import quote, say
 
 SSH_FIELDS = ("private_key", "host_key", "jump_host", "jump_host_key")
 TLS_FIELDS = ("ca", "certificate", "key")
 _COMMON_FIELDS = ("advertise_address", "zone")
+
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,7 +75,8 @@ def get_field_names(kind: HostKind, transport: Transport) -> tuple[str, ...]:
 
 def guess_kind(given: Mapping[str, str]) -> HostKind:
     """Return the kind of host that the given fields suggest."""
-    address = trim(given.get("address", "")).lower()
+    address = unquote(trim(given.get("address", ""))).lower()
+    address = re.sub(r"^\S*/bin/(?=ssh\s)", "", address)  # a program, not a socket
     if given.get("worker") and not address:
         return HostKind.PROCESS
     is_engine = address.startswith(("/", "unix:", "tcp:", "http:", "https:")) or any(
@@ -100,6 +104,7 @@ def change_settings(current: HostSettings, given: Mapping[str, str]) -> HostSett
 
     An empty value resets a field. Stored values are not validated again.
     """
+    given, key_file = _expand_pasted(given)
     values, problems = parse_fields(given)
     try:
         values["address"] = _parse_address(current, given, values)
@@ -113,9 +118,46 @@ def change_settings(current: HostSettings, given: Mapping[str, str]) -> HostSett
     changes: dict[str, Any] = values | dict.fromkeys(unused, "")
     new = replace(current, **changes)
     new = replace(new, authentication=_choose_authentication(current, new, given))
-    if problems := list(_credential_problems(current, new, given)):
+    if problems := list(_credential_problems(current, new, given, key_file)):
         raise SpecError(problems)
     return new if new.jump_host else replace(new, jump_host_key="")
+
+
+def _expand_pasted(given: Mapping[str, str]) -> tuple[dict[str, str], str]:
+    """Reduce pasted SSH text to addresses. Also return the key file that it names."""
+    fields = dict(given)
+    if "jump_host" in given:
+        fields["jump_host"] = _read_pasted(
+            pasted_ssh.read_jump_host, given, "jump_host"
+        )
+    if "address" not in given:
+        return fields, ""
+    login = _read_pasted(pasted_ssh.read_login, given, "address")
+    fields["address"] = login.address
+    if login.jump_host is not None:
+        jumps = filter(None, (login.jump_host, fields.get("jump_host")))
+        parsed = [addresses.parse_ssh_address(jump, "jump_host") for jump in jumps]
+        if len({jump.removesuffix(f":{addresses.SSH_PORT}") for jump in parsed}) > 1:
+            text = say(
+                "The address names another jump host, {address}. Remove one of the "
+                "two.",
+                address=parsed[0],
+            )
+            raise field_error("jump_host", "address_invalid", text)
+        fields["jump_host"] = parsed[0] if parsed else ""
+    return fields, login.key_file
+
+
+def _read_pasted(read: Callable[[str], _T], given: Mapping[str, str], name: str) -> _T:
+    written, limit = trim(given[name]), HOST_FIELDS[name].max_input_length
+    if len(written) > limit:
+        raise field_error(
+            name, "too_long", say("At most {most} characters.", most=limit)
+        )
+    try:
+        return read(written)
+    except pasted_ssh.PasteError as error:
+        raise field_error(name, "address_invalid", error.reason) from error
 
 
 def _parse_address(
@@ -159,15 +201,15 @@ def _choose_authentication(
 
 
 def _credential_problems(
-    current: HostSettings, new: HostSettings, given: Mapping[str, str]
+    current: HostSettings, new: HostSettings, given: Mapping[str, str], key_file: str
 ) -> Iterator[Problem]:
     if new.jump_host_key and not new.jump_host and given.get("jump_host_key"):
         yield field_problem("jump_host", "required", say("This field is required."))
-    key_file = addresses.get_identity_file(given.get("address", ""))
     if key_file and not new.private_key:
         text = say(
-            "The command logs in with the key {path}, which the panel does not open. "
-            "Give that key, or remove -i from the address to use the panel's key.",
+            "The address names the key {path}, which the panel does not open. Give it "
+            "as the private key (--private-key-file), or remove -i or IdentityFile to "
+            "use the panel's key.",
             path=quote(key_file, 100),
         )
         yield field_problem("private_key", "required", text)

@@ -1,21 +1,20 @@
 """Parse the audit log's filters, which are the same in every interface."""
 
-import re
 import uuid
 from collections.abc import Collection, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, time
+from datetime import UTC, datetime
 
 from django.db.models import F, Q, Value
 from django.db.models.functions import Left, Length
 from django.db.models.lookups import Exact
 
 from clusters.core.audit.redaction import MAX_TEXT_LENGTH, redact_text
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.text import say
 from clusters.models.audit import Outcome
 from clusters.models.operation import Via
+from clusters.queries.times import TimeError, read_time
 
 FILTER_NAMES = (
     *("user", "cluster", "action", "target"),
@@ -76,7 +75,9 @@ def _match_target(pattern: str) -> Q:
 
 def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
     """Return the filter that the values describe; raise SpecError if one is invalid."""
-    given = {name: _parse_text(name, values.get(name) or "") for name in FILTER_NAMES}
+    given = {name: values.get(name) or "" for name in FILTER_NAMES}
+    since, until = given.pop("since").strip(), given.pop("until").strip()
+    given = {name: _parse_text(name, value) for name, value in given.items()}
     return AuditFilter(
         user=given["user"],
         cluster=given["cluster"],
@@ -84,8 +85,8 @@ def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
         target=given["target"],
         outcome=parse_choice("outcome", given["outcome"], Outcome.values),
         interface=parse_choice("interface", given["interface"], INTERFACES),
-        since=_parse_time("since", given["since"], time.min),
-        until=_parse_time("until", given["until"], time.max),
+        since=_parse_time("since", since),
+        until=_parse_time("until", until, is_end=True),
     )
 
 
@@ -103,22 +104,17 @@ def _parse_text(field: str, value: str) -> str:
     return value.strip()
 
 
-def _parse_time(field: str, value: str, time_of_day: time) -> datetime | None:
-    """Parse ISO 8601, by default in UTC; `time_of_day` supplies omitted parts."""
+def _parse_time(field: str, value: str, *, is_end: bool = False) -> datetime | None:
     if not value:
         return None
-    with suppress(ValueError):
-        return datetime.combine(date.fromisoformat(value), time_of_day, UTC)
-    with suppress(ValueError, OverflowError):
-        moment = datetime.fromisoformat(value)
-        if not re.search(r"[T ]\d\d:?\d\d:?\d\d", value, re.IGNORECASE):
-            moment = moment.replace(second=time_of_day.second)
-        moment = moment.replace(
-            microsecond=moment.microsecond or time_of_day.microsecond
+    try:
+        written = read_time(value, datetime.now(UTC))
+    except TimeError as error:
+        text = say(
+            "Use a date such as 2030-01-31, or a time such as 2030-01-31T12:00Z."
         )
-        return moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC)
-    text = say("Use a date such as 2030-01-31, or a time such as 2030-01-31T12:00Z.")
-    raise SpecError([Problem(field=field, code="invalid", text=text)])
+        raise field_error(field, "invalid", error.reason or text) from error
+    return written.end if is_end else written.start
 
 
 def _is_uuid(value: str) -> bool:

@@ -31,7 +31,7 @@ from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import SnapshotRow, get_snapshot, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.lookup import refuse_earlier_cluster
-from clusters.queries.past_times import parse_past_time
+from clusters.queries.past_times import parse_restore_time
 from clusters.queries.texts import translate
 
 _MAX_REVISION = 2**63 - 2
@@ -97,7 +97,7 @@ def parse_target(
     if at.strip().lower() in {"latest", "newest"}:
         return target
     if revision is None:
-        return replace(target, at=parse_past_time("at", at, _read_clock(), zone))
+        return replace(target, at=parse_restore_time(at, _read_clock(), zone))
     if not 1 <= revision <= _MAX_REVISION:
         text = say("Use a whole number of at least 1.")
         raise field_error("revision", "number_invalid", text)

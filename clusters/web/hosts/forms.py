@@ -1,5 +1,6 @@
 """Forms to add and edit a host. The actions validate their values."""
 
+import re
 from collections.abc import Iterable
 from typing import Any
 
@@ -34,14 +35,16 @@ class _HostField(forms.CharField):
         super().__init__(
             label=translate(row.label),
             help_text=translate(row.help),
-            max_length=row.max_length,
+            max_length=row.max_input_length,
             required=False,
         )
         self._is_key = name in _KEY_FIELDS
 
     def prepare_value(self, value: Any) -> Any:
         text = value or ""
-        has_password = ":" in text.split("://")[-1].rpartition("@")[0]
+        # In an ssh command, a jump host's port comes before the host's user.
+        login = re.sub(r"""(?::\d{1,5}|%h:%p)["']?\s""", " ", text).split("://")[-1]
+        has_password = ":" in login.rpartition("@")[0] or "sshpass " in text
         is_secret = self._is_key or "PRIVATE KEY" in text or has_password
         return "" if is_secret else text
 

@@ -11,7 +11,8 @@ def reach_through(site, machine, jump):
     """Add the machine again behind a jump host, and block the direct route."""
     assert site.client.ask("DELETE", f"/hosts/{machine.name}/")[0] == 204
     machine.cut_off_from_panel()
-    host = site.add_host(machine, transport="ssh", jump_host=jump.ssh_url("guest"))
+    command = f"$ ssh -J {jump.ssh_url('guest')} {machine.ssh_url()} uptime"
+    host = site.add_host(machine, transport="ssh", address=command)
     assert host["host_key"] == machine.host_key
     assert host["jump_host_key"] == jump.host_key
 
