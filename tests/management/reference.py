@@ -9,7 +9,7 @@ import argparse
 import os
 import re
 import textwrap
-from itertools import groupby
+from itertools import groupby, product
 from operator import itemgetter
 from pathlib import Path
 
@@ -69,11 +69,11 @@ def _index():
         (f"[{noun}](#{noun})" if noun else "none", ", ".join(map(_link, names)))
         for noun, names in SECTIONS.items()
     )
-    return _table(("noun", "verbs"), rows)
+    return _table(("noun", "commands"), rows)
 
 
 def _link(name):
-    return f"[{name.split()[-1]}](#{name.replace(' ', '-')})"
+    return f"[{name}](#{name.replace(' ', '-')})"
 
 
 def create_parser(name):
@@ -90,8 +90,7 @@ def _command(name, common):
     ]
     arguments.sort(key=lambda each: bool(each.option_strings))
     flags = {flag for each in arguments for flag in each.option_strings}
-    usage = " ".join(_usage(each) for each in arguments if not each.option_strings)
-    text = f"`{f'etcdpanel {name} {usage}'.strip()}`: {parser.description}"
+    text = f"{' or '.join(_synopses(parser, arguments))}: {parser.description}"
     if shared := [f"`{flag}`" for flag in common if flag in flags - {"--json"}]:
         text += f" Takes {', '.join(shared)}."
     rows = [
@@ -105,6 +104,16 @@ def _command(name, common):
     if rows:
         parts.append(_table(("argument", "meaning"), rows))
     return "\n\n".join(parts)
+
+
+def _synopses(parser, arguments):
+    """Yield a command line for each choice among the required flags."""
+    always = [each for each in arguments if each.required or not each.option_strings]
+    groups = parser._mutually_exclusive_groups
+    for chosen in product(
+        *(group._group_actions for group in groups if group.required)
+    ):
+        yield f"`{_join(parser.prog, *map(_usage, (*always, *chosen)))}`"
 
 
 def _usage(argument):
