@@ -96,6 +96,10 @@ TOPICS = {
 # ones a line each, and the rest half a line.
 _WIDE_NOUNS = 9
 _EVERYDAY = "run stop status login logs apply etcdctl"
+_EXAMPLES = (
+    "  $ host add m1 root@10.0.0.1      $ cluster restore shop --at 14:05 --in-place",
+    "  $ snapshot set-schedule shop --continuous    $ key export shop f --prefix /a/",
+)
 
 
 def render_help(program: str, args: list[str]) -> str:
@@ -119,15 +123,11 @@ def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
     return [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
         f"{program} {usage} [--dry-run] [--wait] [--json]",
-        "",
         _list_verbs(nouns[0], 80, lines=2),
         *(_list_verbs(noun, 80) for noun in nouns[1:_WIDE_NOUNS]),
         *(f"{cells[at]:<40}{cells[at + 1]}" for at in range(0, len(cells), 2)),
-        f"{translate(NOUN_TITLES[''])}: {_EVERYDAY} …",
-        translate(
-            _("More: %(name)s NOUN, %(name)s NOUN VERB --help, %(name)s help all")
-        )
-        % {"name": program},
+        translate(_("Also: %s. More: help NOUN, help all")) % _EVERYDAY,
+        *_EXAMPLES,
         translate(_("Home of this panel: %s")) % from_environment().path,
     ]
 

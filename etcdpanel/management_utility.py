@@ -9,6 +9,7 @@ from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
 from clusters.core.command_lookup import get_module
+from clusters.core.command_names import TOP_LEVEL, VERBS
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel.help_page import USER_COMMANDS
 from etcdpanel.suggestions import report_unknown_command
@@ -34,8 +35,12 @@ class PanelManagementUtility(ManagementUtility):
         return command
 
     def main_help_text(self, commands_only: bool = False) -> str:  # noqa: FBT001, FBT002
-        """Return Django's list of commands, without the old names."""
+        """Return Django's list. Programs get the modules, and people the verbs."""
         lines = super().main_help_text(commands_only).split("\n")
+        if not commands_only and self.settings_exception is None:
+            own = {name for name, app in get_commands().items() if app == "clusters"}
+            at = lines.index(f"    {min(own)}")
+            lines[at : at + len(own)] = (f"    {name}" for name in (*TOP_LEVEL, *VERBS))
         return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
 
     def exit_unknown_command(self, command: str) -> NoReturn:

@@ -425,6 +425,7 @@ VERB_ALIASES = {
     "defragment": ("defrag",),
     "cutover": ("cut-over",),
     "checkup": ("check",),
+    "reset-2fa": ("reset-second-factor",),
 }
 # They mean the same in etcdctl.
 COMMAND_ALIASES = {"snapshot restore": "cluster restore", "auth status": "auth show"}

@@ -232,10 +232,13 @@ class PanelCommand(EntryPoint, BaseCommand):
             self._handle(Namespace(**options))
 
     def _require_allowed(self, args: Namespace) -> None:
+        owner = getattr(args, OWNER, None)
+        field = "snapshot" if "snapshot" in args else "operation"
+        if owner and getattr(args, field) == "latest":  # as the cluster's name alone
+            vars(args)[field], owner = owner, None
         if self.actor.user is not None:
             self._authorize_and_audit(args)
-        if owner := getattr(args, OWNER, None):
-            field = "snapshot" if "snapshot" in args else "operation"
+        if owner:
             require_owner(owner, field, getattr(args, field), self.actor.scope)
         if self.is_managed_only:
             require_managed(args.name)

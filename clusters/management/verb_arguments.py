@@ -5,12 +5,16 @@
 
 import re
 from argparse import SUPPRESS, Action, ArgumentParser, _AppendAction
+from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 from typing import NoReturn
 
 from django.utils.translation import gettext as _
+
+from clusters.core.command_names import RENAMED_FLAGS
+from clusters.core.flag_synonyms import find_flag
 
 # The optional cluster before the ID of a snapshot or an operation
 OWNER = "owner_cluster"
@@ -25,12 +29,8 @@ _LISTS = (
 _ROLE_LISTS = ("--role", "--grant", "--revoke")
 # The flags that their command splits itself, by destination. Repeats are joined.
 _JOINED = ("client_ports", "days", "member_url", "panel_url")
-# `cluster connect` has etcdctl's names for the files, and takes the others too.
-_ETCDCTL_FLAGS = {
-    "--ca-file": "--cacert",
-    "--cert-file": "--cert",
-    "--key-file": "--key",
-}
+# In kubectl and etcdctl, these flags name a format and not a file.
+_FORMAT = re.compile(r"(?:-o|--output|-w|--write-out)=(json|yaml|csv|table|wide)")
 _FLAG = re.compile(r"--?[^\W\d][^\s=]*(=.*)?", re.DOTALL)
 
 
@@ -67,16 +67,17 @@ class VerbArguments:
     """Takes flags and positional arguments in any order, and the latter as flags."""
 
     parser: ArgumentParser
-    renamed: Mapping[str, str]
+    module: str
     positional_flags: Mapping[str, Action]
     # The commands that stand for a flag of the same module
     commands_by_flag: Mapping[str, str]
 
     def arrange(self, words: Sequence[str]) -> list[str]:
+        known = {**self.positional_flags, **self.parser._option_string_actions}
         flags: list[str] = []
         unnamed: list[str] = []
         values: dict[Action, list[str]] = {}
-        rest = iter(words)
+        rest = self._replace_format(words)
         for word in rest:
             if word in {"-h", "--help"}:
                 return [word]
@@ -84,8 +85,8 @@ class VerbArguments:
                 unnamed += rest
             elif not _FLAG.fullmatch(word):
                 unnamed.append(word)
-            elif (action := self._find_action(word.partition("=")[0])).nargs == 0:
-                flags.append(word)
+            elif (action := known[flag := self._find_flag(word, known)]).nargs == 0:
+                flags.append(flag + "".join(word.partition("=")[1:]))
             else:
                 values.setdefault(action, []).append(self._read_value(word, rest))
         for action, given in values.items():
@@ -95,19 +96,38 @@ class VerbArguments:
         positionals = list(self._order_positionals(unnamed, values))
         return [*flags, "--", *positionals] if positionals else flags
 
-    def _find_action(self, flag: str) -> Action:
-        known = {**self.positional_flags, **self.parser._option_string_actions}
-        aliases = _ETCDCTL_FLAGS if "--cacert" in known else self.renamed
-        return known.get(aliases.get(flag, flag)) or self._refuse_flag(flag, known)
+    def _replace_format(self, words: Sequence[str]) -> Iterator[str]:
+        """Turn `-o json` into the command's own flag."""
+        rest = deque(words)
+        while rest and rest[0] != "--":
+            word = rest.popleft()
+            if rest and _FORMAT.fullmatch(f"{word}={rest[0]}"):
+                word += f"={rest.popleft()}"
+            if not (found := _FORMAT.fullmatch(word)):
+                yield word
+            elif found[1] not in {"table", "wide"}:
+                is_json = found[1] == "json" and self.module != "export_keys"
+                yield "--json" if is_json else f"--format={found[1]}"
+        yield from rest
 
-    def _refuse_flag(self, flag: str, known: Mapping[str, Action]) -> NoReturn:
+    def _find_flag(self, word: str, known: Mapping[str, Action]) -> str:
+        typed = word.partition("=")[0]
+        typed = RENAMED_FLAGS.get(self.module, {}).get(typed, typed)
+        return find_flag(typed, known, self.module) or self._refuse_flag(typed)
+
+    def _refuse_flag(self, flag: str) -> NoReturn:
+        known = self.parser._option_string_actions
         shown = [name for name, action in known.items() if action.help != SUPPRESS]
-        meant = [name for name in shown if name.startswith(flag)]
+        start = (
+            ("--confirm", "--accept") if flag in {"-y", "--yes", "--force"} else flag
+        )
+        meant = [name for name in shown if name.startswith(start)]
         if command := self.commands_by_flag.get(flag):
             meant = [f"{self.parser.prog.split()[0]} {command}"]
         meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.75)
-        advice = _("Did you mean %s?") % ", ".join(meant) if meant else _("See --help.")
-        self.parser.error(_("This command has no flag %s.") % flag[:60] + f" {advice}")
+        advice = _("Did you mean %s?") if meant else _("Its flags: %s")
+        text = _("This command has no flag %s.") % flag[:60]
+        self.parser.error(f"{text} {advice % ', '.join(meant or shown)}")
 
     def _read_value(self, word: str, rest: Iterator[str]) -> str:
         if "=" in word:
@@ -120,11 +140,12 @@ class VerbArguments:
         """Refuse a second value where argparse would drop the first."""
         if is_repeatable(action) or action.nargs in {"*", "+"}:
             return values
-        distinct = list(dict.fromkeys(values))
-        if distinct[1:] and (action.dest not in _JOINED or action.type is int):
+        if action.dest in _JOINED and action.type is not int:
+            return [",".join(values)]
+        if len(set(values)) > 1:
             name = "/".join(action.option_strings) or action.metavar
             self.parser.error(_("Give %s only once.") % name)
-        return [",".join(distinct)]
+        return values[:1]
 
     def _order_positionals(
         self, unnamed: list[str], named: Mapping[Action, list[str]]
@@ -143,4 +164,7 @@ class VerbArguments:
             for value in given:  # only lists of clusters and of roles have "+"
                 yield from _split(value) if action.nargs == "+" else [value]
         if unnamed:
-            self.parser.error(_("Unexpected argument: %s") % unnamed[0][:60])
+            text = _("Unexpected argument: %s") % unnamed[0][:60]
+            self.parser.error(
+                f"{text}\n{self.parser.description}\n{self.parser.epilog}"
+            )

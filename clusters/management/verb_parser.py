@@ -6,12 +6,14 @@
 import re
 from argparse import SUPPRESS, Action, ArgumentParser, Namespace
 from collections.abc import Iterable
+from textwrap import fill
 from typing import Any
 
 from django.utils.translation import gettext as _
 
 from clusters.core.command_lookup import find_verbs, to_current_words
 from clusters.core.command_names import RENAMED_FLAGS, VERBS, Verb
+from clusters.management.parser import DjangoVersion
 from clusters.management.verb_arguments import OWNER, VerbArguments, is_repeatable
 
 _ALWAYS_KEPT = ("--help", "--json")
@@ -38,7 +40,7 @@ def adapt_parser(parser: ArgumentParser, name: str) -> VerbArguments:
             parser._option_string_actions[new] = found
     flags = _name_positionals(parser, verb)
     parser.usage = _format_usage(parser)
-    return VerbArguments(parser, renamed, flags, others)
+    return VerbArguments(parser, verb.module, flags, others)
 
 
 def accept_cluster_argument(parser: ArgumentParser, module: str) -> None:
@@ -67,7 +69,10 @@ def _get_implied_values(parser: ArgumentParser, word: str) -> dict[str, Any]:
 
 def _is_kept(action: Action, verb: Verb, implied_flags: Iterable[str]) -> bool:
     names = set(action.option_strings or [action.dest])
-    if names & {*verb.without.split(), *implied_flags}:
+    if isinstance(action, DjangoVersion) or names & {
+        *verb.without.split(),
+        *implied_flags,
+    }:
         return False
     if verb.only is None or not action.option_strings or action.help == SUPPRESS:
         return True
@@ -82,7 +87,8 @@ def _remove(parser: ArgumentParser, action: Action) -> None:
     for group in (*parser._action_groups, *parser._mutually_exclusive_groups):
         if action in group._group_actions:
             group._group_actions.remove(action)
-    parser.set_defaults(**{action.dest: action.default})
+    if action.default != SUPPRESS:
+        parser.set_defaults(**{action.dest: action.default})
 
 
 def _name_positionals(parser: ArgumentParser, verb: Verb) -> dict[str, Action]:
@@ -92,7 +98,7 @@ def _name_positionals(parser: ArgumentParser, verb: Verb) -> dict[str, Action]:
         if action.help == _("name of the cluster"):
             action.metavar = "CLUSTER"
         action.metavar = str(action.metavar or action.dest).upper()
-        flags[f"--{action.dest}"] = flags[f"--{action.metavar.lower()}"] = action
+        flags[f"--{action.metavar.lower()}"] = action
     if flags.keys() & {"--snapshot", "--operation"}:
         text = _("name of the cluster, which an ID must then belong to")
         owner = parser.add_argument(OWNER, nargs="?", metavar="CLUSTER", help=text)
@@ -133,4 +139,5 @@ def _format_usage(parser: ArgumentParser) -> str:
         for action in parser._get_optional_actions()
         if action.required
     )
-    return " ".join(["%(prog)s", *positionals, *required, "[OPTIONS]"])
+    line = " ".join([parser.prog, *positionals, *required, "[OPTIONS]"])
+    return fill(line, 73, subsequent_indent=" " * 9, break_on_hyphens=False)

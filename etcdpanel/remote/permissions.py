@@ -5,10 +5,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from clusters.core.command_lookup import get_old_name
+from clusters.core.flag_synonyms import OUTPUT_FLAGS
 from clusters.management.terminal.interface import DATABASE_LOCATIONS, STANDARD_INPUT
 
 _OUTPUT_OPTIONS = ("--to", "--output")
-_POSITIONAL_FLAGS = {"--cluster", "--name", "--snapshot", "--file"}
+_POSITIONAL_FLAGS = {"--cluster", "--snapshot", "--file"}
 _FILE_VARIABLES = ("CACERT", "CERT", "KEY", "CA_FILE", "CERT_FILE", "KEY_FILE")
 
 
@@ -69,7 +70,8 @@ class Permissions:
     def _outputs(self) -> Iterator[Path]:
         for option, value in zip(self._words, self._words[1:], strict=False):
             is_option = option.startswith("--") and option != "--"
-            if is_option and any(full.startswith(option) for full in _OUTPUT_OPTIONS):
+            is_prefix = any(full.startswith(option) for full in _OUTPUT_OPTIONS)
+            if option in OUTPUT_FLAGS or (is_option and is_prefix):
                 yield Path(value)
         if self._command in {"save-snapshot", "export-keys"}:
             # The first value is the source, unless a flag names that or the file.

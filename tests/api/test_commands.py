@@ -74,3 +74,9 @@ def test_mistyped_command_is_not_audited_as_denied(api):
 
     entries = AuditEntry.objects.values_list("target", "outcome")
     assert sorted(entries) == [("list-cluster", "rejected"), ("migrate", "denied")]
+
+
+@pytest.mark.parametrize("words", [("Panel", "backup", "x"), ("panel backup", "x")])
+def test_a_verb_is_resolved_before_the_check_for_local_commands(api, words):
+    assert start(api, *words).json()["code"] == "local_only"
+    assert AuditEntry.objects.get().target == "backup-panel"

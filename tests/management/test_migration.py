@@ -5,7 +5,6 @@ from django.core.management import CommandError
 
 from clusters.models import Cluster, ClusterMigration, Operation
 from etcdpanel.completion.parsers import describe_commands
-from etcdpanel.help_page import get_subject
 from tests import builders
 from tests.routes import given
 from tests.stored_migrations import PROOF, store_migration
@@ -169,11 +168,8 @@ def test_ending_keeps_both_clusters(manage):
     assert (ClusterMigration.objects.count(), Cluster.objects.count()) == (0, 2)
 
 
-def test_help_and_completion_treat_them_as_commands_of_clusters():
-    names = ("migrate-cluster", "show-migration", "copy-late-writes", "end-migration")
+def test_completion_offers_clusters_as_source_and_target():
     arguments = describe_commands()["migrate-cluster"]["arguments"]
 
-    assert {get_subject(name) for name in names} == {"Clusters"}
-    assert get_subject("allow-key-writes") == "Keys"
     completed = [each["flags"] for each in arguments if each["is_cluster"]]
     assert completed == [[], ["--to"]]

@@ -21,13 +21,17 @@ def test_an_old_name_runs_the_current_command(old, current):
 
 
 def test_help_lists_only_current_names():
+    utility = PanelManagementUtility(["etcdpanel"])
     for text in (
         help_page.render_help("etcdpanel", ["help", "all"]),
-        PanelManagementUtility(["etcdpanel"]).main_help_text(),
+        utility.main_help_text(),
     ):
-        words = set(text.replace("-", "_").split())
-        assert words >= {*OLD_COMMANDS.values()}
-        assert words.isdisjoint(OLD_COMMANDS)
+        assert "destination add" in text
+        words = {
+            line.split()[0] for line in text.replace("-", "_").splitlines() if line
+        }
+        assert words.isdisjoint({*OLD_COMMANDS, "add_destination"})
+    assert "add_destination" in utility.main_help_text(commands_only=True).split()
 
 
 @pytest.mark.parametrize(
@@ -54,23 +58,3 @@ def test_set_role_takes_the_current_role_names(manage, django_user_model, role, 
 
     assert manage("set_role", "ann", role, "--json").json()["role"] == stored
     assert role_of(django_user_model.objects.get()) == stored
-
-
-@pytest.mark.parametrize(
-    ("command", "subject"),
-    [
-        ("restore-cluster", "Backups"),
-        ("undo-restore", "Backups"),
-        ("recover-cluster", "Backups"),
-        ("add-destination", "Backups"),
-        ("create-store", "Discovery"),
-        ("create-discovery-token", "Discovery"),
-        ("create-api-token", "Users"),
-        ("roll-back-member", "Hosts and operations"),
-        ("restart-member", "Members"),
-        ("restart-cluster", "Maintenance"),
-        ("set-credentials", "Clusters"),
-    ],
-)
-def test_help_groups_commands_by_subject(command, subject):
-    assert command in help_page.group_by_subject()[subject]

@@ -10,15 +10,14 @@ import pytest
 from django.core.management import get_commands
 from packaging.version import Version
 
-from clusters.core.old_names import OLD_COMMANDS
+from clusters.core.command_names import NOUNS, TOP_LEVEL, VERBS
 from etcdpanel import __version__, help_page, suggestions
 from etcdpanel.home import ROOT
 from etcdpanel.suggestions import suggest_commands
 from tests.offline import OFFLINE
 from tests.promises.stored import recordings
 
-PANEL_COMMANDS = {name for name, app in get_commands().items() if app == "clusters"}
-PANEL_COMMANDS -= OLD_COMMANDS.keys()  # help lists only current names
+CURRENT = {*VERBS, *TOP_LEVEL, *help_page.OWN_COMMANDS}
 
 
 @pytest.fixture
@@ -49,37 +48,33 @@ def test_help_fits_one_screen(etcdpanel, tmp_path, words):
     *lines, home = done.stdout.splitlines()
     assert len(lines) < 23
     assert max(map(len, lines)) <= 80
-    assert re.search("^  create-cluster +Create a cluster", done.stdout, re.MULTILINE)
-    assert set(help_page.TOPICS) <= set(done.stdout.split())
-    assert "etcdpanel help --all" in done.stdout
+    assert re.search("^  cluster +list show create", done.stdout, re.MULTILINE)
+    assert set(NOUNS) <= set(done.stdout.split())
     assert home == f"Home of this panel: {tmp_path}/home"
     assert not (tmp_path / "home").exists()
 
 
-def test_the_topics_list_every_command_with_a_summary():
-    def commands(topic):
-        page = help_page.render_help("etcdpanel", ["help", topic.title()])
-        return set(re.findall(r"^  ([\w-]+) +\S", page, re.MULTILINE))
+def test_help_all_lists_every_command_with_a_summary():
+    page = help_page.render_help("etcdpanel", ["help", "All"])
 
-    everything = commands("all")
+    assert set(re.findall(r"^  (\S+(?: \S+)?)  +\S", page, re.MULTILINE)) == CURRENT
+    assert "etcdpanel help --all" in page
+    assert help_page.TOPICS.keys().isdisjoint({*CURRENT, *get_commands()})
 
-    assert everything >= {"run", *(name.replace("_", "-") for name in PANEL_COMMANDS)}
-    assert everything == set().union(*map(commands, help_page.TOPICS.keys() - {"all"}))
-    assert help_page.TOPICS.keys().isdisjoint({*everything, *get_commands()})
+
+@pytest.mark.parametrize("noun", NOUNS)
+def test_a_noun_lists_its_verbs(noun):
+    page = help_page.render_help("etcdpanel", [noun])
+
+    assert re.findall(r"^  (\S+)", page, re.MULTILINE) == list(NOUNS[noun])
 
 
 @pytest.mark.parametrize("before", [(), ("--url", "http://127.0.0.1:1")])
 def test_a_topic_needs_no_panel(etcdpanel, before):
     done = etcdpanel(*before, "help", "backups", ETCDPANEL_PORT="wrong")
 
-    assert done.stdout.startswith("Backups\n  add-destination ")
-
-
-def test_every_command_has_a_group_and_a_summary():
-    grouped = help_page.group_by_subject()
-
-    assert "Other commands" not in grouped
-    assert all(all(commands.values()) for commands in grouped.values())
+    assert "\n  destination add " in done.stdout
+    assert "\n  unpin " in etcdpanel(*before, "snapshot", ETCDPANEL_PORT="wrong").stdout
 
 
 def test_help_follows_the_shell_locale(etcdpanel):
@@ -111,30 +106,57 @@ def test_run_help_documents_the_port(etcdpanel, words):
     assert "ETCDPANEL_PORT" in output
 
 
-def test_unknown_command_suggests_the_closest(etcdpanel):
-    done = etcdpanel("crate-cluster")
+@pytest.mark.parametrize("line", ["help member rm", "member remove --help"])
+def test_a_verb_has_help_also_in_manage_py(etcdpanel, line):
+    output = etcdpanel(*line.split(), program=["manage.py"]).stdout
+
+    assert output.startswith("usage: manage.py member remove CLUSTER MEMBER ")
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("crate-cluster", "cluster create"),
+        ("cluster scale", "cluster resize"),
+        ("stop member", "member stop"),
+    ],
+)
+def test_unknown_command_suggests_the_closest(etcdpanel, typed, meant):
+    done = etcdpanel(*typed.split(), "shop")
 
     assert done.returncode == 1
-    assert "Unknown command: crate-cluster\nDid you mean create-cluster?" in done.stderr
+    assert f"Unknown command: {typed}\nDid you mean etcdpanel {meant}?" in done.stderr
 
 
-def test_partial_name_suggests_matching_commands():
-    names = ["create-store", "delete-store", "migrate"]
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("list clusters", ["cluster list"]),
+        ("cluster shop show", ["cluster show"]),
+        ("node add shop", ["member add", "host add"]),
+        ("list-backups", ["snapshot list"]),
+        ("user grant-role", ["etcd-user grant-role"]),
+        ("alarm disarm", ["cluster clear-alarms"]),
+        ("alert rule list", ["alert list-rules"]),
+        ("cluster set-options", ["option set"]),
+        ("defrag shop", ["cluster defrag"]),
+        ("stauts", ["status"]),
+        ("cluster xyz", []),
+        ("xyz", []),
+    ],
+)
+def test_other_words_name_the_command(typed, meant):
+    assert suggest_commands(typed.split()) == meant
 
-    assert suggest_commands("store", names) == ["create-store", "delete-store"]
-    snapshots = ["pin-snapshot", "snapshot-cluster"]
-    assert suggest_commands("snapshot", snapshots) == snapshots[::-1]
-    assert suggest_commands("xyz", names) == []
+
+def test_every_swapped_command_is_named_first():
+    assert [n for n in VERBS if suggest_commands(n.split()[::-1])[0] != n] == []
 
 
 def test_synonyms_name_commands_and_hide_none():
-    names = {name for group in help_page.group_by_subject().values() for name in group}
-
-    for words, meant in suggestions._SYNONYMS.items():
-        assert names >= set(meant)
-        assert set(words).isdisjoint({*names, *get_commands()})
-    assert suggest_commands("list-members", sorted(names)) == ["show-cluster"]
-    assert suggest_commands("show", sorted(names))[0] == "show-cluster"
+    for words, meant in suggestions._COMMAND_SYNONYMS.items():
+        assert set(meant) <= CURRENT
+        assert words not in {*CURRENT, *NOUNS, *get_commands()}
 
 
 def test_invalid_setting_prints_one_line(etcdpanel):

@@ -19,6 +19,7 @@ from clusters.management.terminal.interface import CHUNK_BYTES
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.ports import free_port
+from tests.promises.old_release import check_out
 from tests.scenarios.panels import PanelClient, home_of, ports, remove_members
 from tests.up.panels import TIMEOUT_SECONDS, Panel, until
 from tests.up.remote_client import (
@@ -71,6 +72,12 @@ COMMAND_LINES = (
     "upload-snapshot absent.db",
     "add-channel a --url nonsense",
     "snapshot",
+    "Certificate ls shop",
+    "cluster resize shop --size 1 --dry-run",
+    "cluster scale shop",
+    "snapshot pin shop --off",
+    "help member rm",
+    "channel add a --url nonsense",
     "list-users --json",
     "show-user absent",
     "change-user admin --role viewer",
@@ -379,3 +386,21 @@ def test_saved_login_applies_until_logout(rest, url, tmp_path):
     user.succeed("logout")
     assert not saved.exists()
     assert "no API token" in user.run("--url", url, "list-clusters").stderr
+
+
+def test_the_previous_client_runs_both_spellings(remote, tmp_path):
+    old = {"PYTHONPATH": str(check_out("f4805ff6", tmp_path / "old"))}
+    expected = remote.succeed("certificate", "show-ca", "shop")
+
+    for words in (["show-ca"], ["certificate", "show-ca"]):
+        done = remote.run(*words, "shop", **old)
+        assert (done.returncode, done.stdout, done.stderr) == (0, expected, "")
+
+
+def test_a_verb_writes_the_files_that_its_command_line_names(remote):
+    remote.succeed("snapshot", "save", "shop", "--wait")
+    remote.succeed("snapshot", "download", "-o", "a.db", "shop", "latest")
+    remote.succeed("certificate", "issue", "shop", "verb", "--dir", "pki")
+
+    assert (remote.folder / "a.db").stat().st_size
+    assert any((remote.folder / "pki").iterdir())

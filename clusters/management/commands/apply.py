@@ -1,6 +1,6 @@
 """Apply a file of definitions from the command line."""
 
-from argparse import Namespace
+from argparse import SUPPRESS, Namespace
 from functools import partial
 
 from django.core.management.base import CommandParser
@@ -29,6 +29,8 @@ class Command(RolloutCommand):
         what.add_argument(
             "--schema", action="store_true", help=_("print the file's JSON Schema")
         )
+        # For `apply -f FILE`, as in kubectl
+        parser.add_argument("-f", action="store_true", help=SUPPRESS)
         parser.add_argument(
             "--check",
             action="store_true",

@@ -37,6 +37,13 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
         parser.add_argument(
+            "members",
+            nargs="*",
+            default=[],
+            metavar="member",
+            help=_("only these members"),
+        )
+        parser.add_argument(
             "-f",
             "--follow",
             action="store_true",
@@ -76,7 +83,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         names = ("level", "grep", "since", "tail")
         params = {name: str(getattr(args, name)) for name in names}
-        params["member"] = ",".join(args.member)
+        params["member"] = ",".join([*args.members, *args.member])
         with closing(LogReader(self.actor, args.name, params)) as reader:
             if args.follow:
                 self._follow(args, reader)

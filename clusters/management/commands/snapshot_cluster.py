@@ -31,6 +31,11 @@ class Command(OperationStartCommand):
     performs = actions.take_snapshot
 
     def add_arguments(self, parser: CommandParser) -> None:
+        stored = _(
+            "The panel stores it. To write it to a file, then run: "
+            "etcdpanel snapshot download CLUSTER FILE"
+        )
+        parser.description = f"{self.help} {stored}"
         parser.add_argument("name", help=_("name of the cluster"))
         parser.add_argument(
             "--at",
