@@ -1,12 +1,16 @@
 """Choose the completions for the last word of a command line."""
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from clusters.core.command_lookup import normalize_word, resolve_words
+from clusters.core.command_names import NOUNS
 from etcdpanel.completion.command_table import Argument, CommandEntry
 from etcdpanel.remote.selection import split_url_option
 
 URL_FLAG = "--url"
+_ID = re.compile(r"[0-9a-f-]{4,36}")
 # Takes the value of `--url`, if there is one.
 ClusterNames = Callable[[str | None], Iterable[str]]
 
@@ -30,8 +34,12 @@ def find_candidates(
     if before[-1:] == [URL_FLAG]:
         return Candidates()
     url, before = split_url_option(before)
-    if before in ([], ["help"]):
+    before = resolve_words(before)
+    topic = before[1:] if before[:1] == ["help"] else before
+    if not topic:
         found = Candidates(_list_commands(table, is_first=not before))
+    elif (noun := normalize_word(" ".join(topic))) in NOUNS:
+        found = Candidates({v: table[f"{noun} {v}"]["summary"] for v in NOUNS[noun]})
     elif entry := table.get(before[0].replace("_", "-")):
         found = _complete_argument(entry, before, current, lambda: clusters(url))
     else:
@@ -52,7 +60,11 @@ def _split_values(words: Sequence[str]) -> list[str]:
 def _list_commands(
     table: Mapping[str, CommandEntry], *, is_first: bool
 ) -> dict[str, str]:
-    commands = {name: one["summary"] for name, one in table.items() if one["summary"]}
+    commands = {
+        name: one["summary"]
+        for name, one in table.items()
+        if one["summary"] and " " not in name
+    }
     first = {"help": "List the commands.", URL_FLAG: "address of a remote panel"}
     return commands | first if is_first else commands
 
@@ -73,7 +85,8 @@ def _complete_argument(
         elif word in options and options[word]["takes_value"]:
             pending = options[word]
         elif word == "-" or not word.startswith("-"):
-            position += 1
+            follows_owner = position == 1 and entry["has_owner"] and _ID.fullmatch(word)
+            position += not follows_owner
     if before[0] == "etcdctl" and position:  # the rest belongs to etcdctl
         return Candidates(is_path=True)
     if pending is None and not current.startswith("-"):

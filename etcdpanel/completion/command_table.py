@@ -29,10 +29,12 @@ class Argument(TypedDict):
 
 
 class CommandEntry(TypedDict):
-    """One command. Without a `summary`, its name is not offered."""
+    """A noun or a command. Without a `summary`, its name is not offered."""
 
     summary: str
     arguments: list[Argument]
+    # Whether a cluster's name may precede the ID that is its first argument
+    has_owner: bool
 
 
 def load_command_table() -> dict[str, CommandEntry]:

@@ -12,7 +12,9 @@ from collections.abc import Iterator
 import django
 from django.core.management import get_commands, load_command_class
 
-from clusters.core.old_names import OLD_COMMANDS
+from clusters.core.command_lookup import get_module, get_old_name
+from clusters.core.command_names import NOUNS
+from clusters.management.verb_arguments import OWNER
 from etcdpanel import help_page
 from etcdpanel.completion.command_table import Argument, CommandEntry
 from etcdpanel.completion.scripts import SCRIPTS
@@ -31,13 +33,15 @@ _LABEL = re.compile(rf"(?:^|\. )({_WORD}): ")
 
 
 def describe_commands() -> dict[str, CommandEntry]:
-    """Describe the commands of the help page; old names have no summary."""
+    """Describe the nouns and commands of the help pages; old names have no summary."""
     summaries = {
         name: summary
         for noun in help_page.NOUN_TITLES
         for name, summary in help_page.list_commands(noun).items()
     }
-    old_names = [name.replace("_", "-") for name in OLD_COMMANDS]
+    summaries |= {noun: help_page.NOUN_TITLES[noun] for noun in NOUNS}
+    apps = get_commands()
+    old_names = [get_old_name(name) for name, app in apps.items() if app == "clusters"]
     parsers = {
         **_find_subparsers(build_parser()),
         **{name: build_server_parser(name) for name in help_page.SERVER_COMMANDS},
@@ -46,20 +50,24 @@ def describe_commands() -> dict[str, CommandEntry]:
         "completion": build_completion_parser(SCRIPTS),
         "etcdctl": build_etcdctl_parser(),
     }
-    for name, app in get_commands().items():
-        hyphenated = name.replace("_", "-")
-        if hyphenated in summaries or hyphenated in old_names:
-            command = load_command_class(app, name)
-            parsers.setdefault(hyphenated, command.create_parser("etcdpanel", name))
+    for name in (*summaries, *old_names):
+        if name not in parsers and (module := get_module(name)) in apps:
+            command = load_command_class(apps[module], module)
+            parsers[name] = command.create_parser("etcdpanel", name)
     return {
         name: CommandEntry(
             summary=summaries.get(name, ""),
             arguments=list(_describe_arguments(parsers[name]))
             if name in parsers
             else [],
+            has_owner=name in parsers and _has_owner(parsers[name]),
         )
         for name in (*summaries, *old_names)
     }
+
+
+def _has_owner(parser: ArgumentParser) -> bool:
+    return any(action.dest == OWNER for action in parser._actions)  # noqa: SLF001
 
 
 def _find_subparsers(parser: ArgumentParser) -> dict[str, ArgumentParser]:
@@ -69,7 +77,8 @@ def _find_subparsers(parser: ArgumentParser) -> dict[str, ArgumentParser]:
 
 def _describe_arguments(parser: ArgumentParser) -> Iterator[Argument]:
     for action in parser._actions:  # noqa: SLF001 (argparse has no public accessor)
-        if action.help == SUPPRESS:
+        # The argument after OWNER takes a cluster's name too.
+        if action.help == SUPPRESS or action.dest == OWNER:
             continue
         text = (action.help or "") % vars(action)
         takes_value = action.nargs != 0
@@ -101,6 +110,8 @@ def _names_cluster(action: Action, text: str) -> bool:
     if action.option_strings:
         is_target = action.required and action.metavar == "TARGET"
         return is_target or "--cluster" in action.option_strings
+    if action.metavar in {"CLUSTER", "TARGET"}:
+        return True
     return text.startswith("name of the cluster") or "or cluster name" in text
 
 

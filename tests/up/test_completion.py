@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 from django.core.management import get_commands
 
-from clusters.core.old_names import OLD_COMMANDS
+from clusters.core.command_names import NOUNS, TOP_LEVEL
 from clusters.models import Cluster
 from etcdpanel.completion import command_table
 from etcdpanel.completion.candidates import find_candidates
@@ -49,18 +49,37 @@ def complete(table, line):
     return ":path" if found.is_path else list(found.words)
 
 
-def test_every_current_command_is_offered(table):
+def test_nouns_and_their_verbs_are_offered_but_no_old_name(table):
     own = {name for name, app in get_commands().items() if app == "clusters"}
-    offered = {name.replace("-", "_") for name in complete(table, "")}
+    offered = set(complete(table, ""))
 
-    assert offered >= (own - {*OLD_COMMANDS}) | {"run", "login", "etcdctl"}
-    assert not offered & {*OLD_COMMANDS}
+    assert offered >= {*NOUNS, "run", "login", "etcdctl"}
+    assert {name.replace("-", "_") for name in offered} & own == {*TOP_LEVEL}
+    for noun, verbs in NOUNS.items():
+        assert complete(table, f"{noun} ") == list(verbs)
+        assert all("--json" in complete(table, f"{noun} {v} --") for v in verbs)
 
 
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
-        ("help undo", ["undo-restore"]),
+        ("clu", ["cluster"]),
+        ("help snap", ["snapshot"]),
+        ("help cluster undo", ["undo-restore"]),
+        ("help cluster show ", []),
+        ("cluster nonsense ", []),
+        ("cluster create ", []),
+        ("status ", ["shop"]),
+        ("member ls ", ["shop"]),
+        ("rollout list ", ["shop"]),
+        ("snapshot list --cluster ", ["shop"]),
+        ("snapshot restore ", ["shop"]),
+        ("snapshot unpin shop --", ["--help", "--json"]),
+        ("snapshot download shop ", ":path"),
+        ("snapshot download shop 1f3a9c2e ", ":path"),
+        ("operation show ", ["shop"]),
+        ("migration cut-over old ", ["shop"]),
+        ("--url remote cluster show ", ["remote"]),
         ("run --p", ["--port"]),
         ("login --ca", ["--ca-file"]),
         ("completion ", ["bash", "zsh", "fish"]),
@@ -128,7 +147,9 @@ def test_the_tab_key_completes_in_a_shell(with_clusters, tmp_path, name):
     dependencies.shell(name)
     (tmp_path / "compose.yml").touch()
     lines = {
-        "show-clu\tsh\t--js\t": "show-cluster shop --json",
+        "clu\tsho\tsh\t--js\t": "cluster show shop --json",
+        "etcd-u\tli\tb\t": "etcd-user list billing",
+        "help mem\tmove-\t": "help member move-leader",
         "list-operations --state=queu\t": "list-operations --state=queued",
         "import-cluster comp\t": "import-cluster compose.yml",
     }
