@@ -13,13 +13,18 @@ from django.db import connection
 from clusters.core.alerts.panel_outages import NO_WORKER, START_WORKER, Component
 from clusters.models.cluster_scope import ClusterScope
 from clusters.models.panel_state import get_panel_state
-from clusters.queries.outages import describe_outages, recent_worker_activity
+from clusters.queries.outages import (
+    WORKER_SILENCE,
+    describe_outages,
+    recent_worker_activity,
+)
 from clusters.queries.texts import translate
 
 
 class RunState(StrEnum):
     """With `WORKERS_ONLY`, web processes may run on other machines."""
 
+    STARTING = "starting"
     RUNNING = "running"
     WORKERS_ONLY = "workers_only"
     STOPPED = "stopped"
@@ -37,7 +42,7 @@ class PanelProblem:
 
 @dataclass(frozen=True, slots=True)
 class PanelSummary:
-    """The panel's own state. `url` is empty unless it is running."""
+    """The panel's own state. `url` is empty unless it is starting or running."""
 
     version: str
     state: RunState
@@ -59,10 +64,12 @@ def panel_summary(scope: ClusterScope, *, is_in_web_process: bool) -> PanelSumma
     active_at = recent_worker_activity()
     if url := settings.PANEL_PUBLIC_URL if is_in_web_process else _launcher_address():
         if active_at is None:
+            if _has_lock_changed_since(datetime.now(UTC) - WORKER_SILENCE):
+                return PanelSummary(version, RunState.STARTING, url, problems=problems)
             texts = map(translate, (NO_WORKER, START_WORKER))
             problems += (PanelProblem(Component.WORKERS, *texts),)
         return PanelSummary(version, RunState.RUNNING, url, bool(active_at), problems)
-    has_workers = active_at is not None and not _has_launcher_stopped_since(active_at)
+    has_workers = active_at is not None and not _has_lock_changed_since(active_at)
     state = RunState.WORKERS_ONLY if has_workers else RunState.STOPPED
     return PanelSummary(version, state, "", has_workers, problems)
 
@@ -94,10 +101,10 @@ def _launcher_address() -> str:
     return ""
 
 
-def _has_launcher_stopped_since(moment: datetime) -> bool:
-    """Compare with the time at which the launcher emptied its lock."""
+def _has_lock_changed_since(moment: datetime) -> bool:
+    """Return whether a launcher has started or stopped, which writes the lock."""
     try:
-        stopped_at = settings.PANEL_LOCK_FILE.stat().st_mtime
+        changed_at = settings.PANEL_LOCK_FILE.stat().st_mtime
     except OSError:
         return False
-    return datetime.fromtimestamp(stopped_at, UTC) >= moment
+    return datetime.fromtimestamp(changed_at, UTC) >= moment

@@ -143,6 +143,7 @@ class Command(PanelCommand):
 
 def _panel_lines(panel: PanelSummary, home: str | None) -> Iterator[str]:
     states = {
+        RunState.STARTING: _("starting at %s") % panel.url,
         RunState.RUNNING: _("running at %s") % panel.url,
         RunState.WORKERS_ONLY: _("this command did not reach a web process"),
         RunState.STOPPED: _("not running"),
@@ -153,7 +154,7 @@ def _panel_lines(panel: PanelSummary, home: str | None) -> Iterator[str]:
         yield _("Home of this panel: %s") % home
     if panel.has_workers:
         yield _("Workers are active.")
-    elif panel.state != RunState.RUNNING:
+    elif not panel.url:
         yield _("Start it with “etcdpanel run”, or start its services.")
     if panel.state == RunState.NEVER_STARTED:
         yield _("To use a panel on another machine: etcdpanel login URL")

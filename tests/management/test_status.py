@@ -1,0 +1,93 @@
+"""`status`, for a panel in each of its states."""
+
+import json
+import os
+import subprocess
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from clusters.models import Installation
+from etcdpanel.home import Home
+from etcdpanel.up.lock import HomeLock
+from tests import builders
+from tests.engine.external.surveys import answers_of, check_with
+from tests.limited_tokens import token_actor
+from tests.management.test_token_matrix import run
+from tests.shells import install_command
+from tests.stored_alerts import store_alert
+
+URL = "http://127.0.0.1:1"
+
+
+@pytest.fixture(autouse=True)
+def home(db, settings, tmp_path):
+    Installation.mark()
+    Installation.objects.update(last_task_at=timezone.now())
+    settings.PANEL_LOCK_FILE = Home(tmp_path).lock
+    return Home(tmp_path)
+
+
+@pytest.fixture
+def running(home):
+    lock = HomeLock(home, URL)
+    yield
+    lock.release()
+
+
+def test_a_healthy_panel_passes_the_check(manage, running):
+    check_with("k8s", answers_of())
+    shown = manage("status", "--check")
+    assert shown.code == 0
+    assert f"running at {URL}" in shown.out
+    assert shown.out.endswith("Clusters: 1 healthy\n")
+
+
+def test_a_name_leaves_out_the_problems_of_other_clusters(manage, running):
+    check_with("k8s", answers_of())
+    builders.cluster_row("shop")
+    builders.operation_row("shop", kind="restart")
+    store_alert(cluster="shop")
+
+    everything, one = manage("status", "--check"), manage("status", "k8s", "--check")
+
+    assert (everything.code, one.code) == (5, 0)
+    for part in ("cluster show shop", "alert list", "Unfinished operations: 1"):
+        assert part in everything.out
+        assert part not in one.out
+    assert (manage("status").code, manage("status", "absent").code) == (0, 2)
+
+
+def test_missing_workers_fail_the_check(manage, home, running):
+    Installation.objects.update(last_task_at=None)
+    assert f"starting at {URL}" in manage("status").out
+    os.utime(home.lock, (0, 0))
+    shown = manage("status", "--check")
+    assert (shown.code, "No worker" in shown.out) == (5, True)
+
+
+def test_a_takeover_and_the_home_are_hidden_from_a_limited_token(manage, admin_user):
+    check_with("k8s", answers_of())
+    Installation.objects.update(seen_epoch=2)
+    shown = manage("status", "--check", "--json")
+    assert shown.code == 5
+    assert shown.json()["panel"]["problems"][0]["code"] == "superseded"
+    actor = token_actor(admin_user, clusters=["k8s"])
+    panel = json.loads(run(actor, "status", "--json"))["panel"]
+    assert (panel["problems"], panel["home"]) == ([], None)
+
+
+def test_work_from_before_the_stop_does_not_count(manage, home):
+    assert manage("status", "--json").json()["panel"]["state"] == "workers_only"
+    Installation.objects.update(last_task_at=timezone.now() - timedelta(seconds=1))
+    HomeLock(home, URL).release()
+    shown = manage("status", "--check")
+    assert (shown.code, "not running" in shown.out) == (5, True)
+
+
+def test_a_new_home_says_how_to_start(tmp_path):
+    variables = install_command(tmp_path) | {"ETCDPANEL_HOME": str(tmp_path / "new")}
+    output = subprocess.check_output(["etcdpanel", "status"], env=variables, text=True)
+    assert "never started" in output
+    assert "etcdpanel run" in output
