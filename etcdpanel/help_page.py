@@ -92,14 +92,13 @@ TOPICS = {
     "command-line": ("",),
     "all": tuple(NOUN_TITLES),
 }
-# The first page fits a terminal of 80 by 24: the first noun gets two lines, the next
+# The first page fits a terminal of 80 by 24: the first noun gets three lines, the next
 # ones a line each, and the rest half a line.
-_WIDE_NOUNS = 9
+_WIDE_NOUNS = 7
+# Where not all verbs fit, these are left out first, since they are easy to guess.
+_COMMON_VERBS = ("show", "set", "delete", "remove", "list")
 _EVERYDAY = "run stop status login logs apply etcdctl"
-_EXAMPLES = (
-    "  $ host add m1 root@10.0.0.1      $ cluster restore shop --at 14:05 --in-place",
-    "  $ snapshot set-schedule shop --continuous    $ key export shop f --prefix /a/",
-)
+_EXAMPLE = "cluster restore shop --at TIME (--as NEW | --in-place --confirm shop)"
 
 
 def render_help(program: str, args: list[str]) -> str:
@@ -123,18 +122,22 @@ def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
     return [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
         f"{program} {usage} [--dry-run] [--wait] [--json]",
-        _list_verbs(nouns[0], 80, lines=2),
+        f"{program} {_EXAMPLE}",
+        translate(_("Most nouns also have: %s")) % "list show set delete|remove",
+        _list_verbs(nouns[0], 80, lines=3),
         *(_list_verbs(noun, 80) for noun in nouns[1:_WIDE_NOUNS]),
         *(f"{cells[at]:<40}{cells[at + 1]}" for at in range(0, len(cells), 2)),
         translate(_("Also: %s. More: help NOUN, help all")) % _EVERYDAY,
-        *_EXAMPLES,
         translate(_("Home of this panel: %s")) % from_environment().path,
     ]
 
 
 def _list_verbs(noun: str, width: int, lines: int = 1) -> str:
+    verbs = " ".join(NOUNS[noun])
+    if lines == 1 and len(verbs) > width - 15:
+        verbs = " ".join(verb for verb in NOUNS[noun] if verb not in _COMMON_VERBS)
     return textwrap.fill(
-        " ".join(NOUNS[noun]),
+        verbs,
         width,
         initial_indent=f"  {noun:<13}",
         subsequent_indent=" " * 15,

@@ -20,7 +20,7 @@ def normalize_word(word: str) -> str:
 def find_command(noun: str, verb: str) -> str:
     """Return the command's name in `VERBS`, or ""."""
     noun, verb = normalize_word(noun), normalize_word(verb)
-    for word in (verb, *VERB_ALIASES.get(verb, ())):
+    for word in (verb, *VERB_ALIASES.get(verb, ()), f"show-{verb}", f"list-{verb}"):
         if word in NOUNS.get(noun, ()):
             return f"{noun} {word}"
     return COMMAND_ALIASES.get(f"{noun} {verb}", "")

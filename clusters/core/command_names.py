@@ -35,6 +35,7 @@ class Verb(NamedTuple):
 
 _CLUSTER = "--cluster CLUSTER"
 _TARGET = "--to TARGET"
+_FOLDER = "--to FOLDER"
 _OWN_CA = "--ca-certificate --ca-key"
 _ID = ("1f3a9c2e",)
 _SHOP = ("shop",)
@@ -55,31 +56,31 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "connect": Verb("connect_cluster"),
         "disconnect": Verb("disconnect_cluster"),
         "resize": Verb("resize_cluster"),
+        "spread": Verb("spread_cluster"),
         "restart": Verb("restart_cluster"),
         "upgrade": Verb("upgrade_cluster"),
         "restore": Verb("restore_cluster"),
+        "undo-restore": Verb("undo_restore"),
         "recover": Verb("recover_cluster"),
         "check": Verb("show_checkup"),
         "analyze": Verb("analyze_cluster"),
         "compact": Verb("compact_cluster"),
         "defrag": Verb("defragment_cluster"),
         "fix-space": Verb("fix_space"),
+        "import": Verb("import_cluster", first="--name NAME"),
+        "export": Verb("export_cluster", last=_FOLDER),
+        "restore-commands": Verb("show_restore_commands"),
+        "take-over": Verb("take_over_cluster"),
         "free-space": Verb("free_space"),
         "clear-alarms": Verb("clear_alarms"),
         "set": Verb("change_cluster"),
         "set-connection": Verb("change_connection"),
         "downgrade": Verb("downgrade_cluster"),
-        "spread": Verb("spread_cluster"),
-        "import": Verb("import_cluster", first="--name NAME"),
-        "export": Verb("export_cluster"),
-        "undo-restore": Verb("undo_restore"),
-        "restore-commands": Verb("show_restore_commands"),
         "dismiss": Verb("dismiss_checkup"),
         "undismiss": Verb(
             "dismiss_checkup", "--restore", _("Show a dismissed check-up item again.")
         ),
         "accept-id": Verb("accept_cluster_id"),
-        "take-over": Verb("take_over_cluster"),
     },
     "member": {
         "list": Verb("list_members"),
@@ -163,32 +164,6 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "copy-late-writes": Verb("copy_late_writes"),
         "resolve-late-write": Verb("resolve_late_write"),
     },
-    "host": {
-        "list": Verb("list_hosts"),
-        "show": Verb("show_host"),
-        "add": Verb("add_host"),
-        "set": Verb("change_host"),
-        "remove": Verb("remove_host"),
-        "drain": Verb("drain_host"),
-        "undrain": Verb(
-            "change_host",
-            "--undrain",
-            _("Let a drained host get new members again."),
-            ("m1",),
-            only="--no-wait --timeout",
-        ),
-        "show-ssh-key": Verb("show_ssh_key"),
-        "replace-ssh-key": Verb("replace_ssh_key"),
-    },
-    "operation": {
-        "list": Verb("list_operations", first=_CLUSTER),
-        "show": Verb("show_operation"),
-        "pause": Verb("pause_operation"),
-        "resume": Verb("resume_operation"),
-        "cancel": Verb("cancel_operation"),
-        "retry": Verb("retry_operation"),
-        "roll-back-member": Verb("roll_back_member"),
-    },
     "alert": {
         "list": Verb("list_alerts", first=_CLUSTER),
         "silence": Verb("silence_alerts", first=_CLUSTER),
@@ -215,7 +190,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
     "certificate": {
         "list": Verb("list_certificates"),
         "show": Verb("show_certificates"),
-        "issue": Verb("issue_certificate"),
+        "issue": Verb("issue_certificate", last=_FOLDER),
         "revoke": Verb("revoke_certificate"),
         "show-ca": Verb("show_ca"),
         "rotate-ca": Verb("rotate_ca"),
@@ -232,6 +207,32 @@ NOUNS: dict[str, dict[str, Verb]] = {
             _SHOP,
             without=f"--at-once {_OWN_CA}",
         ),
+    },
+    "host": {
+        "list": Verb("list_hosts"),
+        "show": Verb("show_host"),
+        "add": Verb("add_host"),
+        "set": Verb("change_host"),
+        "remove": Verb("remove_host"),
+        "drain": Verb("drain_host"),
+        "undrain": Verb(
+            "change_host",
+            "--undrain",
+            _("Let a drained host get new members again."),
+            ("m1",),
+            only="--no-wait --timeout",
+        ),
+        "show-ssh-key": Verb("show_ssh_key"),
+        "replace-ssh-key": Verb("replace_ssh_key"),
+    },
+    "operation": {
+        "list": Verb("list_operations", first=_CLUSTER),
+        "show": Verb("show_operation"),
+        "retry": Verb("retry_operation"),
+        "pause": Verb("pause_operation"),
+        "resume": Verb("resume_operation"),
+        "cancel": Verb("cancel_operation"),
+        "roll-back-member": Verb("roll_back_member"),
     },
     "option": {"list": Verb("list_options"), "set": Verb("set_options")},
     "maintenance": {
@@ -282,8 +283,8 @@ NOUNS: dict[str, dict[str, Verb]] = {
     "auth": {
         "show": Verb("show_auth"),
         "enable": Verb("enable_auth"),
-        "disable": Verb("disable_auth"),
         "set-credentials": Verb("set_credentials"),
+        "disable": Verb("disable_auth"),
         "remove-credentials": _switch(
             "set_credentials",
             "--remove",
@@ -408,7 +409,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "take-over": Verb("take_over_panel"),
         "show-takeover": Verb("show_takeover"),
         "rotate-secret-key": Verb("rotate_secret_key"),
-        "export-prometheus": Verb("export_prometheus"),
+        "export-prometheus": Verb("export_prometheus", last=_FOLDER),
         "reconcile": Verb("reconcile"),
     },
 }
@@ -423,6 +424,7 @@ VERB_ALIASES = {
     "remove": ("delete",),
     "rm": ("remove", "delete"),
     "defragment": ("defrag",),
+    "diff": ("compare",),
     "cutover": ("cut-over",),
     "checkup": ("check",),
     "reset-2fa": ("reset-second-factor",),

@@ -29,6 +29,7 @@ _LISTS = (
 _ROLE_LISTS = ("--role", "--grant", "--revoke")
 # The flags that their command splits itself, by destination. Repeats are joined.
 _JOINED = ("client_ports", "days", "member_url", "panel_url")
+_CONNECTION_FLAGS = ("--endpoints", "--cacert", "--cert", "--key", "--user", "--via")
 # In kubectl and etcdctl, these flags name a format and not a file.
 _FORMAT = re.compile(r"(?:-o|--output|-w|--write-out)=(json|yaml|csv|table|wide)")
 _FLAG = re.compile(r"--?[^\W\d][^\s=]*(=.*)?", re.DOTALL)
@@ -77,7 +78,7 @@ class VerbArguments:
         flags: list[str] = []
         unnamed: list[str] = []
         values: dict[Action, list[str]] = {}
-        rest = self._replace_format(words)
+        rest = self._replace_idioms(words)
         for word in rest:
             if word in {"-h", "--help"}:
                 return [word]
@@ -96,15 +97,15 @@ class VerbArguments:
         positionals = list(self._order_positionals(unnamed, values))
         return [*flags, "--", *positionals] if positionals else flags
 
-    def _replace_format(self, words: Sequence[str]) -> Iterator[str]:
-        """Turn `-o json` into the command's own flag."""
+    def _replace_idioms(self, words: Sequence[str]) -> Iterator[str]:
+        """Turn `-o json` and `--password-stdin` into the command's own flags."""
         rest = deque(words)
         while rest and rest[0] != "--":
             word = rest.popleft()
             if rest and _FORMAT.fullmatch(f"{word}={rest[0]}"):
                 word += f"={rest.popleft()}"
             if not (found := _FORMAT.fullmatch(word)):
-                yield word
+                yield re.sub(r"^(--[\w-]+)-stdin$", r"\1-file=-", word)
             elif found[1] not in {"table", "wide"}:
                 is_json = found[1] == "json" and self.module != "export_keys"
                 yield "--json" if is_json else f"--format={found[1]}"
@@ -122,9 +123,11 @@ class VerbArguments:
             ("--confirm", "--accept") if flag in {"-y", "--yes", "--force"} else flag
         )
         meant = [name for name in shown if name.startswith(start)]
-        if command := self.commands_by_flag.get(flag):
+        is_connection = self.module == "change_cluster" and flag in _CONNECTION_FLAGS
+        other = "cluster set-connection" if is_connection else ""
+        if command := self.commands_by_flag.get(flag, other):
             meant = [f"{self.parser.prog.split()[0]} {command}"]
-        meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.75)
+        meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.8)
         advice = _("Did you mean %s?") if meant else _("Its flags: %s")
         text = _("This command has no flag %s.") % flag[:60]
         self.parser.error(f"{text} {advice % ', '.join(meant or shown)}")

@@ -9,7 +9,16 @@ from clusters.core.flag_synonyms import OUTPUT_FLAGS
 from clusters.management.terminal.interface import DATABASE_LOCATIONS, STANDARD_INPUT
 
 _OUTPUT_OPTIONS = ("--to", "--output")
-_POSITIONAL_FLAGS = {"--cluster", "--snapshot", "--file"}
+# How many values precede a positional output path, unless flags name them
+_OUTPUT_POSITIONS = {
+    **dict.fromkeys(
+        ("snapshot download", "save-snapshot", "key export", "export-keys"), 1
+    ),
+    "cluster export": 1,
+    "certificate issue": 2,
+    "panel export-prometheus": 0,
+}
+_POSITIONAL_FLAGS = {"--cluster", "--snapshot", "--file", "--folder"}
 _FILE_VARIABLES = ("CACERT", "CERT", "KEY", "CA_FILE", "CERT_FILE", "KEY_FILE")
 
 
@@ -18,6 +27,7 @@ class Permissions:
 
     def __init__(self, command: str, arguments: Sequence[str]) -> None:
         self._command = get_old_name(command)
+        self._spelling = command.replace("_", "-")
         # `--to=x` becomes `--to`, `x`.
         self._words = [
             word
@@ -73,11 +83,10 @@ class Permissions:
             is_prefix = any(full.startswith(option) for full in _OUTPUT_OPTIONS)
             if option in OUTPUT_FLAGS or (is_option and is_prefix):
                 yield Path(value)
-        if self._command in {"save-snapshot", "export-keys"}:
-            # The first value is the source, unless a flag names that or the file.
+        if (before := _OUTPUT_POSITIONS.get(self._spelling)) is not None:
             is_named = not _POSITIONAL_FLAGS.isdisjoint(self._words)
-            yield from map(Path, self._values if is_named else self._values[1:])
-        elif self._command == "export-prometheus":
+            yield from map(Path, self._values[0 if is_named else before :])
+        if self._command == "export-prometheus":
             yield Path("prometheus")
         elif self._command == "issue-certificate":
             yield from (
