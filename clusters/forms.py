@@ -9,14 +9,21 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.errors import SpecError
 from clusters.core.etcd.flag_releases import format_value
-from clusters.core.etcd.option_input import option_name, option_value
+from clusters.core.etcd.option_input import (
+    MAX_INPUT_LENGTH,
+    collect_options,
+    describe_repeated,
+    option_value,
+)
+from clusters.core.etcd.option_text import MAX_TEXT_LENGTH, split_options
 from clusters.core.etcd.option_values import Value
-from clusters.core.etcd.options import MAX_VALUE_LENGTH, OPTIONS, Option, OptionKind
+from clusters.core.etcd.options import OPTIONS, Option, OptionKind
 from clusters.core.keys import extract_certificates
 from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
-from clusters.core.text import Text, say
+from clusters.core.text import Text
 from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
 
@@ -137,7 +144,7 @@ class OptionField(forms.CharField):
 
     def __init__(self, option: Option) -> None:
         is_list = option.kind == OptionKind.CIPHER_SUITES
-        super().__init__(max_length=MAX_VALUE_LENGTH if is_list else 80)
+        super().__init__(max_length=MAX_INPUT_LENGTH if is_list else 80)
         self.option = option
         if option.unit == "bytes":
             self.bounds = f"{format_size(option.low)} … {format_size(option.high)}"
@@ -150,27 +157,23 @@ class OptionField(forms.CharField):
 
 
 class OtherFlagsField(forms.CharField):
-    """Options without a field, as `name=value` lines; an empty value is None."""
+    """Options in any notation of `split_options`; an empty value is None."""
 
     def __init__(self) -> None:
         super().__init__(
             label=_("Other flags"),
             help_text=_("Flags of etcd --help, one per line: bcrypt-cost=12."),
-            max_length=4000,
+            max_length=MAX_TEXT_LENGTH,
             required=False,
             widget=forms.Textarea({"rows": 2, "spellcheck": "false"}),
         )
 
     def clean(self, value: Any) -> dict[str, Value | None]:
-        options: dict[str, Value | None] = {}
-        for line in filter(str.strip, super().clean(value).splitlines()):
-            key, equals, text = map(str.strip, line.partition("="))
-            if (name := option_name(key)) in options:
-                twice = say("{name} is given twice.", name=name[:60])
-                raise forms.ValidationError(translate(twice), "invalid")
-            text = text if equals else "true"
-            options[name] = option_value(name, text) if text else None
-        return options
+        try:
+            options = collect_options(split_options(super().clean(value)))
+        except SpecError as error:
+            raise forms.ValidationError(translate(error.text), "invalid") from None
+        return {name: None if each == "" else each for name, each in options.items()}
 
 
 class DurationField(forms.IntegerField):
@@ -229,6 +232,16 @@ def entered_options(cleaned: Mapping[str, Any], prefix: str) -> dict[str, Value]
     given: dict[str, Any] = {name: cleaned.get(prefix + name) for name in OPTIONS}
     given |= cleaned.get(prefix + OTHER) or {}
     return {name: value for name, value in given.items() if value not in {None, ""}}
+
+
+def refuse_repeated_options(
+    form: forms.BaseForm, prefix: str, prefilled: Mapping[str, Value]
+) -> None:
+    """Add an error for each of the other flags that contradicts an edited field."""
+    for name, value in form.cleaned_data.get(prefix + OTHER, {}).items():
+        entered = form.cleaned_data.get(prefix + name) if name in OPTIONS else None
+        if entered not in (None, "", value, prefilled.get(name)):
+            form.add_error(prefix + OTHER, translate(describe_repeated(name)))
 
 
 def option_texts(options: Mapping[str, object]) -> dict[str, str]:

@@ -27,6 +27,7 @@ from clusters.forms import (
     DurationField,
     entered_options,
     option_fields,
+    refuse_repeated_options,
     request_fields,
 )
 from clusters.models import Cluster
@@ -145,6 +146,7 @@ class ClusterCreateForm(ActionForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
+        refuse_repeated_options(self, OPTION, PRESELECTED_OPTIONS)
         self._show_warnings()
         add_action_errors(
             self, self.action_error, {"options.": OPTION, "discovery.": DISCOVERY}

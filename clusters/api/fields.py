@@ -1,7 +1,8 @@
 """Strict serializer fields: no type coercion except units, no unknown fields."""
 
 import difflib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from itertools import islice
 from typing import Any, ClassVar
 
 from django.utils.translation import gettext
@@ -10,7 +11,16 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail
 
-from clusters.core.etcd.option_input import option_name, option_value
+from clusters.api.parsers import all_pairs
+from clusters.core.errors import SpecError
+from clusters.core.etcd.option_input import (
+    MAX_INPUT_LENGTH,
+    SECTIONS,
+    collect_options,
+    nested_name,
+    option_name,
+    takes_list,
+)
 from clusters.core.provisioning.fields import PEM_KINDS, FieldKind, RequestField
 from clusters.core.quantities import duration_error, parse_duration
 from clusters.queries.texts import translate
@@ -149,7 +159,9 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
 
     def to_internal_value(self, data: Any) -> str | int | bool:
         if isinstance(data, str):
-            return str(StrictCharField().run_validation(data))
+            return str(
+                StrictCharField(max_length=MAX_INPUT_LENGTH).run_validation(data)
+            )
         if not isinstance(data, int):
             self.fail("invalid")
         return data
@@ -158,21 +170,44 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
         return value
 
 
+@extend_schema_field({"type": ["string", "integer", "boolean", "array", "object"]})
+class OptionInputField(OptionValueField):
+    """A value in a request, where `OptionsField` also takes lists and sections."""
+
+
 class OptionsField(BoundedDictField):
     """etcd options, with names and values normalized from any accepted spelling."""
 
-    default_error_messages: ClassVar = {
-        "option_twice": _("{name} is given twice, with different values.")
-    }
+    def run_child_validation(self, data: Any) -> dict[str, Any]:
+        entries = list(islice(_flatten_options(data), MAX_ENTRIES + 1))
+        if len(entries) > MAX_ENTRIES:
+            self.fail("max_length", max_length=MAX_ENTRIES)
+        pairs, errors = [], {}
+        for key, name, value in entries:
+            is_list = isinstance(value, list) and all(isinstance(v, str) for v in value)
+            given = ",".join(value) if is_list and takes_list(name) else value
+            try:
+                pairs.append((name, self.child.run_validation(given)))
+            except serializers.ValidationError as error:
+                errors[key] = error.detail
+        if errors:
+            raise serializers.ValidationError(errors)
+        try:
+            return collect_options(pairs)
+        except SpecError as error:
+            raise serializers.ValidationError(
+                translate(error.text), error.code
+            ) from None
 
-    def to_internal_value(self, data: Any) -> dict[str, Any]:
-        options: dict[str, Any] = {}
-        for key, given in super().to_internal_value(data).items():
-            name = option_name(key)
-            value = None if given is None else option_value(name, given)
-            if options.setdefault(name, value) != value:
-                self.fail("option_twice", name=name)
-        return options
+
+def _flatten_options(data: Mapping[str, Any]) -> Iterator[tuple[str, str, Any]]:
+    """Yield each key with its flag's name and its value, also those of sections."""
+    for key, value in all_pairs(data):
+        if (name := option_name(key)) in SECTIONS and isinstance(value, Mapping):
+            for inner, each in all_pairs(value):
+                yield f"{key}.{inner}", nested_name(name, inner), each
+        else:
+            yield key, name, value
 
 
 @extend_schema_field({"type": ["integer", "string"]})

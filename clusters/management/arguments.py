@@ -1,5 +1,6 @@
 """Define command-line arguments and parse them into a cluster request."""
 
+import re
 from argparse import Namespace
 from argparse import _ActionsContainer as ActionsContainer
 from collections.abc import Mapping, Sequence
@@ -10,9 +11,15 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.etcd.flag_releases import FORMER_NAMES, as_flag
-from clusters.core.etcd.option_input import option_name, option_value
-from clusters.core.etcd.options import ALL_OPTIONS, OptionKind
+from clusters.core.etcd.option_input import (
+    collect_options,
+    is_flag,
+    is_switch,
+    option_name,
+    option_value,
+    unwrap,
+)
+from clusters.core.etcd.option_text import split_options
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
@@ -137,37 +144,50 @@ def parse_label_pairs(pairs: Sequence[str]) -> dict[str, str]:
 
 def parse_option_pairs(pairs: Sequence[str]) -> dict[str, str | int | bool]:
     """Parse options such as `heartbeat-interval=100`; the action validates them."""
-    options = {}
-    for pair in pairs:
-        key, equals, value = pair.partition("=")
-        if not equals:
-            text = say("Write KEY=VALUE instead of {words}.", words=pair[:60])
-            raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
-        name = option_name(key.strip().lstrip("-").replace("-", "_"))
-        options[name] = option_value(name, value.strip())
-    return options
+    if not all(map(str.strip, pairs)):
+        text = say("Write KEY=VALUE instead of {words}.", words='""')
+        raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
+    options = collect_options(split_options("\n".join(pairs)))
+    return {name: value for name, value in options.items() if value is not None}
 
 
-def rewrite_etcd_flags(argv: Sequence[str]) -> list[str]:
-    """Turn `--max-wals=3` and `--max-wals 3` into `--option=max_wals=3`.
+def rewrite_etcd_flags(argv: Sequence[str], *, creates: bool = False) -> list[str]:
+    """Turn `--max-wals=3` and `--max-wals 3` into a final `--option=max_wals=3`.
 
-    Registering the flags with argparse would make abbreviations such as `--me`
-    ambiguous.
+    Refused flags are included, so that they get their reason. Registering the flags
+    with argparse would make abbreviations such as `--me` ambiguous.
     """
-    names = {option.flag: option for option in ALL_OPTIONS.values()}
-    names |= {as_flag(old): ALL_OPTIONS[name] for name, old in FORMER_NAMES.items()}
-    rest, result = list(argv), []
+    rest, options = list(argv), []
+    result: list[str] = []
     while rest and rest[0] != "--":
         argument = rest.pop(0)
         flag, equals, value = argument.partition("=")
-        if (option := names.get(flag)) is None:
+        name, following = option_name(flag), rest[0] if rest else "--"
+        is_own = creates and _is_create_flag(flag, value or following, argv)
+        if is_own or not (unwrap(flag).startswith("-") and is_flag(name)):
             result.append(argument)
             continue
-        if not equals and option.kind == OptionKind.BOOLEAN:
-            equals, value = "=", "true"
-        elif not equals and rest and not rest[0].startswith("--"):
+        if not equals and _is_value(name, following, result):
             equals, value = "=", rest.pop(0)
+        elif not equals and is_switch(name):
+            equals, value = "=", "true"
         if result[-1:] == ["--option"]:
             result.pop()
-        result.append(f"--option={option.name}{equals}{value}")
-    return [*result, *rest]
+        options.append(f"--option={name}{equals}{value}")
+    return [*result, *options, *rest]
+
+
+def _is_value(name: str, word: str, before: Sequence[str]) -> bool:
+    """Return whether the next word is the value. A cluster may be named `on`."""
+    if not is_switch(name):
+        return not word.startswith("--")
+    has_cluster = any(not each.startswith("-") for each in before[2:3])
+    return has_cluster and isinstance(option_value(name, word), bool)
+
+
+def _is_create_flag(flag: str, value: str, argv: Sequence[str]) -> bool:
+    """Return whether a create means its own flag by a name that etcd has too."""
+    if flag == "--name":  # abbreviates --name-server, which needs --bootstrap
+        has_mode = any(word.startswith("--bo") for word in argv)
+        return has_mode and bool(re.fullmatch(r"[\d.,]+|.*:.*", value))
+    return any(flag == row.option for row in DISCOVERY_FIELDS.values())

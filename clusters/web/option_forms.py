@@ -12,7 +12,14 @@ from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
 from clusters.core.hosts.container_settings import ContainerChanges
 from clusters.core.provisioning.fields import CONTAINER_FIELDS
 from clusters.core.reconfiguration.options import OptionChanges
-from clusters.forms import OPTION_FIELDS, option_fields, option_texts, request_fields
+from clusters.forms import (
+    OPTION_FIELDS,
+    PRESELECTED_OPTIONS,
+    option_fields,
+    option_texts,
+    refuse_repeated_options,
+    request_fields,
+)
 from clusters.queries.texts import translate
 
 PREFIX = "options."
@@ -32,6 +39,10 @@ class BaseOptionsForm(forms.Form):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(option_fields())
+        self._now: Mapping[str, Value] = PRESELECTED_OPTIONS
+
+    def clean(self) -> None:
+        refuse_repeated_options(self, PREFIX, self._now)
 
     def add_aria_attributes(self) -> None:
         """Link each field to its notes and help text, and turn off autocomplete."""

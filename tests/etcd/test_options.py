@@ -2,11 +2,13 @@
 
 import re
 import socket
+import ssl
 import subprocess
 
 import pytest
 
-from clusters.core.etcd.cipher_suites import REQUIRED, STRONG
+from clusters.core.etcd.cipher_suites import REQUIRED, STRONG, TLS13
+from clusters.core.etcd.fixed_flags import FIXED
 from clusters.core.etcd.flag_releases import (
     GATES,
     current_name,
@@ -65,6 +67,27 @@ def test_etcd_lacks_the_options_that_the_table_denies_it(line):
             flags = option_flags({name: True}, spelled_as)
             output = run_etcd(line, *flags, "--version")
             assert re.search("not defined|unrecognized feature gate", output), flags
+
+
+@pytest.mark.parametrize("line", LINES)
+def test_fixed_values_that_the_panel_does_not_pass_are_the_defaults(line):
+    pattern = r"^  --(?:experimental-)?([\w-]+) '?([^'\s]+)"
+    found = re.findall(pattern, run_etcd(line, "--help"), re.MULTILINE)
+    defaults = {flag.replace("-", "_"): value for flag, value in found}
+    names = (defaults.keys() & FIXED.keys()) - {"logger", "discovery_fallback"}
+    assert len(names) > 7
+    assert {n: defaults[n] for n in names} == {n: FIXED[n] for n in names}
+
+
+@pytest.mark.parametrize("line", LINES[2:])
+def test_a_list_does_not_limit_the_suites_of_tls13(line, tmp_path):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    flags = [f"--cipher-suites={REQUIRED},{TLS13[1]}"]
+    with running_etcd(tmp_path, line=line, tls=True, flags=flags) as etcd:
+        host, port = etcd.urls[0].removeprefix("https://").split(":")
+        with context.wrap_socket(socket.create_connection((host, port), 30)) as client:
+            assert client.cipher()[0] in {TLS13[0], TLS13[2]}
 
 
 def assert_clients_connect(folder, line, options):

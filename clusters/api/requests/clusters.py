@@ -7,8 +7,8 @@ from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail, ValidationError
 
 from clusters.api.fields import (
+    OptionInputField,
     OptionsField,
-    OptionValueField,
     StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
@@ -39,7 +39,7 @@ class CreateBody(StrictSerializer):
     """The configuration of a new cluster. The panel chooses what you leave out."""
 
     options = OptionsField(
-        child=OptionValueField(),
+        child=OptionInputField(),
         default=dict,
         help_text="Other etcd flags by name, such as heartbeat_interval.",
     )
@@ -73,7 +73,7 @@ class ChangeBody(ContainerBody):
     """Changes to etcd options and container settings, or to automatic maintenance."""
 
     options = OptionsField(
-        child=OptionValueField(allow_null=True),
+        child=OptionInputField(allow_null=True),
         required=False,
         help_text="etcd options to change, by name; null resets one to etcd's default. "
         "Members restart one at a time. Cannot be combined with automatic maintenance "

@@ -7,8 +7,8 @@ from rest_framework import serializers
 from clusters.api.fields import (
     MAX_LABEL_LENGTH,
     BoundedDictField,
+    OptionInputField,
     OptionsField,
-    OptionValueField,
     StrictCharField,
     StrictIntegerField,
     StrictSerializer,
@@ -93,7 +93,7 @@ class OptionChangesBody(StrictSerializer):
     """Changes of etcd options."""
 
     options = OptionsField(
-        child=OptionValueField(allow_null=True),
+        child=OptionInputField(allow_null=True),
         default=dict,
         help_text="By name; null for etcd's own default.",
     )

@@ -4,8 +4,8 @@ from rest_framework import serializers
 
 from clusters.api.fields import (
     IntegerListField,
+    OptionInputField,
     OptionsField,
-    OptionValueField,
     StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
@@ -77,7 +77,7 @@ class RestoreBody(StrictSerializer):
     client_ports = IntegerListField(required=False, help_text=_PORTS)
     peer_ports = IntegerListField(required=False, help_text=_PORTS)
     options = OptionsField(
-        child=OptionValueField(allow_null=True),
+        child=OptionInputField(allow_null=True),
         required=False,
         help_text="etcd options that differ from the old cluster's; null for etcd's "
         "default.",

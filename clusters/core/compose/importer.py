@@ -37,7 +37,7 @@ from clusters.core.compose.notes import FIELD, ImportNote, ImportNotes, quote_va
 from clusters.core.compose.options import (
     check_settings,
     read_options,
-    usable_options,
+    unusable_options,
     uses_tls,
 )
 from clusters.core.compose.peers import Peer
@@ -54,7 +54,7 @@ from clusters.core.errors import Problem
 from clusters.core.names import volume_name
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
-from clusters.core.text import say
+from clusters.core.text import Text, say
 
 MAX_MEMBERS = 16
 SEVERAL_CLUSTERS = "compose_not_one_cluster"
@@ -254,11 +254,11 @@ class _Importer:
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
         bootstrap = read_bootstrap(members, others, release.version, self.notes)
         is_local = self.notes.capabilities.local
-        usable = usable_options(members, release.version, is_local=is_local)
+        unusable = unusable_options(members, release.version, is_local=is_local)
         for peer in members:
-            check_settings(peer.service, self.notes, usable)
+            check_settings(peer.service, self.notes, unusable)
             note_ignored_variables(peer.service, self.notes)
-        return self._build_request(members, release, bootstrap, bodies, usable)
+        return self._build_request(members, release, bootstrap, bodies, unusable)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
         """Return the voters, then the proxies, each in file order."""
@@ -283,7 +283,7 @@ class _Importer:
         release: Release,
         bootstrap: BootstrapSettings,
         bodies: Bodies,
-        usable: frozenset[str],
+        unusable: Mapping[str, Text],
     ) -> ComposeImportResult:
         ports = read_ports(members, self.notes)
         proxies = [peer for peer in members if peer.is_proxy]
@@ -315,7 +315,7 @@ class _Importer:
             cpus=limits.cpus,
             labels=limits.labels,
             network=read_network(members, self.notes),
-            options=read_options(members, self.notes, usable),
+            options=read_options(members, self.notes, unusable),
             discovery=bootstrap.discovery,
             serves=metadata.serves if metadata and is_store else "",
             volume=metadata.volume if metadata and is_store else "",

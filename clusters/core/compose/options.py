@@ -1,12 +1,20 @@
 """Import of etcd options from a Compose file, and notes on unsupported ones."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, urls_of
 from clusters.core.compose.services import Service
+from clusters.core.compose.settings import note_repeated
 from clusters.core.compose.variables import interpolate
-from clusters.core.etcd.flag_releases import read_setting
+from clusters.core.etcd.fixed_flags import is_fixed
+from clusters.core.etcd.flag_releases import FEATURE_GATES, GATES, read_setting
+from clusters.core.etcd.option_input import (
+    MAX_INPUT_LENGTH,
+    is_flag,
+    option_value,
+    read_option,
+)
 from clusters.core.etcd.option_values import Value, parse_flag_value
 from clusters.core.etcd.options import (
     ALL_OPTIONS,
@@ -14,11 +22,12 @@ from clusters.core.etcd.options import (
     OTHER_OPTIONS,
     Option,
     conflict_problems,
+    describe_unsupported,
     option_error,
 )
 from clusters.core.etcd.releases import NEWEST, Version
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
-from clusters.core.text import say
+from clusters.core.text import Text, say
 
 _DATA_DIR = "/var/lib/etcd"
 _OLDEST = Version(3, 4, 0)
@@ -70,7 +79,6 @@ _TLS_FILES = frozenset(
     }
 )
 _TLS_SWITCHES = frozenset({"auto_tls", "client_cert_auth"})
-_FALSE = frozenset({"", "0", "f", "false", "no"})
 _URLS = (
     "advertise_client_urls",
     "initial_advertise_peer_urls",
@@ -80,10 +88,10 @@ _URLS = (
 )
 
 
-def usable_options(
+def unusable_options(
     members: Sequence[Peer], release: str, *, is_local: bool
-) -> frozenset[str]:
-    """Return the options that can be imported: those that fit the release and agree.
+) -> dict[str, Text]:
+    """Return why options are left out: they do not fit the release, or conflict.
 
     Without a release, local processes run whichever one is installed.
     """
@@ -91,13 +99,15 @@ def usable_options(
     versions = [version] if version else [NEWEST, *[_OLDEST] * is_local]
     found = [each for peer in reversed(members) for each in _options_of(peer.service)]
     invalid = {
-        option.name
+        option.name: why
         for option, value, _ in found
-        if any(option_error(option.name, value, each) for each in versions)
+        for each in versions
+        if (why := option_error(option.name, value, each))
     }
     values = {o.name: value for o, value, _ in found if o.name not in invalid}
-    conflicts = {p.field.removeprefix("options.") for p in conflict_problems(values)}
-    return frozenset(_CHECKED.split()) | (values.keys() - conflicts)
+    for problem in conflict_problems(values):
+        invalid[problem.field.removeprefix("options.")] = problem.text
+    return {name: why for name, why in invalid.items() if name not in _CHECKED.split()}
 
 
 def _options_of(service: Service) -> Iterator[tuple[Option, Value, str]]:
@@ -105,25 +115,40 @@ def _options_of(service: Service) -> Iterator[tuple[Option, Value, str]]:
     for setting in service.settings.values.items():
         for name, written in _read_setting(*setting).items():
             if written and (option := ALL_OPTIONS.get(name)):
-                yield option, parse_flag_value(option, written), written
+                yield option, _parse(option, written), written
+
+
+def _parse(option: Option, written: str) -> Value:
+    """Keep the meaning of what etcd can parse, such as an octal number."""
+    value = parse_flag_value(option, written)
+    is_text = isinstance(value, str) and len(written) <= MAX_INPUT_LENGTH
+    return option_value(option.name, written) if is_text else value
 
 
 def _read_setting(name: str, written: str) -> dict[str, str]:
+    if name == FEATURE_GATES:
+        written = str(option_value(name, written))
     # No release has this flag, so etcd only warns of the variable.
     return {} if name == "experimental_max_learners" else read_setting(name, written)
 
 
 def read_options(
-    members: Sequence[Peer], notes: ImportNotes, usable: Collection[str]
+    members: Sequence[Peer], notes: ImportNotes, unusable: Mapping[str, Text]
 ) -> dict[str, str | int | bool]:
     """Return the options to import; the first member's value wins a conflict."""
     options: dict[str, str | int | bool] = {}
     for peer in members:
+        own: dict[str, Value] = {}
+        _note_repeated_gates(peer.service, notes)
         for option, value, written in _options_of(peer.service):
             name = option.name
-            if name not in usable or _lacks_acceptance(name, notes):
+            if name in unusable or _lacks_acceptance(name, notes):
                 continue
-            if options.setdefault(name, value) != value:
+            if own.setdefault(name, value) != value:
+                note_repeated(
+                    notes, (peer.service.name, option.flag), name, options[name]
+                )
+            elif options.setdefault(name, value) != value:
                 text = say(
                     "{flag} is {value} here but {taken} in an earlier service. All "
                     "members share one value: {taken}.",
@@ -140,19 +165,46 @@ def read_options(
     return options
 
 
+def _note_repeated_gates(service: Service, notes: ImportNotes) -> None:
+    gates = list(read_option(FEATURE_GATES, service.settings.get(FEATURE_GATES)))
+    used, location = dict(gates), (service.name, _key(service, FEATURE_GATES))
+    for name, value in gates:
+        if name in GATES and value != used[name]:
+            note_repeated(notes, location, name, used[name])
+
+
 def _lacks_acceptance(name: str, notes: ImportNotes) -> bool:
     return name in OTHER_OPTIONS and not notes.keeps_other_flags
 
 
 def _note_option(
-    service: Service, name: str, notes: ImportNotes, usable: Collection[str]
+    service: Service, name: str, notes: ImportNotes, unusable: Mapping[str, Text]
 ) -> None:
     """Report a setting unless all that it sets is imported."""
     key, names = _key(service, name), _read_setting(name, service.settings.get(name))
-    if not names or any(each not in usable for each in names):
+    if not names and name in ALL_OPTIONS:
+        text = say(
+            "Ignored: etcd has no flag of this name. Use --feature-gates={gate}=true.",
+            gate=GATES[name],
+        )
+        notes.warn(service.name, key, text)
+    elif not names or not all(map(is_flag, names)):
         notes.ignore(service.name, key)
-    for each in names:
-        if each in usable and _lacks_acceptance(each, notes):
+    for each in filter(is_flag, names):
+        value = option_value(each, names[each] or each)
+        why = (
+            unusable.get(each)
+            if each in ALL_OPTIONS
+            else describe_unsupported(each, value)
+        )
+        if each in ALL_OPTIONS and not names[each]:
+            why = option_error(each, "", None)
+        if is_fixed(each, value, has_tls=notes.has_tls):
+            text = say("The members have this value anyway.")
+            notes.note_imported(service.name, key, text)
+        elif why:
+            notes.warn(service.name, key, say("Ignored: {reason}", reason=why))
+        elif _lacks_acceptance(each, notes):
             notes.offers_other_flags = True
             text = say(
                 "Ignored: {flag} is imported only if you accept {code}.",
@@ -163,7 +215,7 @@ def _note_option(
 
 
 def check_settings(
-    service: Service, notes: ImportNotes, usable: Collection[str]
+    service: Service, notes: ImportNotes, unusable: Mapping[str, Text]
 ) -> None:
     """Add a note or a problem for each setting that is not imported."""
     settings = service.settings
@@ -185,11 +237,11 @@ def check_settings(
         elif name == "discovery_fallback" and value == "proxy":
             text = say("Members become proxies only if extra members are requested.")
             notes.note_changed(service.name, key, text)
-        elif name == "enable_v2" and value not in _FALSE:
+        elif name == "enable_v2" and option_value(name, value):
             text = say("Only discovery stores serve the v2 API.")
             notes.note_changed(service.name, key, text)
         elif _is_unhandled(name, value) and not _is_tls(name, value):
-            _note_option(service, name, notes, usable)
+            _note_option(service, name, notes, unusable)
     _check_data_dir_and_urls(service, notes)
 
 
@@ -237,7 +289,7 @@ def _is_tls(name: str, value: str) -> bool:
         return "https://" in value or "unixs://" in value
     named = name.removeprefix("peer_")
     return (named in _TLS_FILES and bool(value)) or (
-        named in _TLS_SWITCHES and value.lower() not in _FALSE
+        named in _TLS_SWITCHES and bool(option_value(name, value))
     )
 
 

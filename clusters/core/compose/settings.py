@@ -8,6 +8,9 @@ from dataclasses import dataclass, field
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.shell import SHELLS, read_script, runs_etcd, without_wrappers
 from clusters.core.compose.variables import interpolate
+from clusters.core.etcd.flag_releases import FEATURE_GATES
+from clusters.core.etcd.option_input import describe_repeated, option_name, option_value
+from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.text import NOTHING, quote, say
 
 PREFIX = "ETCD_"
@@ -73,7 +76,11 @@ class SettingsReader:
         self._exported: dict[str, str] = {}
 
     def read(self, body: Mapping[str, object]) -> EtcdSettings:
-        environment = dict(self._environment(body.get("environment")))
+        environment: dict[str, str] = {}
+        for name, value in self._environment(body.get("environment")):
+            if name.startswith(PREFIX):
+                self._check_repeat("environment", environment, name, value)
+            environment[name] = value
         program, flags = self._command(body)
         environment |= self._exported
         from_environment = {
@@ -226,8 +233,21 @@ class SettingsReader:
                 takes_next = name not in _SWITCHES and rest and rest[0][:1] != "-"
                 value = rest.pop(0) if takes_next else "true"
             self._require_variables(name, value)
+            if name == FEATURE_GATES and name in flags:  # etcd merges them
+                value = f"{flags[name]},{value}"
+            self._check_repeat("command", flags, name, value)
             flags[name] = HIDDEN if SECRET.search(name) else value
         return flags
+
+    def _check_repeat(
+        self, key: str, earlier: Mapping[str, str], written: str, value: str
+    ) -> None:
+        """Report an option's second value, which Docker and etcd use."""
+        name = option_name(written) if written in earlier else ""
+        if name in ALL_OPTIONS and option_value(name, earlier[written]) != option_value(
+            name, value
+        ):
+            note_repeated(self.notes, (self.service, key), name, value)
 
     def _require_variables(self, name: str, value: str) -> None:
         if name in _MAY_BE_UNSET:
@@ -242,6 +262,17 @@ class SettingsReader:
     def _reject_invalid(self, key: str, written: object) -> None:
         text = say("“{value}” is not valid here.", value=quote_value(written))
         self.notes.reject(self.service, key, "compose_invalid", text)
+
+
+def note_repeated(
+    notes: ImportNotes, location: tuple[str, str], name: str, used: object
+) -> None:
+    text = say(
+        "{reason} “{value}” is used.",
+        reason=describe_repeated(name),
+        value=quote_value(format_scalar(used)),
+    )
+    notes.warn(*location, text)
 
 
 def note_variables(

@@ -4,6 +4,7 @@
 https://etcd.io/docs/v3.6/op-guide/configuration/.
 """
 
+import difflib
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from clusters.core.etcd.auto_compaction import (
     retention_problems,
 )
 from clusters.core.etcd.cipher_suites import cipher_suites_error
+from clusters.core.etcd.fixed_flags import refusal_reason
 from clusters.core.etcd.flag_releases import as_flag, release_error
 from clusters.core.etcd.releases import Version
 from clusters.core.quantities import MILLISECOND, format_size, parse_duration
@@ -263,7 +265,7 @@ def option_error(name: str, value: object, version: Version | None) -> Text | No
     """Return why a release cannot have this option with this value."""
     option = ALL_OPTIONS.get(name)
     if option is None:
-        return describe_unsupported(name)
+        return describe_unsupported(name, value)
     if version and (missing := release_error(name, version)):
         return missing
     if option.kind == OptionKind.CIPHER_SUITES:
@@ -299,14 +301,18 @@ def other_flag_warnings(
         yield Problem(field=OTHER_FIELD, code=OTHER_FLAG, text=text, can_accept=True)
 
 
-def describe_unsupported(name: str) -> Text:
-    if reason := other_flags.REFUSED.get(name):
+def describe_unsupported(name: str, value: object) -> Text:
+    if reason := refusal_reason(name, value):
         return say("{name} is not a supported option. {why}", name=name, why=reason)
-    return say(
+    text = say(
         "{name} is not a supported option. Choose from: {names}.",
         name=str(name)[:40],
         names=", ".join(sorted(OPTIONS)),
     )
+    spelled = str(name)[:60].lower().replace("-", "_")
+    if near := difflib.get_close_matches(spelled, ALL_OPTIONS, n=1, cutoff=0.7):
+        return say("{reason} Did you mean {near}?", reason=text, near=near[0])
+    return text
 
 
 def _value_error(option: Option, value: object) -> Text | None:

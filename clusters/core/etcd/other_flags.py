@@ -64,6 +64,18 @@ _REASONS = (
     ),
     (say("The panel reads the members' logs in its own format."), "log_format logger"),
     (
+        say("The panel decides where the members' logs go, so that it can show them."),
+        "enable_log_rotation log_output log_outputs log_rotation_config_json",
+    ),
+    (
+        say("The panel sets it from the settings of the discovery store."),
+        "discovery_insecure_skip_tls_verify discovery_insecure_transport",
+    ),
+    (
+        say("The panel keeps each release's default: other values can lose v2 data."),
+        "v2_deprecation",
+    ),
+    (
         say("It must differ between members, which all have the same options."),
         "distributed_tracing_instance_id",
     ),
@@ -72,15 +84,14 @@ _REASONS = (
         say("It can lose data or the quorum."),
         """
         enable_v2v3 force_new_cluster next_cluster_version_compatible
-        strict_reconfig_check unsafe_no_fsync v2_deprecation
+        strict_reconfig_check unsafe_no_fsync
         """,
     ),
     (
         say("It names or needs a file, and the panel manages the members' files."),
         """
         cert_file client_cert_file client_crl_file client_key_file config_file data_dir
-        discovery_cacert discovery_cert discovery_key enable_log_rotation key_file
-        log_output log_outputs log_rotation_config_json peer_cert_file
+        discovery_cacert discovery_cert discovery_key key_file peer_cert_file
         peer_client_cert_file peer_client_key_file peer_crl_file peer_key_file
         peer_trusted_ca_file trusted_ca_file wal_dir
         """,
@@ -99,8 +110,7 @@ _REASONS = (
     (
         say("It can weaken TLS or authentication."),
         """
-        auto_tls client_cert_auth discovery_insecure_skip_tls_verify
-        discovery_insecure_transport peer_auto_tls peer_client_cert_auth
+        auto_tls client_cert_auth peer_auto_tls peer_client_cert_auth
         peer_skip_client_san_verification self_signed_cert_validity tls_max_version
         """,
     ),

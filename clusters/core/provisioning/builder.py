@@ -12,6 +12,7 @@ from clusters.core.discovery.validation import (
     version_compatibility_problems,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.images import image_version
 from clusters.core.etcd.option_values import without_default_zeros
 from clusters.core.etcd.options import option_problems
@@ -90,7 +91,9 @@ def build_validated_spec(
         labels=dict(request.labels),
         bind_address=request.bind_address,
         network=request.network,
-        options=without_default_zeros(request.options),
+        options=without_default_zeros(
+            without_fixed(request.options, has_tls=request.tls)
+        ),
         ticket=discovery_config,
         serves=request.serves,
         store_volume=request.volume,
@@ -145,7 +148,8 @@ def _version(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> Versio
     missing = tuple(
         p for candidate in chosen if (p := _missing_release_problem(version, candidate))
     )
-    too_new = tuple(option_problems(request.options, version))
+    options = without_fixed(request.options, has_tls=request.tls)
+    too_new = tuple(option_problems(options, version))
     problems = (*incompatible, *dangers, *missing, *too_new)
     if problems:
         raise SpecError(problems)

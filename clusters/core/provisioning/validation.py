@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from clusters.core.discovery.validation import discovery_problems
 from clusters.core.errors import Problem, field_problem
+from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.images import image_problems
 from clusters.core.etcd.options import option_problems, other_flag_warnings
 from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, get_advisories
@@ -51,7 +52,8 @@ def request_problems(
     yield from placement_problems(request, candidates)
     yield from _tls_problems(request)
     yield from request_setting_problems(request, candidates)
-    yield from option_problems(request.options, Version.parse(request.version))
+    options = without_fixed(request.options, has_tls=request.tls)
+    yield from option_problems(options, Version.parse(request.version))
     yield from other_flag_warnings(request.options, {})
 
 

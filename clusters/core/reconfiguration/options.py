@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.option_values import Value, without_default_zeros
 from clusters.core.etcd.options import (
     DEFAULT_ELECTION,
@@ -30,6 +31,12 @@ def apply_option_changes(current: Options, changes: OptionChanges) -> dict[str, 
     return without_default_zeros(
         {n: value for n, value in merged.items() if value is not None}
     )
+
+
+def changed_options(spec: ClusterSpec, changes: OptionChanges) -> dict[str, Value]:
+    """Apply the changes, except those that state what the members have anyway."""
+    effective = without_fixed(changes, has_tls=spec.tls.has_certificates)
+    return apply_option_changes(spec.options, effective)
 
 
 def plan_option_rounds(current: Options, target: Options) -> tuple[Options, ...]:
@@ -61,7 +68,7 @@ def option_change_problems(
     spec: ClusterSpec, changes: OptionChanges, container: ContainerChanges, db_size: int
 ) -> Iterator[Problem]:
     """Validate a change of options for a database of `db_size` bytes."""
-    target = apply_option_changes(spec.options, changes)
+    target = changed_options(spec, changes)
     if target == dict(spec.options) and with_settings(spec, container) == spec:
         text = say("The cluster already has these options.")
         yield Problem(field="options", code="options_unchanged", text=text)

@@ -50,7 +50,7 @@ _TYPES: Mapping[FieldKind, Mapping[str, Any]] = {
 
 def build_schema() -> dict[str, Any]:
     """Return the JSON Schema of a file for `apply`."""
-    option = {"type": ["string", "integer", "boolean", "null"]}
+    option = {"type": ["string", "integer", "boolean", "array", "null"]}
     schedule = dict.fromkeys(SCHEDULE_NUMBERS, {"type": ["integer", "string", "null"]})  # noqa: RUF024 (only read)
     window = {"days": _TEXTS | {"type": ["array", "string"]}}
     window |= {"start": _TEXT, "end": _TEXT, "time_zone": _TEXT}

@@ -6,7 +6,7 @@ A field's type decides how a scalar is read, so `version: 3.10` keeps its zero.
 import difflib
 import json
 import re
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import asdict
 from functools import partial
 from itertools import accumulate, islice
@@ -14,8 +14,21 @@ from typing import Any
 
 from clusters.core.compose.decoding import UNREADABLE, decode, normalize_text
 from clusters.core.errors import Problem, SpecError, field_error
-from clusters.core.etcd.option_input import option_name, option_value
-from clusters.core.etcd.options import ALL_OPTIONS, describe_unsupported
+from clusters.core.etcd.fixed_flags import is_fixed
+from clusters.core.etcd.option_input import (
+    SECTIONS,
+    describe_repeated,
+    nested_name,
+    option_name,
+    read_option,
+    takes_list,
+)
+from clusters.core.etcd.option_text import split_options
+from clusters.core.etcd.options import (
+    ALL_OPTIONS,
+    MAX_VALUE_LENGTH,
+    describe_unsupported,
+)
 from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS, FieldKind, RequestField
@@ -32,12 +45,16 @@ from clusters.core.text import Text, quote, say
 # The fields that a file gives for one cluster, as JSON values.
 Definition = dict[str, Any]
 _Read = Callable[[Any], Any]
+# The key and the value of each name in a mapping
+_Entries = dict[str, tuple[Any, Any]]
 
 _MAX_DEPTH, _MAX_ITEMS, _MAX_MERGES, _MAX_TEXT = 12, 200, 20, 2000
 _MAX_MERGED_ITEMS = 2 * _MAX_ITEMS
 _NO_VALUE = say("Give this a value, or leave it out.")
 _NOT_A_MAPPING = say("Use a mapping of at most 200 names and values.")
+_MERGED_TWICE = say("Merge several mappings as <<: [*one, *other].")
 _MAX_EXPANDED = 4 * MAX_FILE_BYTES
+_ENTRY_SIZE = 40
 _FAULT_SIZE = _MAX_EXPANDED // 200
 _FLAGS = dict.fromkeys(("true", "yes", "on"), True) | dict.fromkeys(
     ("false", "no", "off"), False
@@ -183,11 +200,7 @@ class _Reader:
 
     def _read_cluster(self, node: Any) -> Definition:
         count, found = len(self.problems), self._read_fields(self._cluster, node)
-        # Aliases repeat a value without making the file larger.
-        self._size += len(str(found))
-        if self._size > _MAX_EXPANDED:
-            why = say("The file has too many faults or too much content; stopped here.")
-            raise _FaultError(node, why)
+        self._count(node, len(str(found)))
         if len(self._names) > MAX_CLUSTERS:
             why = say("Use a list of at most {most} items.", most=MAX_CLUSTERS)
             self._size += _MAX_EXPANDED  # later documents are not read
@@ -204,10 +217,78 @@ class _Reader:
         return name
 
     def _read_options(self, node: Any) -> dict[str, Any]:
-        readers = {name: _optional(partial(_option, name)) for name in ALL_OPTIONS}
-        given = _entries(node, option_name).keys() & REFUSED.keys()
-        readers |= {name: partial(_refuse_option, name) for name in given}
-        return self._read_fields(readers, node, option_name)
+        found = {}
+        for name, (key, value) in _entries(node, self._own_options).items():
+            # The plan knows whether the cluster has TLS.
+            fits = any(is_fixed(name, value, has_tls=each) for each in (True, False))
+            if isinstance(value, _FaultError):
+                self._add(name, value)
+            elif name in ALL_OPTIONS or fits:
+                found[name] = value
+            else:
+                why = describe_unsupported(name, value)
+                self._add(name, _FaultError(key, why, "unknown_field"))
+        return found
+
+    def _own_options(self, node: Any) -> _Entries:
+        """Return each option's value or fault, which a merging mapping may override."""
+        own: _Entries = {}
+        for written, key, given in self._written_options(node):
+            is_text = isinstance(given, str)
+            for name, value in (
+                read_option(written, given) if is_text else [(written, given)]
+            ):
+                if name == "<<" and name in own:
+                    raise _FaultError(key, _MERGED_TWICE)
+                if own.setdefault(name, (key, value))[1] != value:
+                    raise _FaultError(key, describe_repeated(name))
+        return own
+
+    def _written_options(
+        self, node: Any, section: str = ""
+    ) -> Iterator[tuple[str, Any, Any]]:
+        """Yield the name, place and text of the options in a mapping, list or block."""
+        if not section and (
+            node.id == "sequence" or getattr(node, "style", "") in {"|", ">"}
+        ):
+            is_block = node.id == "scalar"
+            text = node.value if is_block else "\n".join(_list(_text, node, _MAX_ITEMS))
+            self._count(node, len(text))
+            yield from ((name, node, value) for name, value in split_options(text))
+            return
+        for key, value in _pairs(node):
+            name = (
+                nested_name(section, _text(key)) if section else option_name(_text(key))
+            )
+            if name == "<<":
+                yield name, key, value
+            elif name not in SECTIONS or section:
+                yield name, key, self._option_text(name, key, value)
+            elif not _is_null(value):
+                self._count(value, _ENTRY_SIZE * len(value.value))
+                yield from self._written_options(value, name)
+
+    def _option_text(self, name: str, key: Any, node: Any) -> str | _FaultError | None:
+        if name in REFUSED and _is_null(node):
+            return ""
+        try:
+            if _is_null(_require_value(node, name, key)):
+                return None
+            is_list = node.id == "sequence" and takes_list(name)
+            text = ",".join(_list(_text, node)) if is_list else _folded(node)
+        except _FaultError as fault:
+            return fault
+        if is_list or len(text) > MAX_VALUE_LENGTH:
+            self._count(node, len(text))
+        is_default = is_list and not node.value and name in ALL_OPTIONS
+        return None if is_default else text
+
+    def _count(self, node: Any, size: int) -> None:
+        """Bound the work: aliases repeat a value without making the file larger."""
+        self._size += size
+        if self._size > _MAX_EXPANDED:
+            why = say("The file has too many faults or too much content; stopped here.")
+            raise _FaultError(node, why)
 
     def _read_window(self, node: Any) -> dict[str, Any]:
         readers: dict[str, _Read] = dict.fromkeys(("start", "end", "time_zone"), _word)
@@ -218,11 +299,9 @@ class _Reader:
         window = parse_window(**{"start": "", "end": ""} | given, zones=self._zones)
         return asdict(window) | {"days": list(window.days)}
 
-    def _read_fields(
-        self, readers: Mapping[str, _Read], node: Any, spell: Callable[[str], str] = str
-    ) -> dict[str, Any]:
+    def _read_fields(self, readers: Mapping[str, _Read], node: Any) -> dict[str, Any]:
         found = {}
-        for name, (key, value) in _entries(node, spell).items():
+        for name, (key, value) in _entries(node).items():
             try:
                 read = _find_reader(readers, name, key)
                 found[name] = read(_require_value(value, name, key))
@@ -254,11 +333,9 @@ def _describe_unknown(name: str, known: Collection[str]) -> Text:
     return say("Unknown field {name}.", name=name)
 
 
-def _entries(
-    node: Any, spell: Callable[[str], str] = str
-) -> dict[str, tuple[Any, Any]]:
+def _entries(node: Any, read: Callable[[Any], _Entries] | None = None) -> _Entries:
     """Return a mapping's keys and values by name, with those that `<<` merges."""
-    found: dict[str, tuple[Any, Any]] = {}
+    found: _Entries = {}
     pending, seen, size = [node], set[int](), 0
     while pending:
         if id(source := pending.pop()) in seen:
@@ -267,7 +344,7 @@ def _entries(
             why = say("Merge at most {most} mappings with <<.", most=_MAX_MERGES)
             raise _FaultError(node, why)
         seen.add(id(source))
-        own = _own_entries(source, spell)
+        own = (read or _own_entries)(source)
         if (size := size + len(own)) > _MAX_MERGED_ITEMS:
             raise _FaultError(node, _NOT_A_MAPPING)
         if "<<" in own:
@@ -278,18 +355,22 @@ def _entries(
     return found
 
 
-def _own_entries(node: Any, spell: Callable[[str], str]) -> dict[str, tuple[Any, Any]]:
-    """A blank section is left out, so that a merged one applies."""
+def _pairs(node: Any) -> list[tuple[Any, Any]]:
     if _is_null(node):
         raise _FaultError(
             node, say("Leave this out, or set its single fields to null.")
         )
     if node.id != "mapping" or len(node.value) > _MAX_ITEMS:
         raise _FaultError(node, _NOT_A_MAPPING)
+    return list(node.value)
+
+
+def _own_entries(node: Any) -> _Entries:
+    """A blank section is left out, so that a merged one applies."""
     own = {}
-    for key, value in node.value:
-        if (name := spell(_text(key))) == "<<" and name in own:
-            raise _FaultError(key, say("Merge several mappings as <<: [*one, *other]."))
+    for key, value in _pairs(node):
+        if (name := _text(key)) == "<<" and name in own:
+            raise _FaultError(key, _MERGED_TWICE)
         if name in own:
             raise _FaultError(key, say("{name} is given twice.", name=name[:60]))
         own[name] = key, value
@@ -349,12 +430,12 @@ def _flag(node: Any) -> bool:
     return flag
 
 
-def _option(name: str, node: Any) -> Any:
-    return option_value(name, _text(node, 300))
-
-
-def _refuse_option(name: str, node: Any) -> Any:
-    raise _FaultError(node, describe_unsupported(name), "unknown_field")
+def _folded(node: Any) -> str:
+    """Read an option's value, which may be a block of several lines."""
+    if node.id != "scalar":
+        raise _FaultError(node, say("This option takes a single value."))
+    is_block = node.style in {"|", ">"} and len(node.value) <= _MAX_TEXT
+    return str(node.value) if is_block else _text(node)
 
 
 def _list(read: _Read, node: Any, most: int = 50) -> list[Any]:

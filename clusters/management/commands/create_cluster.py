@@ -33,7 +33,7 @@ class Command(ProvisioningCommand):
     access = AccessLevel.CHANGE
 
     def run_from_argv(self, argv: list[str]) -> None:
-        super().run_from_argv(rewrite_etcd_flags(argv))
+        super().run_from_argv(rewrite_etcd_flags(argv, creates=True))
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.usage = "%(prog)s name [options]"

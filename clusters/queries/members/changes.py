@@ -36,7 +36,7 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Plan, format_plan
 from clusters.core.plan.endpoints import EndpointChange
-from clusters.core.reconfiguration.options import apply_option_changes
+from clusters.core.reconfiguration.options import changed_options
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls.stages import Stage
@@ -370,8 +370,8 @@ def _build_request(
         return (), {
             **_EMPTY_REQUEST,
             "members": get_rollout_order(context.spec, context.observed),
-            "options_then": apply_option_changes(
-                context.spec.options, context.change_request.options
+            "options_then": changed_options(
+                context.spec, context.change_request.options
             ),
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }

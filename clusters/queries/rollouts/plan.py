@@ -16,6 +16,7 @@ from clusters.core.errors import (
     field_problem,
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
@@ -187,6 +188,10 @@ class _Planner:
     def __init__(self, plan: ClusterPlan, stored: Stored, wanted: Definition) -> None:
         self._plan, self._stored, self._wanted = plan, stored, wanted
         self._spec = stored.spec
+        if "options" in wanted:
+            has_tls = wanted.get("tls", stored.spec.tls.has_certificates)
+            options = without_fixed(wanted["options"], has_tls=has_tls)
+            self._wanted = wanted | {"options": options}
 
     def run(self, *, is_exact: bool) -> None:
         if not self._stored.cluster.is_managed or self._spec.serves:
