@@ -164,6 +164,9 @@ def rewrite_etcd_flags(argv: Sequence[str], *, creates: bool = False) -> list[st
         flag, equals, value = argument.partition("=")
         name, following = option_name(flag), rest[0] if rest else "--"
         is_own = creates and _is_create_flag(flag, value or following, argv)
+        if flag == "--name" and " " in "".join(argv[1:2]):
+            # After NOUN VERB, it gives the cluster unless the first argument does.
+            is_own = not _starts_with_cluster(argv)
         if is_own or not (unwrap(flag).startswith("-") and is_flag(name)):
             result.append(argument)
             continue
@@ -181,8 +184,11 @@ def _is_value(name: str, word: str, before: Sequence[str]) -> bool:
     """Return whether the next word is the value. A cluster may be named `on`."""
     if not is_switch(name):
         return not word.startswith("--")
-    has_cluster = any(not each.startswith("-") for each in before[2:3])
-    return has_cluster and isinstance(option_value(name, word), bool)
+    return _starts_with_cluster(before) and isinstance(option_value(name, word), bool)
+
+
+def _starts_with_cluster(argv: Sequence[str]) -> bool:
+    return any(not word.startswith("-") for word in argv[2:3])
 
 
 def _is_create_flag(flag: str, value: str, argv: Sequence[str]) -> bool:

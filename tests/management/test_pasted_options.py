@@ -131,6 +131,13 @@ def test_own_flags_and_their_abbreviations_are_kept(line):
     assert rewrite_etcd_flags(argv, creates=True) == argv
 
 
+def test_name_flag_gives_the_cluster_only_if_no_argument_does():
+    argv = ["etcdpanel", "cluster create", "--name=a"]
+    assert rewrite_etcd_flags(argv, creates=True) == argv
+    argv.insert(2, "shop")
+    assert rewrite_etcd_flags(argv, creates=True)[-1] == "--option=name=a"
+
+
 def test_rest_refuses_a_repeated_json_key():
     body = JsonParser().parse(
         io.BytesIO(b'{"options": {"max_wals": 1, "max_wals": 2}}')
