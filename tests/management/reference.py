@@ -107,13 +107,18 @@ def _command(name, common):
 
 
 def _synopses(parser, arguments):
-    """Yield a command line for each choice among the required flags."""
-    always = [each for each in arguments if each.required or not each.option_strings]
+    """Yield a command line for each choice among the required arguments."""
     groups = parser._mutually_exclusive_groups
-    for chosen in product(
-        *(group._group_actions for group in groups if group.required)
-    ):
-        yield f"`{_join(parser.prog, *map(_usage, (*always, *chosen)))}`"
+    choices = [group._group_actions for group in groups if group.required]
+    always = {each for each in arguments if each.required or not each.option_strings}
+    always.difference_update(*choices)
+    for chosen in product(*choices):
+        words = (
+            _usage(each).strip("[]") if each in chosen else _usage(each)
+            for each in arguments
+            if each in always or each in chosen
+        )
+        yield f"`{_join(parser.prog, *words)}`"
 
 
 def _usage(argument):
