@@ -12,6 +12,7 @@ from clusters.core.cluster_finding import Remedy
 from clusters.core.command_lookup import get_module, resolve_words
 from clusters.core.command_names import NOUNS, RENAMED_FLAGS, TOP_LEVEL, VERBS
 from clusters.core.old_names import OLD_COMMANDS
+from clusters.management.arguments import rewrite_etcd_flags
 from etcdpanel.completion.scripts import SCRIPTS
 from etcdpanel.installation import LAUNCHER_COMMANDS, SERVER_COMMANDS
 from etcdpanel.remote.login import build_login_parser, build_logout_parser
@@ -78,6 +79,9 @@ def _judge(line, *, is_complete):
         return "old spelling"
     if (parser := _build_lenient_parser(name)) is None:
         return "no such command"
+    if name in {"cluster create", "option set"}:
+        argv = ["etcdpanel", name, *arguments]
+        arguments = rewrite_etcd_flags(argv, creates=name == "cluster create")[2:]
     return _parse(parser, arguments, is_complete=is_complete)
 
 
