@@ -47,17 +47,27 @@ def read_words(node, assignments):
         case ast.Tuple(elts=words) | ast.List(elts=words):
             return [word for each in words for word in read_words(each, assignments)]
         case ast.Name(id=name):
-            for one in sorted(assignments, key=lambda one: -one.lineno):
-                if one.end_lineno < node.lineno and ast.unparse(one.targets) == name:
-                    return read_words(one.value, assignments)
+            for target, value in assignments:
+                if target == name and value.end_lineno < node.lineno:
+                    return read_words(value, assignments)
     return [read_text(node) or "VALUE"]
+
+
+def find_assignments(nodes):
+    """Yield variables with their values; a loop over a table gives its first row."""
+    for node in nodes:
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                yield name, value
+            case ast.For(ast.Tuple(names), ast.Tuple([ast.Tuple(row), *_])):
+                yield from zip(map(ast.unparse, names), row, strict=False)
 
 
 def read_messages(source):
     nodes = list(ast.walk(ast.parse(source)))
     skipped = {node.value for node in nodes if isinstance(node, ast.Expr)}  # docstrings
     skipped.update(*(node.values for node in nodes if isinstance(node, ast.JoinedStr)))
-    assignments = [node for node in nodes if isinstance(node, ast.Assign)]
+    assignments = sorted(find_assignments(nodes), key=lambda one: -one[1].lineno)
     for node in nodes:
         match node:
             case ast.Call(func=ast.Attribute(attr="command_line"), args=arguments):

@@ -112,8 +112,8 @@ RETIRED = (
     say("Compact, defragment, then disarm the alarm"),
     say("Auto-compaction may stop the growth before that."),
     say(
-        "Compact and defragment (etcdpanel free-space {name}) or raise the quota "
-        "({command}). Both clear the alarm."
+        "Compact and defragment (etcdpanel cluster free-space {name}) or raise the "
+        "quota ({command}). Both clear the alarm."
     ),
     say(
         "Raise the quota ({command}), which also clears the alarm. Or delete keys, "
@@ -131,8 +131,8 @@ RETIRED = (
     ),
     say("At its current growth, it reaches the quota in about {minutes} min."),
     say(
-        "Rotate the CAs at once, on the Security tab or with `rotate-ca --at-once`. "
-        "Then issue new certificates for all clients."
+        "Rotate the CAs at once, on the Security tab or with `etcdpanel certificate "
+        "rotate-ca --at-once`. Then issue new certificates for all clients."
     ),
     say(
         "The cluster's CA expires on {date}, and with it every certificate that it "

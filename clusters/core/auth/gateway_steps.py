@@ -68,7 +68,7 @@ def _certificate(cluster: str) -> GatewayStep:
             "Issue a gateway certificate for each client, and replace its client.crt "
             "and client.key. It also works while authentication is off:"
         ),
-        f"etcdpanel certificate issue {cluster} patroni --for-gateway --to gateway",
+        f"etcdpanel certificate issue {cluster} patroni gateway --for-gateway",
     )
 
 

@@ -2,6 +2,8 @@
 
 import re
 
+from clusters.core.command_names import VERBS
+
 # Names, protocols, formats and units. Code is in <code> or <pre>.
 UNTRANSLATED = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
@@ -34,6 +36,7 @@ UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
 CHINESE_CHARACTER = re.compile("[\u4e00-\u9fff]")
 SHOWN = ("title", "aria-label", "placeholder", "alt", "data-label", "data-word")
 CODE = {"code", "pre", "script", "style", "title"}
+COMMAND = re.compile(rf"etcdpanel ({'|'.join(VERBS)})(?![a-z-])")
 WORD = re.compile(r"(?<![\w./:@={-])[A-Za-z]{2,}(?!\w|[./:@=}-]+\w|})")
 
 
@@ -53,7 +56,7 @@ def find_english(root, path="/"):
 
 
 def _words(text, allowed):
-    return [word for word in WORD.findall(text) if word not in allowed]
+    return [word for word in WORD.findall(COMMAND.sub("", text)) if word not in allowed]
 
 
 def texts(element):
