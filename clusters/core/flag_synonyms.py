@@ -35,11 +35,11 @@ _SYNONYMS = {
     "--secret-key-file": "--secret-access-key-file --secret-file",
     "--endpoint": "--endpoint-url",
     "--observe": "--soak",
-    "--in-window": "--in-maintenance-window",
+    "--in-window": "--in-maintenance-window --maintenance-window",
     "--server-name": "--san",
     "--ca-certificate": "--ca-cert",
     "--state": "--status",
-    "--user": "--username",
+    "--user": "--username --ssh-user",
     "--follow": "--watch --wait",
 }
 _MODULE_SYNONYMS = {
@@ -57,6 +57,7 @@ _MODULE_SYNONYMS = {
     "restore_panel": {"--source": "--from --file"},
     "copy_keys": {"--target": "--to", "--new-prefix": "--to"},
     "add_host": {"--address": "--ssh"},
+    "create_api_token": {"--days": "--expires --expires-in"},
     "list_audit": {"--target": "--key"},
 }
 

@@ -28,8 +28,11 @@ _LISTS = (
 # etcd allows a comma in a role's name, so the old spellings must not split these.
 _ROLE_LISTS = ("--role", "--grant", "--revoke")
 # The flags that their command splits itself, by destination. Repeats are joined.
-_JOINED = ("client_ports", "days", "member_url", "panel_url")
-_CONNECTION_FLAGS = ("--endpoints", "--cacert", "--cert", "--key", "--user", "--via")
+_JOINED = {
+    "migrate_cluster": ("client_ports",),
+    "set_maintenance_window": ("days",),
+    "create_store": ("member_url", "panel_url"),
+}
 # In kubectl and etcdctl, these flags name a format and not a file.
 _FORMAT = re.compile(r"(?:-o|--output|-w|--write-out)=(json|yaml|csv|table|wide)")
 _FLAG = re.compile(r"--?[^\W\d][^\s=]*(=.*)?", re.DOTALL)
@@ -123,9 +126,7 @@ class VerbArguments:
             ("--confirm", "--accept") if flag in {"-y", "--yes", "--force"} else flag
         )
         meant = [name for name in shown if name.startswith(start)]
-        is_connection = self.module == "change_cluster" and flag in _CONNECTION_FLAGS
-        other = "cluster set-connection" if is_connection else ""
-        if command := self.commands_by_flag.get(flag, other):
+        if command := self.commands_by_flag.get(flag):
             meant = [f"{self.parser.prog.split()[0]} {command}"]
         meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.8)
         advice = _("Did you mean %s?") if meant else _("Its flags: %s")
@@ -143,7 +144,7 @@ class VerbArguments:
         """Refuse a second value where argparse would drop the first."""
         if is_repeatable(action) or action.nargs in {"*", "+"}:
             return values
-        if action.dest in _JOINED and action.type is not int:
+        if action.dest in _JOINED.get(self.module, ()):
             return [",".join(values)]
         if len(set(values)) > 1:
             name = "/".join(action.option_strings) or action.metavar

@@ -13,9 +13,21 @@ from django.utils.translation import gettext as _
 
 from clusters.core.command_lookup import find_verbs, to_current_words
 from clusters.core.command_names import RENAMED_FLAGS, VERBS, Verb
+from clusters.management.durations import days
 from clusters.management.parser import DjangoVersion
 from clusters.management.verb_arguments import OWNER, VerbArguments, is_repeatable
 
+_OTHER_CLUSTER_SETTINGS = {
+    flag: command
+    for command, flags in {
+        "cluster set-connection": "--endpoints --cacert --cert --key --user --via",
+        "option set": "--option --image --memory --cpus --label",
+        "cluster resize": "--size",
+        "cluster upgrade": "--version",
+        "tls enable": "--tls",
+    }.items()
+    for flag in flags.split()
+}
 _ALWAYS_KEPT = ("--help", "--json")
 
 
@@ -39,6 +51,9 @@ def adapt_parser(parser: ArgumentParser, name: str) -> VerbArguments:
             found.option_strings = [new]
             parser._option_string_actions[new] = found
     flags = _name_positionals(parser, verb)
+    _accept_variations(parser)
+    if name == "cluster set":
+        others |= _OTHER_CLUSTER_SETTINGS
     parser.usage = _format_usage(parser)
     return VerbArguments(parser, verb.module, flags, others)
 
@@ -141,3 +156,14 @@ def _format_usage(parser: ArgumentParser) -> str:
     )
     line = " ".join([parser.prog, *positionals, *required, "[OPTIONS]"])
     return fill(line, 73, subsequent_indent=" " * 9, break_on_hyphens=False)
+
+
+def _accept_variations(parser: ArgumentParser) -> None:
+    """Take `--wait` where the command waits anyway, and units after `--days`."""
+    known = parser._option_string_actions.keys()
+    if known & {"--timeout", "--no-wait"} and not known & {"--wait", "--follow"}:
+        parser.add_argument(
+            "--wait", action="store_true", default=SUPPRESS, help=SUPPRESS
+        )
+    if (action := parser._option_string_actions.get("--days")) and action.type is int:
+        action.type = days

@@ -123,6 +123,7 @@ def test_help_fits_80_columns_and_its_examples_parse(name, monkeypatch):
         ("host ssh-key", "show-ssh-key"),
         ("cluster export a out", "export-cluster a --to out"),
         ("panel backup f --passphrase-stdin", "backup-panel f --passphrase-file -"),
+        ("token create t --expires 48h", "create-api-token --name t --days 2"),
         ("user enable ann", "change-user ann --active"),
         ("rollout skip 1f3a9c2e", "control-rollout 1f3a9c2e skip"),
         ("rollout upgrade a,b c", "upgrade-clusters a b c"),
@@ -200,6 +201,12 @@ def test_a_cut_over_needs_its_confirmation(db):
 
     assert (code, "confirm" in json.loads(output)["errors"]) == (2, True)
     assert not Operation.objects.exists()
+
+
+def test_a_host_takes_its_user_as_a_flag(db):
+    assert run("host add m1 me@127.0.0.2 --ssh-user you --wait")[0] == 2
+    assert run("host add m1 127.0.0.2 --ssh-user you --no-wait")[0] == 0
+    assert "you@127.0.0.2" in run("host show m1")[1]
 
 
 def test_hints_have_the_current_spelling(db):

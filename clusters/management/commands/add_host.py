@@ -1,5 +1,6 @@
 """Add a host from the command line."""
 
+import re
 from argparse import Namespace
 
 from django.core.management.base import CommandParser
@@ -7,8 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.core.errors import field_error
 from clusters.core.hosts.fields import HOST_FIELDS
 from clusters.core.hosts.settings import guess_kind
+from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.hosts import add_host_options, parse_host_options, report_check
 from clusters.queries.texts import translate
@@ -34,9 +37,15 @@ class Command(PanelCommand):
             "--kind",
             help=_("systemd (or ssh), docker or process; default: from the address"),
         )
+        parser.add_argument("--user", help=_("SSH user, if the address has none"))
         add_host_options(parser, with_address=False)
 
     def run(self, args: Namespace) -> ExitCode:
+        if args.user:
+            if not re.fullmatch(r"[^@/\s]+", args.address or ""):
+                text = say("With --user, give the address as HOST or HOST:PORT.")
+                raise field_error("address", "invalid", text)
+            args.address = f"{args.user}@{args.address}"
         given = parse_host_options(args)
         kind = args.kind or guess_kind(given)
         host = actions.add_host(self.actor, args.name, kind, **given)
