@@ -23,7 +23,8 @@ def test_without_a_step_it_explains_all_three(manage):
     done = manage(*MIGRATE, "--wait")
 
     assert done.code == 2
-    assert all(flag in done.err for flag in ("--prepare", "--rehearse", "--confirm a"))
+    steps = ("migration prepare", "migration rehearse", "--confirm a")
+    assert all(step in done.err for step in steps)
     assert not Operation.objects.exists()
 
 

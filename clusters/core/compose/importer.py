@@ -207,7 +207,7 @@ def _reject_no_etcd(bodies: Bodies, notes: ImportNotes, repository: str) -> None
             text = say(
                 "It embeds etcd in its own process (ETCD_USE_EMBED), so there is no "
                 "member to import. For health checks and backups, publish etcd's "
-                "client port and use “Connect a cluster” (etcdpanel connect-cluster)."
+                "client port and use “Connect a cluster” (etcdpanel cluster connect)."
             )
             notes.reject(name, "environment", "compose_no_etcd", text)
     if not notes.problems:

@@ -71,7 +71,10 @@ _NOT_IN_FILE = {
     "accept": say("Accept warnings with --accept, not in the file."),
     **dict.fromkeys(
         ("ca_certificate", "ca_key"),
-        say("A file cannot hold a CA. Create this cluster with create-cluster."),
+        say(
+            "A file cannot hold a CA. Create this cluster with etcdpanel cluster "
+            "create."
+        ),
     ),
 }
 
