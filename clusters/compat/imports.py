@@ -2,13 +2,13 @@
 
 The hook replaces one forwarding module per old path. It resolves a class on first
 access, so importing an old path loads no more than importing the new one.
+Every command loads this module, so it avoids the slow import of `importlib.abc`.
 """
 
-import pkgutil
 import sys
 from collections.abc import Sequence
 from functools import partial
-from importlib.abc import Loader, MetaPathFinder
+from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 
@@ -25,15 +25,19 @@ def _moved_class(module: str, name: str) -> object:
     path = MOVED_CLASSES.get(f"{module}.{name}")
     if path is None:
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    return pkgutil.resolve_name(":".join(path.rsplit(".", 1)))
+    new_module, new_name = path.rsplit(".", 1)
+    return getattr(import_module(new_module), new_name)
 
 
 def _add_moved_classes(module: ModuleType) -> None:
     vars(module)["__getattr__"] = partial(_moved_class, module.__name__)
 
 
-class _RemovedModuleLoader(Loader):
+class _RemovedModuleLoader:
     """Loads a module that no longer has a file."""
+
+    def create_module(self, _spec: ModuleSpec) -> None:
+        """Let Python create the module."""
 
     def exec_module(self, module: ModuleType) -> None:
         _add_moved_classes(module)
@@ -47,7 +51,7 @@ class _ExistingModuleLoader(SourceFileLoader):
         _add_moved_classes(module)
 
 
-class _Finder(MetaPathFinder):
+class _Finder:
     """Finds the old modules and leaves all others to the standard finders."""
 
     def find_spec(
@@ -60,6 +64,6 @@ class _Finder(MetaPathFinder):
             return None
         spec = PathFinder.find_spec(fullname, path, target)
         if spec is None or spec.origin is None:
-            return ModuleSpec(fullname, _RemovedModuleLoader())
+            return ModuleSpec(fullname, _RemovedModuleLoader())  # type: ignore[arg-type]
         spec.loader = _ExistingModuleLoader(fullname, spec.origin)
         return spec
