@@ -132,7 +132,7 @@ RETIRED = (
     say("At its current growth, it reaches the quota in about {minutes} min."),
     say(
         "Rotate the CAs at once, on the Security tab or with `etcdpanel certificate "
-        "rotate-ca --at-once`. Then issue new certificates for all clients."
+        "rotate-ca NAME --at-once`. Then issue new certificates for all clients."
     ),
     say(
         "The cluster's CA expires on {date}, and with it every certificate that it "
