@@ -22,5 +22,7 @@ def test_no_filter_counts_the_same_as_the_default_filter(db):
     store_alert(is_silenced=True)
     store_alert(state="pending")
     store_alert(state="resolved")
-    expected = AlertCounts(critical=1, warning=2, silenced=1, pending=1)
+    expected = AlertCounts(
+        critical=1, warning=2, silenced=1, pending=1, ongoing=3, ongoing_critical=1
+    )
     assert alert_counts() == alert_counts(AlertFilter()) == expected

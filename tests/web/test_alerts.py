@@ -99,6 +99,14 @@ def test_the_header_counts_firing_alerts_that_are_not_silenced(visitor, mixed):
         assert "tone-bad" in count.classes
 
 
+def test_the_header_does_not_count_an_alert_that_has_ended(visitor):
+    store_alert("no_quorum", "ended", is_recovering=True)
+    assert visitor.get("/alerts/").root.id("alert-count").has("hidden")
+    store_alert("slow_disk", "warning")
+    count = visitor.get("/alerts/").root.id("alert-count")
+    assert (count.text, "tone-warn" in count.classes) == ("1 firing", True)
+
+
 def test_without_alerts_the_page_explains_the_rules(visitor):
     page = visitor.get("/alerts/")
     assert page.root.id("alert-count").has("hidden")

@@ -131,23 +131,24 @@ def alert_row(alert_id: uuid.UUID, *, scope: ClusterScope = ALL_CLUSTERS) -> Ale
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class AlertCounts:
-    """Current alerts by kind. `critical` and `warning` count unsilenced firing ones."""
+    """Current alerts by kind. `critical` and `warning` count unsilenced firing ones.
+
+    `ongoing` and `ongoing_critical` leave out those that are recovering.
+    """
 
     critical: int
     warning: int
     silenced: int
     pending: int
+    ongoing: int = 0
+    ongoing_critical: int = 0
     # Read along with the counts, which saves the cluster list two queries.
     is_panel_inactive: bool = False
     has_panel_outage: bool = False
 
     @property
-    def firing(self) -> int:
-        return self.critical + self.warning
-
-    @property
     def total(self) -> int:
-        return self.firing + self.silenced + self.pending
+        return self.critical + self.warning + self.silenced + self.pending
 
 
 def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
@@ -166,6 +167,7 @@ def _count_all() -> QuerySet[Alert, Any]:
 
 def _count(aggregate: Callable[..., Any]) -> Any:
     firing = Q(state=AlertState.FIRING, is_silenced=False)
+    ongoing = firing & Q(is_recovering=False)
     inactive = Cast(Exists(inactive_installation()), IntegerField())
     outage = Cast(Exists(Outage.objects.all()), IntegerField())
     return aggregate(
@@ -173,6 +175,8 @@ def _count(aggregate: Callable[..., Any]) -> Any:
         has_panel_outage=Max(outage, default=outage),
         critical=Count("pk", filter=firing & Q(severity=Severity.CRITICAL)),
         warning=Count("pk", filter=firing & Q(severity=Severity.WARNING)),
+        ongoing=Count("pk", filter=ongoing),
+        ongoing_critical=Count("pk", filter=ongoing & Q(severity=Severity.CRITICAL)),
         silenced=Count("pk", filter=Q(state=AlertState.FIRING, is_silenced=True)),
         pending=Count("pk", filter=Q(state=AlertState.PENDING)),
     )
