@@ -4,6 +4,10 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "The history of all keys ends. Earlier values and deleted keys can be "
+        "restored from the safety snapshot, which is kept for 7 days."
+    ),
+    say(
         "The command logs in with the key {path}, which the panel does not open. "
         "Give that key, or remove -i from the address to use the panel's key."
     ),

@@ -1,12 +1,16 @@
 """Format a cluster's recommended action as a command line."""
 
 from collections.abc import Iterator, Sequence
+from urllib.parse import parse_qsl
 
 from django.utils.translation import gettext as _
 
+from clusters.core.cluster_finding import RemedyKind
+from clusters.core.etcd.topology import failures_survived
 from clusters.core.recommendations.action import ActionKind
 from clusters.queries import ClusterPage
 from clusters.queries.advice.views import RemedyView
+from clusters.queries.health.recommended_actions import RequestView
 
 
 def next_step_lines(page: ClusterPage) -> Iterator[str]:
@@ -20,19 +24,44 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
         yield action.does
     manual = action.commands or (() if page.shortage else manual)
     if action.request is not None:
-        yield f"    {action.request.command}"
+        yield from _request_lines(action.request)
         if manual:
             yield _("With etcdctl:")
     elif action.offer == ActionKind.HOSTS:
         yield f"    etcdpanel host show {action.host}"
     yield from (f"    {line}" for line in manual)
+    if action.request is None and page.leading_finding:
+        yield from _outage_lines(page, page.leading_finding.remedies[0])
     if action.fallback_request is not None:
         yield action.fallback_words
-        yield f"    {action.fallback_request.command}"
+        yield from _request_lines(action.fallback_request)
 
 
-def further_remedy_lines(remedies: Sequence[RemedyView]) -> Iterator[str]:
+def _request_lines(request: RequestView) -> Iterator[str]:
+    """Yield the command, its warnings, and the flags that answer its prompts."""
+    yield f"    {request.command}"
+    query = dict(parse_qsl(request.path.partition("?")[2]))  # a DELETE has no body
+    codes = request.body.get("accept") or query.get("accept", "").split(",")
+    flags = [f"--accept {code}" for code in codes if code not in request.command]
+    if word := request.body.get("confirm") or query.get("confirm"):
+        flags.append(f"--confirm {word}")
+    if flags:
+        yield from request.warnings
+        yield _("Without a terminal, add: %s") % " ".join(flags)
+
+
+def further_remedy_lines(
+    remedies: Sequence[RemedyView], page: ClusterPage | None = None
+) -> Iterator[str]:
     """Yield the remedies after a finding's first, with their commands."""
     for remedy in remedies[1:]:
         yield remedy.text
         yield from (f"    {line}" for line in remedy.commands)
+        yield from _outage_lines(page, remedy) if page else ()
+
+
+def _outage_lines(page: ClusterPage, remedy: RemedyView) -> Iterator[str]:
+    restarts = remedy.options and remedy.kind != RemedyKind.MANUAL
+    if restarts and not failures_survived(page.size):
+        flags = f"--accept breaks_quorum --confirm {page.name}"
+        yield _("Without a terminal, add: %s") % flags

@@ -32,7 +32,7 @@ def get_target_options(current: Options, changes: OptionChanges) -> Options:
     """Return all options afterwards: `current`, if the changes have no effect."""
     parsed = {n: None if v is None else option_value(n, v) for n, v in changes.items()}
     target = apply_option_changes(current, parsed)
-    return target if _find_changed(current, target) else current
+    return target if find_changed(current, target) else current
 
 
 def space_option_problems(
@@ -48,7 +48,7 @@ def space_option_problems(
         yield field_problem("options", "option_invalid", text)
         return
     target = get_target_options(spec.options, changes)
-    if not (changed := _find_changed(spec.options, target)):
+    if not (changed := find_changed(spec.options, target)):
         return
     if invalid := tuple(option_problems(target, Version.parse(spec.version))):
         yield from invalid
@@ -75,7 +75,7 @@ def consequence_warnings(
     if takes_snapshot:
         text = say(
             "The history of all keys ends. Earlier values and deleted keys can be "
-            "restored from the safety snapshot, which is kept for 7 days."
+            "restored from the safety snapshot, which is kept for 8 days."
         )
     else:
         text = say(
@@ -113,7 +113,7 @@ def quota_disk_warnings(
             return
 
 
-def _find_changed(current: Options, target: Options) -> set[str]:
+def find_changed(current: Options, target: Options) -> set[str]:
     return {n for n in SPACE_OPTIONS if _get_value(current, n) != _get_value(target, n)}
 
 

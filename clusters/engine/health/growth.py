@@ -73,7 +73,7 @@ def _last_changes(ids: frozenset[uuid.UUID]) -> QuerySet[Operation, Any]:
         kind__in=SPACE_CHANGING_KINDS,
         started_at__lte=Now(),
         paused_at=None,
-    ).exclude(state=OperationState.REJECTED)
+    ).exclude(Q(state=OperationState.REJECTED) | Q(request__has_key="keeps_space"))
     has_compacted = Q(kind__in=COMPACTING_KINDS, state=OperationState.SUCCEEDED)
     groups = rows.order_by().values_list("cluster")
     return groups.annotate(

@@ -151,7 +151,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     leading = page.leading_finding
     yield from filter(None, _cause_lines(page))
     yield from next_step_lines(page)
-    yield from further_remedy_lines(leading.remedies if leading else ())
+    yield from further_remedy_lines(leading.remedies if leading else (), page)
     if page.outdated:
         adopt = f"member adopt {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))

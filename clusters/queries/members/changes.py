@@ -37,6 +37,7 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Plan, format_plan
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.reconfiguration.options import changed_options
+from clusters.core.reconfiguration.space import find_changed
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls.stages import Stage
@@ -367,12 +368,13 @@ def _build_request(
         return new, {**_EMPTY_REQUEST, **request}
     if context.change_request.kind == OperationKind.CONFIGURE:
         settings = with_settings(context.spec, context.change_request.container)
+        options = changed_options(context.spec, context.change_request.options)
+        changes_space = find_changed(context.spec.options, options)
         return (), {
             **_EMPTY_REQUEST,
             "members": get_rollout_order(context.spec, context.observed),
-            "options_then": changed_options(
-                context.spec, context.change_request.options
-            ),
+            "options_then": options,
+            **({} if changes_space else {"keeps_space": True}),  # the forecast goes on
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }
     if context.change_request.kind in _RELEASE_KINDS:
