@@ -19,6 +19,7 @@ class Job(NamedTuple):
 
     `function` is `module:name`, or a task's name. For a method, the job's process has
     the object. That process is replaced if a call takes over `hung_after` seconds.
+    Nothing times the calls of a `WORKER` or `WEB` job, so its limit is infinite.
 
     `in_reconcile` is what each pass of `reconcile` calls for the job, if anything:
     `SAME` for its function, or one that takes the pass.

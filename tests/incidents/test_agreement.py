@@ -13,11 +13,12 @@ from django.utils import timezone
 from clusters import actions
 from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.advice.space import SHORTAGE_LABELS
-from clusters.core.backups.change_log import GapReason
+from clusters.core.backups.change_log import GapReason, Segment
 from clusters.core.text import say
 from clusters.models import (
     CertificateAuthority,
     ChangeRecorder,
+    ChangeSegment,
     CheckupEvidence,
     ClientCertificate,
     Cluster,
@@ -115,6 +116,19 @@ def recorded(cluster, lag=0, **columns):
 
 def gap(cluster):
     recorded(cluster, gap_at=ago(), gap_reason=GapReason.COMPACTED)
+
+
+def uncopied_log(cluster):
+    recorded(cluster)
+    warned.destination()
+    until = ago(seconds=90).timestamp()
+    name = Segment("0" * 16, 2, until, 2, until, until).name
+    ChangeSegment.objects.create(cluster_uuid=cluster.pk, name=name, until=until)
+
+
+def newer_keys(cluster):
+    copies = warned.destination(approved_for_keys=True).key_copies
+    copies.create(cluster_uuid=cluster.pk, is_foreign=True, saved_at=ago())
 
 
 def stored(code, cluster):
@@ -231,6 +245,8 @@ SITUATIONS = [
         "plain", warned.copy_overdue, "copy_overdue", PLACES, "destination_failing"
     ),
     Situation("plain", partial(recorded, lag=90), "change_log_lag", "manual", OTHER),
+    Situation("plain", uncopied_log, "change_log_copy", PLACES, OTHER),
+    Situation("tls", newer_keys, "key_copy_newer", "manual", OTHER),
     Situation("plain", gap, "change_log_gap", "manual", OTHER),
     Situation(
         "plain", partial(stored, "snapshots_full"), "snapshots_full", "manual", BACKUP

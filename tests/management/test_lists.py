@@ -40,6 +40,13 @@ def test_a_cluster_that_refuses_writes_is_labeled_as_on_the_pages(manage, db):
     assert manage("list_clusters", "--json").json()[0]["verdict"]["state"] == "degraded"
 
 
+def test_the_state_no_writes_selects_only_clusters_that_refuse_writes(manage, three):
+    full = builders.cluster_row("full", first_port=21_000)
+    Observation.keep("degraded", {"code": "no_space"}, cluster=full)
+    found = manage("list_clusters", "--state", "no_writes", "--json").json()
+    assert [row["name"] for row in found] == ["full"]
+
+
 def test_json_output_lists_clusters_in_the_same_order(manage, three):
     found = manage("list_clusters", "--json").json()
     assert [row["name"] for row in found] == ["c", "b", "a"]
