@@ -29,8 +29,14 @@ _EVIDENCE_LIFETIME = timedelta(hours=7)
 def find_shortages(clusters: Iterable[Cluster]) -> Iterator[tuple[Cluster, Finding]]:
     """Yield the finding of each recently checked cluster that is short of space."""
     fresh = [one for one in clusters if vars(one).get("is_fresh")]
-    for cluster, facts in load_space_facts(filter(may_be_short, fresh)).items():
-        if (finding := judge_space(facts)) and finding.label:
+    for cluster, finding in judge_spaces(filter(may_be_short, fresh)):
+        if finding.label:
+            yield cluster, finding
+
+
+def judge_spaces(clusters: Iterable[Cluster]) -> Iterator[tuple[Cluster, Finding]]:
+    for cluster, facts in load_space_facts(clusters).items():
+        if finding := judge_space(facts):
             yield cluster, finding
 
 

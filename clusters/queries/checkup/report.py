@@ -5,7 +5,7 @@ from datetime import datetime
 
 from clusters.core.advice.evidence import Evidence
 from clusters.core.checkup.results import ItemCode
-from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.checkup.rules import RULES, Checkup, run_checkup
 from clusters.core.cluster_finding import (
     Finding,
     Severity,
@@ -13,6 +13,7 @@ from clusters.core.cluster_finding import (
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import CheckupDismissal, CheckupEvidence
+from clusters.queries.advice.isolation import NOT_JUDGED, isolated
 from clusters.queries.advice.views import RemedyView, finding_view
 from clusters.queries.checkup.facts import find_archive_risk, load_facts
 from clusters.queries.cluster_rows import find_cluster
@@ -91,8 +92,11 @@ def no_such_item_error(code: str) -> NotFoundError:
 def checkup_report(name: str) -> CheckupReport:
     cluster = find_cluster(name)
     row = CheckupEvidence.objects.filter(cluster=cluster).first()
-    evidence = Evidence.from_json(row.values if row else {})
-    checkup = run_checkup(load_facts(cluster, evidence))
+    values = row.values if row else {}
+    (checkup,) = isolated(
+        lambda _: [run_checkup(load_facts(cluster, Evidence.from_json(values)))],
+        [cluster],
+    ) or [Checkup({}, dict.fromkeys(RULES, NOT_JUDGED.text), ())]
     dismissals = {one.code: one for one in cluster.checkup_dismissals.all()}
     return CheckupReport(
         items=tuple(

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
@@ -13,6 +13,7 @@ from clusters.core.health.space import DAY, MONTH, Resolution
 from clusters.core.text import say
 from clusters.models import Cluster
 from clusters.queries.advice.analyses import recent_findings
+from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import current_space_facts
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.texts import translate
@@ -55,24 +56,33 @@ def database_space(name: str) -> DatabaseSpace:
     current: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
     size, in_use, quota = (current.get(key) for key in ("size", "in_use", "quota"))
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
-    facts = current_space_facts(cluster)
-    found = forecast_space(facts)
-    is_filling = found.seconds < math.inf and facts.share < 1
-    analysis = recent_findings([cluster.pk]).get(cluster.pk)
-    return DatabaseSpace(
+    space = DatabaseSpace(
         size=size,
         in_use=in_use,
         free=None if size is None or in_use is None else max(size - in_use, 0),
-        compactable_bytes=analysis.compactable_bytes if analysis else None,
         quota=quota,
-        full_at=datetime.fromtimestamp(facts.now + found.seconds, UTC)
-        if is_filling
-        else None,
-        outlook=translate(found.describe()) if is_filling else "",
+        full_at=None,
+        outlook="",
         day=day,
         month=month,
         is_quota_known=cluster.is_managed
         or bool(observed_facts(cluster).get("is_quota_known")),
+    )
+    return next(iter(isolated(lambda _: [_judged(cluster, space)], [cluster])), space)
+
+
+def _judged(cluster: Cluster, space: DatabaseSpace) -> DatabaseSpace:
+    facts = current_space_facts(cluster)
+    found = forecast_space(facts)
+    is_filling = found.seconds < math.inf and facts.share < 1
+    analysis = recent_findings([cluster.pk]).get(cluster.pk)
+    return replace(
+        space,
+        compactable_bytes=analysis.compactable_bytes if analysis else None,
+        full_at=datetime.fromtimestamp(facts.now + found.seconds, UTC)
+        if is_filling
+        else None,
+        outlook=translate(found.describe()) if is_filling else "",
         compaction_note="" if cluster.serves else _compaction_note(facts),
     )
 

@@ -20,6 +20,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Operation
 from clusters.queries.advice.backups import all_destinations, load_backups
 from clusters.queries.advice.certificates import load_certificates
+from clusters.queries.advice.isolation import NOT_JUDGED, isolated, select_unjudged
 from clusters.queries.advice.load import load_warnings
 from clusters.queries.advice.space import find_shortages
 from clusters.queries.health.superseded import superseded_warnings
@@ -67,8 +68,8 @@ def cluster_findings(
     The number of queries does not depend on the number of clusters.
     """
     by_name: dict[str, list[Finding]] = {c.name: [] for c in clusters}
-    remaining = (c for c in clusters if not _is_being_deleted(running.get(c.name)))
-    pairs = [*find_shortages(remaining), *find_warnings(clusters, running)]
+    remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
+    pairs = [*isolated(find_shortages, remaining), *find_warnings(clusters, running)]
     for cluster, found in sorted(pairs, key=lambda pair: -pair[1].severity.rank):
         by_name[cluster.name].append(found)
     return by_name
@@ -80,15 +81,23 @@ def find_warnings(
     remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
     paused = {name for name, operation in running.items() if operation.paused_at}
     yield from ((cluster, PAUSED) for cluster in clusters if cluster.name in paused)
-    for cluster in remaining:
-        own = _own_warnings(cluster, running.get(cluster.name))
-        yield from ((cluster, one) for one in own)
-    yield from _superseded_members(remaining)
-    for cluster, certificates in load_certificates(remaining):
+
+    def own(rows: Sequence[Cluster]) -> WarningIterator:
+        return ((c, one) for c in rows for one in _own_warnings(c, running.get(c.name)))
+
+    for judge in (own, _superseded_members, _certificates, _backups, load_warnings):
+        yield from isolated(judge, remaining)
+    yield from ((cluster, NOT_JUDGED) for cluster in select_unjudged(remaining))
+
+
+def _certificates(clusters: Sequence[Cluster]) -> WarningIterator:
+    for cluster, certificates in load_certificates(clusters):
         yield from ((cluster, one) for one in judge_certificates(certificates))
-    for cluster, backups in load_backups(remaining, all_destinations()):
+
+
+def _backups(clusters: Sequence[Cluster]) -> WarningIterator:
+    for cluster, backups in load_backups(clusters, all_destinations()):
         yield from ((cluster, one) for one in judge_backups(backups))
-    yield from load_warnings(remaining)
 
 
 def _is_being_deleted(operation: Operation | None) -> bool:

@@ -38,7 +38,8 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
-from clusters.queries.advice.space import load_space_facts
+from clusters.queries.advice.isolation import isolated
+from clusters.queries.advice.space import judge_spaces, load_space_facts
 from clusters.queries.advice.views import FindingView
 from clusters.queries.cluster_rows import ClusterRow, active_operations, observed_facts
 from clusters.queries.health.recommended_actions import (
@@ -160,11 +161,12 @@ def _recommend(
     clusters = list(_load_clusters(unhealthy))
     newest = Operation.objects.in_bulk([vars(c)["newest"] for c in clusters])
     history, guards = _history(clusters), Guards(checks_fallbacks=not only_words)
-    space = load_space_facts(
+    short = [
         c
         for c in clusters
         if c.name in short_of_space or summaries[c.name].code in SPACE_CODES
-    )
+    ]
+    space = load_space_facts(c for c, _ in isolated(judge_spaces, short))
     for cluster in clusters:
         last = newest.get(vars(cluster)["newest"])
         situation = _situation(cluster, summaries[cluster.name], last, history)

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.core.advice.space import judge_space
 from clusters.core.alerts.conditions import (
     Absence,
     Condition,
@@ -16,7 +15,8 @@ from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models.observation import STALE_AFTER
-from clusters.queries.advice.space import load_space_facts
+from clusters.queries.advice.isolation import isolated
+from clusters.queries.advice.space import judge_spaces, load_space_facts
 from clusters.queries.alerts.conditions.context import (
     Context,
     cluster_condition,
@@ -57,7 +57,8 @@ def find_outages(context: Context) -> None:
     hosts = HostOutages(context, clusters)
     hosts.report()
     context.slow_disks = _find_slow_disks(context, clusters)
-    load_space_facts(one.row for one in clusters if is_out_of_space(one.row))  # at once
+    full = [one.row for one in clusters if is_out_of_space(one.row)]
+    isolated(load_space_facts, full)  # at once
     unchecked = []
     for cluster in clusters:
         if cluster.is_busy:
@@ -238,7 +239,7 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
 def _describe_full(
     cluster: ObservedCluster, cause: Text, advice: Text
 ) -> tuple[Text, Text]:
-    finding = judge_space(load_space_facts([cluster.row])[cluster.row])
+    finding = dict(isolated(judge_spaces, [cluster.row])).get(cluster.row)
     if not cluster.down:
         return describe_shortage(finding) if finding else (cause, advice)
     advice = say(

@@ -2,9 +2,10 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 
 from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import judge_space
@@ -18,6 +19,7 @@ from clusters.core.health.space import CRITICAL_SHARE
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host
+from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import load_space_facts, may_be_short
 from clusters.queries.alerts.conditions.context import (
     Context,
@@ -40,14 +42,14 @@ _CURED_SECONDS = 100
 
 def find_space_shortages(context: Context) -> None:
     if context.clusters:
-        _report_quotas(context)
+        isolated(partial(_report_quotas, context), context.clusters)
         _report_disks(context)
 
 
-def _report_quotas(context: Context) -> None:
+def _report_quotas(context: Context, clusters: Sequence[Cluster]) -> None:
     share = context.rules[RuleName.QUOTA_NEARLY_FULL].limit / 100
     short, curing = [], find_space_cures(context)
-    for cluster in context.clusters:
+    for cluster in clusters:
         scope, stored = str(cluster.pk), observed_facts(cluster).get("space")
         is_serving = observed_facts(cluster).get("serving") != 0
         if cluster.name in curing or (

@@ -31,7 +31,9 @@ from clusters.models import Cluster, SupersededMember
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind
 from clusters.queries.advice.backups import all_destinations, destination_failure
+from clusters.queries.advice.isolation import NOT_JUDGED
 from clusters.queries.advice.views import finding_tab
+from clusters.queries.alerts.conditions import certificates, space
 from clusters.queries.alerts.conditions.context import (
     SERVING_STATES,
     Context,
@@ -74,6 +76,9 @@ def find_warning_conditions(context: Context) -> None:
     found: _ByCode = defaultdict(lambda: defaultdict(list))
     for cluster, warning in find_warnings(context.clusters, context.running):
         found[warning.code][cluster].append(warning)
+    for cluster in found[NOT_JUDGED.code]:  # its alerts must not resolve
+        rules = (*RULES, *space.RULES, *certificates.RULES)
+        context.findings.mark(Absence.UNKNOWN, str(cluster.pk), *rules)
     _report_storage(context, found)
     _report_backups(context, found)
     _report_tests(context, found.pop(FAILED_TEST, {}))

@@ -1,0 +1,54 @@
+"""An error in judging one cluster is reported, and hides nothing about the others."""
+
+import pytest
+
+from clusters.models import CheckupEvidence, Observation
+from tests.alert_evaluation import Evaluations, ago, checked_cluster
+from tests.incidents.shortages import short_of_space
+from tests.incidents.test_agreement import recorded
+from tests.web.health.test_cluster_warnings import command
+
+
+def bad_growth(cluster):
+    row = Observation.objects.get(cluster=cluster)
+    row.facts["growth"] = {"unknown": 1}
+    row.save()
+
+
+def bad_evidence(cluster):
+    times = {"started_at": ago(), "due_at": ago()}
+    CheckupEvidence.objects.create(cluster=cluster, values=7, generation=1, **times)
+
+
+def bad_gap(cluster):
+    recorded(cluster, gap_at=ago(), gap_reason="unknown")
+
+
+@pytest.mark.parametrize("is_full", [False, True])
+@pytest.mark.parametrize("damage", [bad_growth, bad_evidence, bad_gap])
+def test_only_the_damaged_cluster_is_not_judged(
+    damage, is_full, monkeypatch, visitor, admin_client, caplog
+):
+    alerts, (a, b, _) = Evaluations(monkeypatch), map(checked_cluster, "abc")
+    short_of_space(900, 1000, a, alarm=is_full)
+    alerts.lasting(900)
+    assert len(alerts.events) == 1
+    damage(a)
+    short_of_space(900, 1000, b)
+
+    rows = admin_client.get("/api/v1/clusters/").json()["results"]
+    codes = {row["name"]: [one["code"] for one in row["findings"]] for row in rows}
+    assert (codes["a"][-1], codes["b"], codes["c"]) == (
+        "not_judged",
+        ["quota_near"],
+        [],
+    )
+    assert "Could not judge the cluster a." in caplog.text
+    assert "not judged" in visitor.get("/").text
+    assert "it may miss problems" in visitor.get("/clusters/a/").text
+    assert "not_judged" in command("show_cluster", "a")[1]
+    assert admin_client.get("/api/v1/clusters/a/checkup/").json()["passed"] == []
+    expected = {("firing", "quota_nearly_full", "b")}
+    if not is_full or damage is bad_gap:  # else `writes_refused` covers its space
+        expected.add(("firing", "needs_attention", "a"))
+    assert set(alerts.lasting(900)) == expected
