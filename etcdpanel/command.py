@@ -8,19 +8,14 @@ import platform
 import sys
 from pathlib import Path
 
-from clusters.core.command_lookup import may_ask_for_page, resolve_words
+from clusters.core.command_lookup import is_help_or_noun, resolve_words
 from etcdpanel import __version__
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import run_with_streams
 
 # A verb before its noun, where the verb alone is a command of the launcher or of Django
-_SWAPPED = (
-    ["stop", "member"],
-    ["check", "cluster"],
-    ["migrate", "cluster"],
-    ["test", "channel"],
-)
+_SWAPPED = (["stop", "member"], ["test", "channel"])
 
 
 @with_large_frame_stack
@@ -84,7 +79,7 @@ def get_help_or_version(name: str, args: list[str]) -> str:
 
     Does not load Django, so it works even with invalid settings.
     """
-    if may_ask_for_page(args):
+    if is_help_or_noun(args):
         from etcdpanel.help_page import render_help
 
         return render_help(name, args)

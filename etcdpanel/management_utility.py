@@ -4,6 +4,7 @@ import gc
 import sys
 from typing import NoReturn
 
+from django.apps import apps
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
@@ -23,6 +24,8 @@ class PanelManagementUtility(ManagementUtility):
         name = get_module(subcommand)
         if self.settings_exception is None and name not in get_commands():
             self.exit_unknown_command(subcommand)
+        if self.settings_exception is None and self._names_no_app():
+            self.exit_unknown_command(subcommand)
         if self.settings_exception is None and name in USER_COMMANDS:
             from clusters.management.user_commands import record_saved_users
 
@@ -33,6 +36,14 @@ class PanelManagementUtility(ManagementUtility):
         gc.set_threshold(50_000)  # the default costs `migrate` an eighth of its time
         gc.enable()
         return command
+
+    def _names_no_app(self) -> bool:
+        """Return whether a command of Django's was typed for a cluster's."""
+        match self.argv[1:3]:
+            case ["check" | "migrate", label]:
+                return label[:1] != "-" and label not in apps.app_configs
+            case _:
+                return False
 
     def main_help_text(self, commands_only: bool = False) -> str:  # noqa: FBT001, FBT002
         """Return Django's list. Programs get the modules, and people the verbs."""

@@ -44,12 +44,12 @@ _WORD_SYNONYMS = _by_synonym(
         "show": "get, describe, inspect, info, view, status, health, log, watch, wait",
         "list": "get, show, describe, view, status, ps, history, log, export",
         "create": "new, init, make, take, issue, register",
-        "set": "update, edit, change, configure, modify, rename, unset, set-role",
+        "set": "update, edit, change, configure, modify, unset, set-role",
         "delete": "del, destroy, drop, unset, clear",
         "revoke": "delete, remove, rm",
         "resize": "scale, grow, shrink",
         "cancel": "abort, stop, kill",
-        "verify": "test, check, validate",
+        "verify": "test, validate",
         "compare": "diff",
         "download": "export, fetch",
         "upload": "import",
@@ -60,7 +60,7 @@ _WORD_SYNONYMS = _by_synonym(
         "deny": "disallow, withdraw",
         "end": "cancel, abort, finish",
         "prepare": "create, start",
-        "upgrade": "create, start",
+        "upgrade": "create",
         "analyze": "analyse",
         "compact": "compaction",
     }
@@ -68,16 +68,19 @@ _WORD_SYNONYMS = _by_synonym(
 _COMMAND_SYNONYMS = _by_synonym(
     {
         "status": "health, info, panel status, panel show",
-        "run": "up, serve, panel start, panel run",
+        "run": "up, start, serve, panel start, panel run",
         "stop": "down, quit, panel stop",
         "logs": "member logs, cluster logs",
         "etcdctl": "get, put, del, watch, txn, lease, key get, key list, key ls, "
         "key put, key set, key show, key del, key delete, key watch",
         "cluster list": "list, ls, ps",
-        "cluster show": "endpoint, endpoints, alarm list",
+        "cluster show": "endpoint, endpoints, alarm list, tls status, tls show",
         "cluster clear-alarms": "alarm, alarm disarm",
         "cluster undo-restore": "migration undo",
         "member list": "cluster members, member health",
+        "member start": "cluster start",
+        "tls undo": "tls disable",
+        "certificate issue": "certificate renew",
         "member add": "member promote",
         "key copy": "make-mirror",
         "migration prepare": "make-mirror, cluster migrate, migrate cluster",
@@ -107,17 +110,18 @@ def report_unknown_command(
 
 def suggest_commands(words: Sequence[str], others: Iterable[str] = ()) -> list[str]:
     """Return the commands for a synonym, a swapped order or a misspelling."""
-    typed = [normalize_word(word[:60]) for word in words[:3]]
+    typed = [normalize_word(word[:60]) for word in words[:9] if word[:1] != "-"]
     first, second, third = [*typed, "", ""][:3]
     found = (
         _COMMAND_SYNONYMS.get(f"{first} {second}")
         or _find_pair(first, second)
         or _find_containing(f"{first}-{second}-{third}")
         or _find_containing(f"{first}-{second}")
-        or (first in NOUNS and _find_containing(second))
+        or (first in NOUNS and (_find_containing(second) or _find_pair(first, third)))
         or _COMMAND_SYNONYMS.get(first)
         or _COMMAND_SYNONYMS.get(first.replace("-", " "))
         or _find_pair(*first.partition("-")[::2])
+        or (second in TOP_LEVEL and [second])
         or _find_single(first, others)
     )
     return list(dict.fromkeys(found))[:MAX_SUGGESTIONS]
@@ -128,7 +132,7 @@ def _find_meanings(word: str, known: Iterable[str]) -> list[str]:
     synonyms = _WORD_SYNONYMS.get(word) or _WORD_SYNONYMS.get(singular)
     if word in known:
         return [word]
-    return [word, singular, *(synonyms or get_close_matches(word, known, 1, 0.75))]
+    return [word, singular, *(synonyms or get_close_matches(word, known, 1, 0.76))]
 
 
 def _find_pair(first: str, second: str) -> list[str]:

@@ -32,7 +32,7 @@ def resolve_words(words: Sequence[str]) -> list[str]:
     return [name, *words[2:]] if name else list(words)
 
 
-def may_ask_for_page(words: Sequence[str]) -> bool:
+def is_help_or_noun(words: Sequence[str]) -> bool:
     """Return whether the words begin with a request for help, or a noun alone."""
     first = normalize_word(resolve_words(words)[0]) if words else "help"
     return first in {"help", "--help", "-h"} or first in NOUNS
@@ -102,9 +102,7 @@ def _rank(verb: Verb, words: Sequence[str]) -> tuple[bool, ...]:
         if verb.requires.startswith("--")
         else _count_positionals(words) > 0
     )
-    return (
-        bool(verb.implies) and verb.implies in words[1:],
-        not verb.implies,
-        is_allowed and has_required and flags.isdisjoint(verb.without.split()),
-        verb.only is not None or bool(verb.requires),
-    )
+    is_named = bool(verb.implies) and verb.implies in words[1:]
+    fits = is_allowed and has_required and flags.isdisjoint(verb.without.split())
+    is_specific = verb.only is not None or bool(verb.requires)
+    return is_named, not verb.implies, fits, is_specific

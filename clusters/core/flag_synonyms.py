@@ -7,7 +7,7 @@ OUTPUT_FLAGS = ("--to", "--output", "--out", "-o", "--output-dir", "--out-dir", 
 # A synonym stands for the first of these flags that the command has. It must mean the
 # same in every such command; where it does not, name the module instead.
 _SYNONYMS = {
-    "--file": "-f --from --input --output --out -o --to",
+    "--file": "-f",
     "--to": " ".join(OUTPUT_FLAGS),
     "--size": "--members --nodes --replicas",
     "--version": "--etcd-version --to-version",
@@ -42,7 +42,9 @@ _SYNONYMS = {
     "--user": "--username --ssh-user",
     "--follow": "--watch --wait",
 }
+_OUTPUT_FILE = {"--file": "--output --out -o --to"}
 _MODULE_SYNONYMS = {
+    **dict.fromkeys(("save_snapshot", "export_keys", "backup_panel"), _OUTPUT_FILE),
     "connect_cluster": {"--key": "--key-file", "--cluster": "--name"},
     "add_member": {"--member": "--name"},
     "issue_certificate": {"--client": "--name"},
@@ -55,7 +57,7 @@ _MODULE_SYNONYMS = {
     "move_leader": {"--member": "--to"},
     "restore_cluster": {"--as": "--name", "--at-revision": "--revision"},
     "restore_panel": {"--source": "--from --file"},
-    "copy_keys": {"--target": "--to", "--new-prefix": "--to"},
+    "copy_keys": {"--target": "--to"},
     "add_host": {"--address": "--ssh"},
     "create_api_token": {"--days": "--expires --expires-in"},
     "list_audit": {"--target": "--key"},

@@ -191,11 +191,13 @@ class PanelCommand(EntryPoint, BaseCommand):
                 redirect_messages(parser, self.stdout, self.stderr)
             examples: Sequence[str] = self.examples
             if subcommand in VERBS:
+                examples = select_examples(subcommand, examples)
+            # The other commands without a noun were released with argparse's rules.
+            if subcommand in VERBS or subcommand == "status":
                 arrange = adapt_parser(parser, subcommand).arrange
                 prepare_arguments(
                     parser, translation.override(shell_language())(arrange)
                 )
-                examples = select_examples(subcommand, examples)
             else:
                 accept_cluster_argument(parser, get_module(subcommand))
                 prepare_arguments(parser, partial(split_lists, parser))
@@ -231,10 +233,11 @@ class PanelCommand(EntryPoint, BaseCommand):
         with showing_details(is_allowed=not self.actor.is_cluster_limited):
             self._handle(Namespace(**options))
 
-    def _require_allowed(self, args: Namespace) -> None:
+    def _resolve_and_authorize(self, args: Namespace) -> None:
         owner = getattr(args, OWNER, None)
         field = "snapshot" if "snapshot" in args else "operation"
-        if owner and getattr(args, field) == "latest":  # as the cluster's name alone
+        is_latest = owner and getattr(args, field) == "latest"
+        if is_latest and self.subcommand != "snapshot delete":  # which needs an ID
             vars(args)[field], owner = owner, None
         if self.actor.user is not None:
             self._authorize_and_audit(args)
@@ -245,7 +248,7 @@ class PanelCommand(EntryPoint, BaseCommand):
 
     def _handle(self, parsed: Namespace) -> None:
         try:
-            self._require_allowed(parsed)
+            self._resolve_and_authorize(parsed)
             warn = partial(self._print_warning, parsed)
             with collect_advisory(warn) as self.advisory:
                 code = self.run(parsed)

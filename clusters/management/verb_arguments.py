@@ -18,6 +18,8 @@ from clusters.core.flag_synonyms import find_flag
 
 # The optional cluster before the ID of a snapshot or an operation
 OWNER = "owner_cluster"
+# argparse needs quadratic time in the number of flags.
+MAX_LIST_ITEMS = 1000
 # Where they are repeatable, these flags also take commas. No others do: a comma is part
 # of a key, a path, a label or an option's value.
 _LISTS = (
@@ -34,7 +36,7 @@ _JOINED = {
     "create_store": ("member_url", "panel_url"),
 }
 # In kubectl and etcdctl, these flags name a format and not a file.
-_FORMAT = re.compile(r"(?:-o|--output|-w|--write-out)=(json|yaml|csv|table|wide)")
+_FORMAT = re.compile(r"(?:-o|--output|-w|--write-out)=(jsonl?|ya?ml|csv|table|wide)")
 _FLAG = re.compile(r"--?[^\W\d][^\s=]*(=.*)?", re.DOTALL)
 
 
@@ -56,6 +58,8 @@ def split_lists(
         is_list = flag in flags and is_repeatable(action)
         if is_list and (items := _split(value)) != [value]:
             result[len(result) - is_value :] = [f"{flag}={one}" for one in items]
+            if len(result) - at > MAX_LIST_ITEMS:
+                parser.error(_("Lists may have at most %s items.") % MAX_LIST_ITEMS)
         else:
             result.append(word)
     return result
@@ -90,12 +94,20 @@ class VerbArguments:
             elif not _FLAG.fullmatch(word):
                 unnamed.append(word)
             elif (action := known[flag := self._find_flag(word, known)]).nargs == 0:
-                flags.append(flag + "".join(word.partition("=")[1:]))
+                flags.append(
+                    flag + "".join(word.partition("=")[1:]).removesuffix("=true")
+                )
+            elif (flag, self.module, unnamed) == ("--cluster", "copy_keys", []):
+                # It names the target here, and the first argument everywhere else.
+                self.parser.error(_("Give the source first, and then the target."))
             else:
                 values.setdefault(action, []).append(self._read_value(word, rest))
-        for action, given in values.items():
-            for flag in action.option_strings[-1:]:
-                flags += (f"{flag}={value}" for value in self._merge(action, given))
+        flags += (
+            f"{action.option_strings[-1]}={value}"
+            for action, given in values.items()
+            if action.option_strings
+            for value in self._merge(action, given)
+        )
         flags = split_lists(self.parser, flags, (*_LISTS, *_ROLE_LISTS))
         positionals = list(self._order_positionals(unnamed, values))
         return [*flags, "--", *positionals] if positionals else flags
@@ -108,7 +120,9 @@ class VerbArguments:
             if rest and _FORMAT.fullmatch(f"{word}={rest[0]}"):
                 word += f"={rest.popleft()}"
             if not (found := _FORMAT.fullmatch(word)):
-                yield re.sub(r"^(--[\w-]+)-stdin$", r"\1-file=-", word)
+                flag = re.sub(r"-stdin$", "-file", word)
+                is_stdin = flag != word and flag in self.parser._option_string_actions
+                yield f"{flag}=-" if is_stdin else word
             elif found[1] not in {"table", "wide"}:
                 is_json = found[1] == "json" and self.module != "export_keys"
                 yield "--json" if is_json else f"--format={found[1]}"
@@ -128,9 +142,12 @@ class VerbArguments:
         meant = [name for name in shown if name.startswith(start)]
         if command := self.commands_by_flag.get(flag):
             meant = [f"{self.parser.prog.split()[0]} {command}"]
-        meant = meant or get_close_matches(flag, shown, n=1, cutoff=0.8)
+        alike = [name for name in shown if ("--no-" in name) == ("--no-" in flag)]
+        meant = meant or get_close_matches(flag, alike, n=1, cutoff=0.8)
         advice = _("Did you mean %s?") if meant else _("Its flags: %s")
         text = _("This command has no flag %s.") % flag[:60]
+        if self.module == "add_host" and not flag.startswith("--"):
+            text += " " + _("Put an ssh command in quotes.")
         self.parser.error(f"{text} {advice % ', '.join(meant or shown)}")
 
     def _read_value(self, word: str, rest: Iterator[str]) -> str:

@@ -28,12 +28,17 @@ _OTHER_CLUSTER_SETTINGS = {
     }.items()
     for flag in flags.split()
 }
+# Their first argument is a cluster, though their help calls it otherwise.
+_TAKE_ANY_CLUSTER = (
+    *("status", "show_migration", "end_migration"),
+    *("copy_late_writes", "resolve_late_write"),
+)
 _ALWAYS_KEPT = ("--help", "--json")
 
 
 def adapt_parser(parser: ArgumentParser, name: str) -> VerbArguments:
     """Change the parser, and return what prepares a command line for it."""
-    verb = VERBS[name]
+    verb = VERBS.get(name, Verb(name))
     parser.allow_abbrev = False
     if verb.summary:
         parser.description = _(verb.summary)
@@ -51,7 +56,7 @@ def adapt_parser(parser: ArgumentParser, name: str) -> VerbArguments:
             found.option_strings = [new]
             parser._option_string_actions[new] = found
     flags = _name_positionals(parser, verb)
-    _accept_variations(parser)
+    _accept_variations(parser, name)
     if name == "cluster set":
         others |= _OTHER_CLUSTER_SETTINGS
     parser.usage = _format_usage(parser)
@@ -63,7 +68,9 @@ def accept_cluster_argument(parser: ArgumentParser, module: str) -> None:
     verbs = find_verbs(module).values()
     is_list = any(verb.first.startswith("--cluster ") for verb in verbs)
     if is_list and not parser._get_positional_actions():
-        parser.add_argument("cluster", nargs="?", default=SUPPRESS, help=SUPPRESS)
+        group = parser.add_mutually_exclusive_group()
+        group._group_actions.append(parser._option_string_actions["--cluster"])
+        group.add_argument("cluster", nargs="?", default=SUPPRESS, help=SUPPRESS)
 
 
 def select_examples(name: str, examples: Iterable[str]) -> list[str]:
@@ -114,8 +121,10 @@ def _name_positionals(parser: ArgumentParser, verb: Verb) -> dict[str, Action]:
             action.metavar = "CLUSTER"
         action.metavar = str(action.metavar or action.dest).upper()
         flags[f"--{action.metavar.lower()}"] = action
+        if action.dest == "name" and verb.module in _TAKE_ANY_CLUSTER:
+            flags["--cluster"] = action
     if flags.keys() & {"--snapshot", "--operation"}:
-        text = _("name of the cluster, which an ID must then belong to")
+        text = _("name of the cluster that the ID belongs to")
         owner = parser.add_argument(OWNER, nargs="?", metavar="CLUSTER", help=text)
         flags["--cluster"] = _move_to_front(parser, owner)
     if argument := verb.first or verb.last:
@@ -158,10 +167,12 @@ def _format_usage(parser: ArgumentParser) -> str:
     return fill(line, 73, subsequent_indent=" " * 9, break_on_hyphens=False)
 
 
-def _accept_variations(parser: ArgumentParser) -> None:
+def _accept_variations(parser: ArgumentParser, name: str) -> None:
     """Take `--wait` where the command waits anyway, and units after `--days`."""
     known = parser._option_string_actions.keys()
-    if known & {"--timeout", "--no-wait"} and not known & {"--wait", "--follow"}:
+    is_auth = name.partition(" ")[0] in {"auth", "etcd-user", "etcd-role"}
+    waits = is_auth or known & {"--timeout", "--no-wait"}
+    if waits and not known & {"--wait", "--follow"}:
         parser.add_argument(
             "--wait", action="store_true", default=SUPPRESS, help=SUPPRESS
         )

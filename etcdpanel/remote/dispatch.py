@@ -4,7 +4,7 @@ import json
 import os
 import re
 
-from clusters.core.command_lookup import get_old_name, may_ask_for_page, resolve_words
+from clusters.core.command_lookup import get_old_name, is_help_or_noun, resolve_words
 from clusters.core.command_names import VERBS
 from etcdpanel import __version__
 from etcdpanel.installation import LOGIN_COMMANDS
@@ -24,7 +24,7 @@ _UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 def run_remotely(program: str, args: list[str]) -> int | None:
     """Return the exit code, or None if the command is to run in this process."""
     url, rest = split_url_option(args)
-    if url is not None and may_ask_for_page(rest):
+    if url is not None and is_help_or_noun(rest):
         from etcdpanel.help_page import render_help
 
         if page := render_help(program, rest):

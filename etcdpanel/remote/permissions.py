@@ -1,24 +1,27 @@
 """What the panel may ask of this machine: only what the user's command line names."""
 
 import os
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from clusters.core.command_lookup import get_old_name
+from clusters.core.command_names import VERBS
 from clusters.core.flag_synonyms import OUTPUT_FLAGS
 from clusters.management.terminal.interface import DATABASE_LOCATIONS, STANDARD_INPUT
 
 _OUTPUT_OPTIONS = ("--to", "--output")
-# How many values precede a positional output path, unless flags name them
+# The verbs that write to their last positional argument, with how many precede it
 _OUTPUT_POSITIONS = {
-    **dict.fromkeys(
-        ("snapshot download", "save-snapshot", "key export", "export-keys"), 1
-    ),
+    "snapshot download": 1,
+    "key export": 1,
     "cluster export": 1,
     "certificate issue": 2,
     "panel export-prometheus": 0,
 }
-_POSITIONAL_FLAGS = {"--cluster", "--snapshot", "--file", "--folder"}
+# Their flags without a value, and those that give a preceding positional argument
+_SWITCH = re.compile(r"--(json|keys?|force|for-gateway|no-color|force-color|)")
+_POSITIONAL_FLAGS = {"--cluster", "--snapshot", "--client", "--name"}
 _FILE_VARIABLES = ("CACERT", "CERT", "KEY", "CA_FILE", "CERT_FILE", "KEY_FILE")
 
 
@@ -27,7 +30,8 @@ class Permissions:
 
     def __init__(self, command: str, arguments: Sequence[str]) -> None:
         self._command = get_old_name(command)
-        self._spelling = command.replace("_", "-")
+        self._spelling = command
+        self._arguments = arguments
         # `--to=x` becomes `--to`, `x`.
         self._words = [
             word
@@ -77,15 +81,20 @@ class Permissions:
             return named | {Path(value) for value in variables if value}
         return named
 
-    def _outputs(self) -> Iterator[Path]:
+    def _named_outputs(self) -> Iterator[str]:
+        if self._spelling in _OUTPUT_POSITIONS:
+            yield from _find_outputs(self._arguments, _OUTPUT_POSITIONS[self._spelling])
+        if self._spelling in VERBS:
+            return
         for option, value in zip(self._words, self._words[1:], strict=False):
             is_option = option.startswith("--") and option != "--"
-            is_prefix = any(full.startswith(option) for full in _OUTPUT_OPTIONS)
-            if option in OUTPUT_FLAGS or (is_option and is_prefix):
-                yield Path(value)
-        if (before := _OUTPUT_POSITIONS.get(self._spelling)) is not None:
-            is_named = not _POSITIONAL_FLAGS.isdisjoint(self._words)
-            yield from map(Path, self._values[0 if is_named else before :])
+            if is_option and any(full.startswith(option) for full in _OUTPUT_OPTIONS):
+                yield value
+        if self._command in {"save-snapshot", "export-keys"}:
+            yield from self._values[1:]
+
+    def _outputs(self) -> Iterator[Path]:
+        yield from map(Path, self._named_outputs())
         if self._command == "export-prometheus":
             yield Path("prometheus")
         elif self._command == "issue-certificate":
@@ -94,6 +103,22 @@ class Permissions:
                 for cluster in self._values
                 for client in self._values
             )
+
+
+def _find_outputs(arguments: Sequence[str], preceding: int) -> Iterator[str]:
+    """Yield the values of a verb's output flags, and its last positional argument."""
+    positionals = []
+    rest = iter(arguments)
+    for word in rest:
+        flag, equals, value = word.partition("=")
+        if not word.startswith("-"):
+            positionals.append(word)
+        elif not _SWITCH.fullmatch(flag):
+            value = value if equals else next(rest, "")
+            preceding -= flag in _POSITIONAL_FLAGS
+            if flag in {*OUTPUT_FLAGS, "--file", "-f", "--folder"}:
+                yield value
+    yield from positionals[preceding:][-1:]
 
 
 def _is_plain_name(name: str) -> bool:

@@ -44,7 +44,7 @@ def split_url_option(args: list[str]) -> tuple[str | None, list[str]]:
             url = value if equals else next(remaining, "")
             continue
         rest.append(argument)
-        if argument == "--" or _has_own_url(rest[:2]):
+        if argument == "--" or _has_own_url(rest[:3]):
             break
     return url, [*rest, *remaining]
 
@@ -53,16 +53,13 @@ def _has_own_url(words: list[str]) -> bool:
     command = resolve_words(words)[0]
     if get_old_name(command) in COMMANDS_WITH_OWN_URL:
         return True
-    # After a misspelled command, the API token must not go to a webhook's URL.
+    # After a mistaken command, the API token must not go to a webhook's URL.
     typed = " ".join(words).lower()
-    is_related = any(word in typed for word in ("chan", "heartbeat", "hook"))
-    return (
-        is_related
-        and typed != "channel"
-        and not (
-            is_panel_command(command) or command in {*LOCAL_COMMANDS, *LOGIN_COMMANDS}
-        )
-    )
+    if typed.startswith("alert heartbeat"):
+        return True
+    if is_panel_command(command) or command in {*LOCAL_COMMANDS, *LOGIN_COMMANDS}:
+        return False
+    return typed != "channel" and any(w in typed for w in ("chan", "heartbeat", "hook"))
 
 
 def select_target(url_option: str | None, command: str) -> Target | None:

@@ -124,6 +124,9 @@ def test_help_fits_80_columns_and_its_examples_parse(name, monkeypatch):
         ("cluster export a out", "export-cluster a --to out"),
         ("panel backup f --passphrase-stdin", "backup-panel f --passphrase-file -"),
         ("token create t --expires 48h", "create-api-token --name t --days 2"),
+        ("logs a -f etcd1", "logs a etcd1 --follow"),
+        ("status --cluster a -o json", "status a --json"),
+        ("cluster list --check=true", "list-clusters --check"),
         ("user enable ann", "change-user ann --active"),
         ("rollout skip 1f3a9c2e", "control-rollout 1f3a9c2e skip"),
         ("rollout upgrade a,b c", "upgrade-clusters a b c"),
@@ -168,6 +171,11 @@ def test_only_lists_of_names_and_ports_are_split(line, field, values):
         ("cluster delete a --yes", "Did you mean --confirm"),
         ("cluster list --xyz", "Its flags: -h, --help, --state"),
         ("cluster set a --cert x", "etcdpanel cluster set-connection"),
+        ("key copy --cluster a b --prefix /", "Give the source first"),
+        ("key export a --from /config/", "has no flag --from"),
+        ("key rename a --prefix / --to b", "has no flag --to"),
+        ("list-snapshots a --cluster b", "not allowed with"),
+        pytest.param(f"list-clusters --state {'a,' * 2000}", "at most 1000", id="long"),
         ("member stop a", "MEMBER is missing."),
         ("member stop --member etcd1", "CLUSTER is missing."),
         ("snapshot list a --cluster b", "Unexpected argument: a"),
@@ -209,6 +217,31 @@ def test_a_host_takes_its_user_as_a_flag(db):
     assert "you@127.0.0.2" in run("host show m1")[1]
 
 
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("snapshot download a 1f3a9c2e", "the file is missing"),
+        ("etcd-user add a app:secret", "without a colon"),
+    ],
+)
+def test_an_argument_with_another_likely_meaning_is_refused(db, line, message):
+    builders.cluster_row("a")
+
+    code, output = run(line)
+
+    assert (code, message in output, "secret" in output) == (2, True, False)
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["cluster export a --format x out", "key rename a --to x", "cluster list -o x"],
+)
+def test_the_panel_may_not_write_to_the_value_of_another_flag(line):
+    name, *arguments = resolve_words(line.split())
+    with pytest.raises(PermissionError):
+        Permissions(name, arguments).require_write("x")
+
+
 def test_hints_have_the_current_spelling(db):
     assert run("cluster list")[1].endswith("etcdpanel cluster create NAME --wait\n")
 
@@ -241,6 +274,8 @@ def test_the_client_applies_the_rules_of_the_module():
         ("channel add x --url HOOK", None),
         ("channel --url PANEL create x --url HOOK", "PANEL"),
         ("alert set-heartbeat --url HOOK", None),
+        ("alert set heartbeat --url HOOK", None),
+        ("alert heartbeat --url HOOK", None),
         ("add channel x --url HOOK", None),
         ("channel update x --url HOOK", None),
         ("channel list --url PANEL", "PANEL"),

@@ -118,6 +118,7 @@ def test_a_verb_has_help_also_in_manage_py(etcdpanel, line):
     [
         ("crate-cluster", "cluster create"),
         ("cluster scale", "cluster resize"),
+        ("check", "cluster check"),
         ("stop member", "member stop"),
     ],
 )
@@ -140,6 +141,11 @@ def test_unknown_command_suggests_the_closest(etcdpanel, typed, meant):
         ("alert rule list", ["alert list-rules"]),
         ("cluster set-options", ["option set"]),
         ("defrag shop", ["cluster defrag"]),
+        ("shop status", ["status"]),
+        ("start", ["run"]),
+        ("cluster start shop", ["member start"]),
+        ("backup shop", ["snapshot save", "panel backup"]),
+        ("--json cluster list", ["cluster list"]),
         ("stauts", ["status"]),
         ("cluster xyz", []),
         ("xyz", []),

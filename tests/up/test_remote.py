@@ -184,7 +184,7 @@ def test_output_and_exit_codes_equal_those_of_local_commands(rest, remote, tmp_p
     found = [[done.returncode, done.stdout, done.stderr] for done in runs]
     assert dict(zip(COMMAND_LINES, found, strict=True)) == expected
     assert {done.returncode for done in runs} >= {0, 1, 2}
-    declined = ("cluster scale shop", "show-operation shop --follow --json")  # unknown; waiting
+    declined = ("cluster scale shop", "show-operation shop --follow --json")
     assert forwarded == expected | {line: [NOT_FORWARDED, "", ""] for line in declined}
 
 

@@ -7,6 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.command_names import VERBS
+from clusters.core.errors import field_error
+from clusters.core.text import say
 from clusters.management.authentication import (
     AuthCommand,
     add_password_file,
@@ -36,6 +39,13 @@ class Command(AuthCommand):
         add_password_file(parser)
 
     def build_change(self, args: Namespace) -> AuthChange:
+        # etcdctl reads NAME:PASSWORD. A certificate's name may have a colon.
+        if ":" in args.user and self.subcommand in VERBS and not args.no_password:
+            text = say(
+                "Give the name without a colon. The password comes from a prompt, "
+                "standard input or --password-file."
+            )
+            raise field_error("user", "invalid", text)
         path, password = args.password_file, None
         if not args.no_password or path is not None:
             password = read_new_password(args.user, path)

@@ -6,7 +6,9 @@ from argparse import Namespace
 from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import asdict
+from functools import partial
 from operator import attrgetter
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -19,6 +21,8 @@ from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import PanelError, Unavailable
 from clusters.core.logs.request import DEFAULT_TAIL, LEVELS, MAX_TAIL
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.parser import prepare_arguments
+from clusters.management.verb_arguments import split_lists
 
 
 class Command(PanelCommand):
@@ -33,6 +37,15 @@ class Command(PanelCommand):
     is_managed_only = True
     access = AccessLevel.READ_LOGS
     token_scope = TokenScope.CLUSTER
+
+    def create_parser(
+        self, prog_name: str, subcommand: str, **kwargs: Any
+    ) -> CommandParser:
+        """Take members after flags too."""
+        parser = super().create_parser(prog_name, subcommand, **kwargs)
+        vars(parser)["parse_args"] = parser.parse_intermixed_args
+        prepare_arguments(parser, partial(split_lists, parser))
+        return parser
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

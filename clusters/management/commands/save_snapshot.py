@@ -1,6 +1,7 @@
 """Copy the file of a snapshot from the command line."""
 
 import hashlib
+import re
 from argparse import Namespace
 from pathlib import Path
 
@@ -10,12 +11,14 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, field_error
+from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
 from clusters.management.files import copy_file
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
-from clusters.queries.lookup import find_snapshot
+from clusters.management.verb_arguments import OWNER
+from clusters.queries.lookup import ID_PREFIX, find_snapshot
 
 # A large snapshot may have to be fetched over a slow connection.
 _FETCH_TIMEOUT_SECONDS = 3600.0
@@ -33,6 +36,14 @@ class Command(PanelCommand):
         parser.add_argument("file", type=Path, help=_("file or folder to write to"))
 
     def run(self, args: Namespace) -> ExitCode:
+        is_id = re.fullmatch(rf"latest|{ID_PREFIX.pattern}", str(args.file).lower())
+        if is_id and getattr(args, OWNER, "") is None:
+            text = say(
+                "{name} looks like a snapshot, so the file is missing. Add a file name "
+                "such as backup.db.",
+                name=str(args.file),
+            )
+            raise field_error("file", "invalid", text)
         snapshot_id = find_snapshot(args.snapshot, scope=self.actor.scope)
         if self.stderr.isatty() and not args.json:  # a name selects the newest one
             for line in snapshot_table([queries.snapshot_row(snapshot_id)]):
