@@ -8,6 +8,8 @@ from collections import Counter
 from dataclasses import dataclass
 from math import sqrt
 
+from clusters.core.command_lookup import get_old_name
+from clusters.core.command_names import VERBS
 from clusters.manual.log_lines import extract_message
 from clusters.manual.pages import INDEX, Manual, Page, Section
 from clusters.manual.phrases import list_phrases
@@ -19,6 +21,7 @@ _EXCERPT_WORDS = 40
 _EMERGENCY_WEIGHT = 1.7
 # An error code, a setting, a command or an alert
 _NAME = re.compile(r"\b(?:[a-z0-9]++(?:[_-][a-z0-9]++)++|etcd[a-z]{8,})", re.ASCII)
+_OLD_NAMES = {get_old_name(verb.module) for verb in VERBS.values()}
 _CREATE = """
     CREATE VIRTUAL TABLE sections USING fts5(
         title, page, text, phrases, tokenize = porter
@@ -51,6 +54,12 @@ class _Entry:
     page: Page
     weight: float
     names: set[str]
+
+    @property
+    def is_old_name(self) -> bool:
+        """Return whether it is a row for a command's former name."""
+        name = self.title.partition(" ")[0]
+        return "#code-" in self.url and name in _OLD_NAMES
 
 
 class SearchIndex:
@@ -86,6 +95,8 @@ class SearchIndex:
             ranked = []
             for row, score in self._database.execute(_SECTIONS, [terms]):
                 entry = self._entries[row]
+                if entry.is_old_name and not names & entry.names:
+                    continue
                 if with_internals or not entry.page.name.startswith("internals/"):
                     total = (score + phrases.get(row, 0)) * entry.weight
                     total *= sqrt(counts[row] or 1)

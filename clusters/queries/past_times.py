@@ -38,8 +38,7 @@ def parse_restore_time(text: str, now: datetime, zone: str = "") -> datetime:
     if number > 0 and not read_unix_time(text, now):
         message = say(
             "{number} is not a time such as 14:05Z or 10m ago. If it is a revision, "
-            "use --at-revision {number} to restore, --revision to save a snapshot, or "
-            "the revision field.",
+            "use --at-revision {number} or the revision field.",
             number=str(number),
         )
         raise field_error("at", "time_invalid", message)

@@ -73,6 +73,12 @@ _WRAPPERS = (
     r'(?:\{.*?)??"(?:ts|time|@?timestamp)" ?: ?(?:"([^"]+)"|([\d.e+]+))(?: ?[,}].*)?',
     r'(?:ts|time)=(?:"([^"]+)"|(\S+))(?: \w+=.*)?',
     r"\[([^\]]+)\](?: ?\[[a-z]+\] .*)?",
+    # Whole lines of `etcdpanel logs`, and of PostgreSQL or Patroni
+    r"(\S+\.\d{3}Z) \S+ (?:DEBUG|INFO|WARN|ERROR|FATAL|-) .*",
+    (
+        r"([\d-]{10} [\d:.,]{8,}(?: [\w:+-]+)??)"
+        r" (?:\[\d[\d-]*\]:?|(?:DEBUG|INFO|LOG|WARNING|ERROR|FATAL|CRITICAL):) .*"
+    ),
     r"[(<【](.+)[)>】]",
 )
 _MONTH = rf"(?P<month>{'|'.join(f'{m}|{m[:3]}' for m in _MONTHS)}|sept)\.?"
@@ -101,12 +107,17 @@ _NAMED_ZONE = "|".join(("UTC?", "GMT", "Z", *_ZONES, *_AMBIGUOUS_ZONES))
 _AFTER_CLOCK = (
     r"(?: (?P<year_before>\d{4})\b)? ?"
     # Go, mail headers and JavaScript add the zone's name to its offset.
-    r"(?:(?P<offset>(?:UTC|GMT|Z)? ?[+-]\d\d?(?::?\d\d)?)"
+    r"(?:(?P<offset>(?:UTC|GMT|Z)? ?[+-]\d\d?(?::?\d\d)?(?!\d))"
     r"(?: (?-i:[A-Z]{3,5})\b| [+-]\d+(?= m=|$)| \([^)]*\)|\[[\w/]+\])?"
     rf"|\(?(?P<zone>[a-z]+/[\w/+-]+|{_NAMED_ZONE})\b\)?)?"
     r"(?: (?P<year_after>\d{4})\b)?(?: m=[+-][\d.]+)?"
 )
-_ISO = r"([\dW-]{7,10})(?:[^+\d]([\d:.,]+) ?(?:Z|[+-][\d:.]+)?)?"
+# fromisoformat reads 14.30 as 14:00:00.3, and the offset of a date as its time of day.
+_ISO_CLOCK = r"\d\d(?::?\d\d(?::?\d\d(?:[.,]\d+)?)?)?"
+_ISO = (
+    r"(\d{4}-?(?:\d\d-?\d\d|W\d\d(?:-?\d)?))(?!-\d\d(?::?\d\d)?$)"
+    rf"(?:[^+\d]({_ISO_CLOCK}) ?(?:Z|[+-]{_ISO_CLOCK})?)?"
+)
 
 
 class TimeError(Exception):
@@ -187,6 +198,8 @@ def read_unix_time(text: str, now: datetime) -> WrittenTime | None:
 def _unwrap(text: str) -> str:
     text = normalize(text).replace("\N{MINUS SIGN}", "-").rstrip(",;")
     text = unquote(text)
+    if found := re.fullmatch(r"北京时间[ :]*(.+)|(.+?) ?\(?北京时间\)?", text):
+        return f"{found[1] or found[2]} UTC+8"
     for pattern in _WRAPPERS:
         if found := re.fullmatch(pattern, text, _FLAGS):
             return unquote("".join(found.groups("")))
@@ -315,6 +328,9 @@ def _read_clock(parts: dict[str, str]) -> tuple[time, timedelta]:
     if "hour" not in parts:
         return time.min, _DAY
     hour = int(parts["hour"])
+    if hour == _NOON and parts.get("half_before") == "上午":
+        reason = say("This may mean noon or midnight. Use the 24-hour clock.")
+        raise TimeError(reason)
     if half := parts.get("half") or parts.get("half_before"):
         if half.upper() in {"PM", "下午"}:
             hour += _NOON if hour < _NOON else 0

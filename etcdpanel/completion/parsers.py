@@ -26,7 +26,7 @@ from etcdpanel.standalone_parsers import (
 )
 from etcdpanel.up.__main__ import build_parser
 
-_PATH_NAMES = {"FILE", "FOLDER", "PATH"}
+_PATH_NAMES = {"FILE", "FOLDER", "PATH", "SOURCE"}
 _WORD = r"[a-z][a-z0-9_-]*"
 _WORD_LIST = re.compile(rf"(?:^|: )({_WORD}(?:(?:, | or ){_WORD})+)(?:[.;]|$)")
 _LABEL = re.compile(rf"(?:^|\. )({_WORD}): ")

@@ -88,3 +88,24 @@ def test_an_old_command_finds_the_current_one(index, name):
 def test_only_the_message_and_error_of_a_line_are_searched(line):
     words = extract_message(line).split()
     assert [word for word in words if word.strip("{},]")] == ["slow", "disk", "EOF"]
+
+
+@pytest.mark.parametrize(
+    ("query", "anchor"),
+    [
+        ("turn off TLS", "how-do-i-turn-off-tls"),
+        ("stop the whole cluster", "how-do-i-stop-a-whole-cluster"),
+        ("etcd起不来", "a-member-does-not-start-or-keeps-restarting"),
+        (
+            "exceeded recommended request limit",
+            "the-request-limit-is-above-the-recommended-size",
+        ),
+    ],
+)
+def test_the_answer_precedes_sections_with_similar_words(index, query, anchor):
+    assert first_three(index, query)[0] == anchor
+
+
+def test_an_old_command_is_found_only_by_its_name(index):
+    assert "code-add-member" not in first_three(index, "怎么扩容")
+    assert "code-add-member" in first_three(index, "add-member")

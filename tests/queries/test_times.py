@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.actions.alerts.silence_period import parse_time
+from clusters.actions.alerts.silence_period import parse_period, parse_time
 from clusters.actions.logs.query import parse_log_query
 from clusters.core.errors import SpecError
 from clusters.queries.audit.filters import parse_filter
@@ -49,6 +49,11 @@ INPUTS = (
         "Thu Dec 31 15:05:53 2020 +0100",
         "Fri, 1 Jan 2021 00:05:53 +1000 (AEST)",
         "Thu Dec 31 2020 22:05:53 GMT+0800 (China Standard Time)",
+        *("2020-12-31 19:35:53 +530", "2020-12-31 19:35:53 UTC+530"),
+        *("北京时间 2020-12-31 22:05:53", "2020-12-31 22:05:53 (北京时间)"),
+        "2020-12-31T14:05:53.711Z etcd1 WARN  slow fdatasync took=2s",
+        "2020-12-31 15:05:53.711 CET [812] LOG:  shutting down",
+        "2020-12-31 14:05:53,711 INFO: no action",
         "Dec 31, 2020 @ 14:05:53.711",
         "12/31/2020, 2:05:53\u202fPM",
         "31.12.2020 15:05:53 Europe/Berlin",
@@ -67,6 +72,12 @@ def test_every_input_reads_a_copied_time(text):
     ("text", "cause"),
     [
         ("01/02/2020 14:05Z", "2020-01-02 or 2020-02-01"),
+        ("2020-12-01 14.30Z", "“14.30Z”"),
+        ("2020-12-01 14:30.5Z", "“.5Z”"),
+        ("2020-12-01 14:30+05.30", "“.30”"),
+        ("2020-12-01+08:00", "“+08:00”"),
+        ("2020-12-01-05:00", "“-05:00”"),
+        ("2020-12-01 上午12:30", "noon or midnight"),
         ("20/12/11 14:05Z", "four digits"),
         ("Thu Dec 31 14:05:53 CST 2020", "CST names several"),
         ("2020-12-31 14:05 IST", "+05:30"),
@@ -103,7 +114,7 @@ def test_an_upcoming_time_is_the_next_one_and_needs_a_date():
 @pytest.mark.parametrize(
     ("text", "advice"),
     [
-        ("1204", "--at-revision 1204"),
+        ("1204", "--at-revision 1204 or the revision field"),
         ("20201231", "--at-revision 20201231"),
         ("23:50+08:00", "2021-01-01T23:50:00+08:00"),
         ("2020-12-31", "time of day"),
@@ -121,3 +132,15 @@ def test_iso_times_are_read_as_python_reads_them(moment, zone):
     expected = datetime.fromisoformat(text if zone else f"{text}Z")
     with suppress(OverflowError):
         assert expected.astimezone(UTC) == read_time(text, NOW).start
+
+
+def test_a_silence_with_a_zone_needs_it_in_both_times():
+    def hours(start, end):
+        first, last = parse_period(NOW, starts_at=start, ends_at=end, duration="")
+        return (last - first).total_seconds() / 3600
+
+    assert hours("Jan 3 2021 02:00 CET", "Jan 3 2021 04:00 CET") == 2
+    assert hours("2021-01-03T02:00+01:00", "2021-01-03T04:00") == 3
+    for start, end in (("CET", ""), ("", "CET")):
+        with pytest.raises(SpecError, match="both the start and the end"):
+            hours(f"Jan 3 2021 02:00 {start}", f"Jan 3 2021 04:00 {end}")

@@ -13,6 +13,7 @@ from clusters.core.command_names import NOUNS, TOP_LEVEL
 from clusters.models import Cluster
 from etcdpanel.completion import command_table
 from etcdpanel.completion.candidates import find_candidates
+from etcdpanel.installation import ROOT
 from tests import dependencies
 from tests.shells import SHELLS, Shell, install_command
 
@@ -77,6 +78,7 @@ def test_nouns_and_their_verbs_are_offered_but_no_old_name(table):
         ("snapshot unpin shop --", ["--help", "--json"]),
         ("snapshot download shop ", ":path"),
         ("snapshot download shop 1f3a9c2e ", ":path"),
+        ("panel restore ", ":path"),
         ("operation show ", ["shop"]),
         ("migration cut-over old ", ["shop"]),
         ("--url remote cluster show ", ["remote"]),
@@ -139,6 +141,18 @@ def test_without_a_home_there_are_no_names_and_none_is_created(environment):
         subprocess.check_output(words, env=environment, stderr=subprocess.STDOUT) == b""
     )
     assert not os.path.lexists(environment["ETCDPANEL_HOME"])
+
+
+def test_bash_completes_the_command_that_the_readme_defines(environment):
+    lines = (ROOT / "README.md").read_text().splitlines()
+    (definition,) = (line for line in lines if "unless you installed" in line)
+    script = f"""{definition.replace(".venv/bin/python", '"$0"')}
+        eval "$("$0" -m etcdpanel completion bash)"
+        COMP_LINE="etcdpanel clu" COMP_POINT=13 _etcdpanel etcdpanel
+        echo $COMPREPLY"""
+    words = ["bash", "-c", script, sys.executable]
+    variables = environment | {"PATH": os.defpath}
+    assert subprocess.check_output(words, env=variables) == b"cluster\n"
 
 
 @pytest.mark.real

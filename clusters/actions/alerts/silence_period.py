@@ -1,5 +1,6 @@
 """Parse and validate the period of a silence."""
 
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 from clusters.core.alerts.rule_settings import parse_seconds
@@ -29,6 +30,8 @@ def parse_period(
     if not ends_at:
         return start, start + _parse_duration(duration)
     end = parse_time("ends_at", ends_at)
+    if starts_at:
+        _check_zones(now, {"starts_at": starts_at, "ends_at": ends_at})
     if end <= start:
         text = say("The end must be after {time} UTC.", time=f"{start:%Y-%m-%d %H:%M}")
         raise _error("ends_at", text)
@@ -36,6 +39,24 @@ def parse_period(
         text = say("A silence lasts at most {days} days.", days=MAX_DAYS)
         raise _error("ends_at", text)
     return start, end
+
+
+def _check_zones(now: datetime, texts: dict[str, str]) -> None:
+    """Refuse a time without a zone if the other one is not in UTC."""
+    # Programs may rely on UTC as the default for ISO 8601.
+    with suppress(ValueError):
+        for text in texts.values():
+            datetime.fromisoformat(text.upper().strip().removesuffix("UTC").strip())
+        return
+    times = (read_time(text, now, is_upcoming=True) for text in texts.values())
+    if not any(time.local.utcoffset() for time in times):
+        return
+    for field, text in texts.items():
+        try:
+            read_time(text, now, zone="", is_upcoming=True)
+        except TimeError as error:
+            hint = say("Give the time zone in both the start and the end.")
+            raise _error(field, hint) from error
 
 
 def _parse_duration(duration: int | str) -> timedelta:

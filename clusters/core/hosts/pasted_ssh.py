@@ -18,6 +18,9 @@ MAX_PASTED_LENGTH = 4000
 
 _PROMPT = r"(?:(?:\[[^\]\n]*\]|PS [^>\n]*|\S*)[$#%>] +)?"
 _PROGRAM = r"(?:sudo +)?(?:\S*/bin/)?ssh(?:\.exe)?\s+"
+# Of sh, PowerShell or cmd, with the next line's prompt. Browsers join the lines.
+_CONTINUATION = r"[\\`^]\s+(?:(?:>>?|More\?)\s)?"
+_ESCAPED_KEY_FILE = r"(?<=-i )[\w~./-]+(?:\\ \w[\w./-]*)+(?!\S)"
 _TARGET = r"(?:(.+)@)?(\[[^\]]*\]|[^:/]*|[0-9a-fA-F:]*)(?::(\d+))?(/.*)?"
 _SEVERAL_JUMPS = say(
     "This leads through more than one jump host, but the panel uses only one. Give "
@@ -77,7 +80,10 @@ def read_jump_host(text: str) -> str:
 
 
 def _read_command(arguments: str, *, is_proxy: bool = False) -> _Options:
-    words = deque(_split_words(re.sub(r"\\\s", " ", arguments)))
+    arguments = re.sub(
+        _ESCAPED_KEY_FILE, lambda found: shlex.join(shlex.split(found[0])), arguments
+    )
+    words = deque(_split_words(re.sub(_CONTINUATION, " ", arguments)))
     options: _Options = {}
     takes_flags = True
     while words:
@@ -123,13 +129,14 @@ def _set_flag(options: _Options, letter: str, value: str) -> None:
 
 def _check_remote_command(command: str) -> None:
     """Refuse one that was probably meant as a part of the address."""
-    if re.search(r"(?:^|[;&|] ?|sudo |exec |bin/|-c )ssh |^\S+@|(?:^| )-J", command):
+    if re.search(r"(?:^|[^\w./-]|bin/)ssh(?:\.exe)?\s|^\S+@|(?:^| )-J", command):
         reason = say(
             "The command names a second machine. Give the host as the address, and the "
             "machine that leads to it in the jump host field (--jump-host)."
         )
         raise PasteError(reason)
-    if found := re.match(r"(?:port |:)?\d+\b|[\u2010-\u2015\u2212]\w", command):
+    # After a redirection or an unknown prompt, flags would still belong to ssh.
+    if found := re.match(r"(?:port |:)?\d+\b|&>|\w+>|[^\w/.~$({;&|]\w?", command):
         raise _unsupported(found[0])
 
 
@@ -175,7 +182,7 @@ def _read_configuration(text: str) -> SshLogin:
 def _split_joined_lines(text: str) -> Iterator[list[str]]:
     """Find the lines again, which a browser joins when they are pasted into a field."""
     if re.search(r"(?:^|\s)#", text):
-        reason = say("Remove the comments (#): in one line, their end is unknown.")
+        reason = say("Remove the comments (#), since this field joins all lines.")
         raise PasteError(reason)
     words = deque(_split_words(text))
     while words:

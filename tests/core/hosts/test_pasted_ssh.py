@@ -41,6 +41,9 @@ def build(address, **others):
         "`ssh -oProxyJump=j@gw:23 -o 'User a' -o BatchMode=yes ssh://b@db1:2222`",
         '/usr/bin/ssh -o ProxyCommand="ssh -W %h:%p -p 23 j@gw" -o port=2222 a@db1',
         "HostName db1 ProxyCommand ssh j@gw -p 23 -W %h:%p User a Port 2222",
+        "ssh a@db1 \\\n> -p 2222 \\ > -J j@gw:23",
+        "ssh a@db1 `\r\n>> -p 2222 ` -J j@gw:23",
+        "ssh a@db1 ^\nMore? -p 2222 ^ -J j@gw:23",
         CONFIGURATION,
         CONFIGURATION.replace("\n", " "),
         f"\ufeff# {'long ' * 99}\n{CONFIGURATION}".replace("\n", "\r\n"),
@@ -72,6 +75,8 @@ def test_the_jump_host_may_be_pasted(text):
         ("ssh -J a -J b db1", "more than one jump host"),
         ("Host a\nProxyJump b\nHost b\nProxyJump c", "more than one jump host"),
         ("ssh -t gw 'ssh db1'", "--jump-host"),
+        ("ssh -t gw sudo -u x ssh db1", "second machine"),
+        ("ssh db1 > log -p 2222", "“>”"),
         ("ssh -F other db1", "“-F”"),
         ("ssh -P 2222 db1", "“-P”"),
         ("ssh db1 2222", "“2222”"),
@@ -101,6 +106,8 @@ def test_neither_a_second_jump_host_nor_a_key_is_dropped():
         build("db1", jump_host="ssh -J a b")
     with pytest.raises(SpecError, match=r"my key.*--private-key-file"):
         build('Host db1\nIdentityFile "my key"')
+    with pytest.raises(SpecError, match=r"my key\.pem.*--private-key-file"):
+        build(r"ssh -i my\ key.pem a@db1")
 
 
 def test_a_stored_jump_host_changes_only_if_the_command_mentions_one():
