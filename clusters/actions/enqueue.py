@@ -18,6 +18,7 @@ from kombu.exceptions import OperationalError
 
 from clusters.models import Installation
 from clusters.models.credential_test import REQUEST_EXPIRES
+from clusters.queries.panel_status import was_stopped
 
 log = logging.getLogger(__name__)
 
@@ -96,6 +97,8 @@ def _send_briefly(
 ) -> bool:
     from clusters.live_reads.protocol import BROKER_ERRORS  # before the timeout begins
 
+    # The broker stops with the panel, which commands report in their own words.
+    level = logging.DEBUG if was_stopped() else logging.WARNING
     if not slots.acquire(timeout=SEND_TIMEOUT_SECONDS):
         log.warning("The broker is unresponsive: %s was not enqueued", subject)
         return False
@@ -106,7 +109,7 @@ def _send_briefly(
             send()
         except (OperationalError, *BROKER_ERRORS) as error:
             failed.set()
-            log.warning("The broker did not take %s: %s", subject, error)
+            log.log(level, "The broker did not take %s: %s", subject, error)
         finally:
             slots.release()
 

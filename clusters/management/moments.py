@@ -49,6 +49,12 @@ def preview_moment(
     moment = Moment(at=args.at or "", revision=args.at_revision, snapshot=snapshot)
     choose = partial(preview_past_snapshot, command.actor, name, **asdict(moment))
     preview = after_log_download(command, args, choose)
+    if snapshot and not args.json:
+        template = _(
+            "Snapshot %s only selects the cluster's history. To restore that "
+            "snapshot itself, leave out --at and --at-revision."
+        )
+        command.print_error(template % args.snapshot)
     if preview.requested_at:  # an age would move on
         moment = replace(moment, at=preview.requested_at.isoformat())
     return name, moment, preview

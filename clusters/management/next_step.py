@@ -12,6 +12,19 @@ from clusters.queries import ClusterPage
 from clusters.queries.advice.views import RemedyView
 from clusters.queries.health.recommended_actions import RequestView
 
+_FINISH_COMMANDS = {
+    "tls_unfinished": "tls finish",
+    "rotation_unfinished": "certificate finish-rotation",
+}
+
+
+def finish_lines(page: ClusterPage) -> Iterator[str]:
+    """Yield the command for the second stage of enabling TLS or of a CA rotation."""
+    for warning in page.warnings:
+        if verb := _FINISH_COMMANDS.get(warning.code):
+            line = f"etcdpanel {verb} {page.name}"
+            yield _("Once the clients are ready, finish with: %s") % line
+
 
 def next_step_lines(page: ClusterPage) -> Iterator[str]:
     """Yield the next step, with its commands indented for copying."""

@@ -11,12 +11,13 @@ from django.utils.translation import gettext as _
 from clusters import queries
 from clusters.management import durations
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.progress import NullDisplay, follow_operation
+from clusters.management.progress import NullDisplay, follow_operation, stopped_message
 from clusters.management.progress_display import select_display
 from clusters.models import Operation
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress
 from clusters.queries.codes import translate_code
+from clusters.queries.panel_status import was_stopped
 
 WAIT_SECONDS = 900
 # After these, clients may need attention.
@@ -70,6 +71,8 @@ class OperationStartCommand(PanelCommand):
         hosts = ", ".join(queries.operation_hosts(operation))
         if hosts and not args.json and not getattr(args, "host", True):
             self.print_line(_("Host: %s. To choose another one, use --host.") % hosts)
+        if was_stopped():
+            self.print_error(stopped_message())
         if not args.wait:
             self._report_started(args, operation)
             return ExitCode.DONE

@@ -12,6 +12,7 @@ from clusters.management.terminal.current import current_terminal
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
 from clusters.queries.outages import has_run_task_recently
+from clusters.queries.panel_status import was_stopped
 
 POLL_SECONDS = 0.2
 QUEUED_WARNING_SECONDS = 10.0
@@ -71,9 +72,17 @@ class StallDetector:
         return explain_delay(_("No progress for %d s.") % elapsed)
 
 
+def stopped_message() -> str:
+    return _(
+        "The panel is not running. The request waits until you start it: etcdpanel run"
+    )
+
+
 def explain_delay(message: str) -> str:
     """Add the likely reason to a message about work that no worker has done."""
-    if has_run_task_recently():
+    if was_stopped():
+        reason = stopped_message()
+    elif has_run_task_recently():
         reason = _("A worker was active in the last minute, and may be busy.")
     else:
         reason = _("Is the panel running?")

@@ -10,6 +10,7 @@ from django.utils.translation import ngettext, pgettext
 
 from clusters import queries
 from clusters.management.base import ExitCode
+from clusters.management.next_step import finish_lines
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.tables import format_table, member_table
 from clusters.queries import OperationProgress, PlanPreview
@@ -22,7 +23,7 @@ class ProvisioningCommand(OperationStartCommand):
     def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
         self.print_line(f"{page.name}: {progress.explanation}")
-        for line in member_table(page.members):
+        for line in (*finish_lines(page), *member_table(page.members)):
             self.print_line(line)
         self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
 

@@ -12,14 +12,17 @@ from django.utils.translation import gettext as _
 from clusters.actions.rollouts.requests import RolloutPlan
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
+from clusters.core.names import is_dns_label
 from clusters.management import durations
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.dry_runs import dry_run_exit_code, problems_json
+from clusters.management.progress import stopped_message
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.models.rollout import RolloutState
 from clusters.queries.advisory import report_advisory
 from clusters.queries.codes import translate_code
 from clusters.queries.lookup import ID_PREFIX
+from clusters.queries.panel_status import was_stopped
 from clusters.queries.rollouts.views import (
     RolloutView,
     merge_advisory,
@@ -32,11 +35,11 @@ _POLL_SECONDS = 0.5
 
 
 def uuid_or_prefix(text: str) -> uuid.UUID | str:
-    """Parse an argument as a UUID, but leave the beginning of one as text."""
+    """Parse an argument as a UUID, but leave an ID prefix or a cluster name as text."""
     try:
         return uuid.UUID(text)
     except ValueError:
-        if ID_PREFIX.fullmatch(text.lower()):
+        if ID_PREFIX.fullmatch(text.lower()) or is_dns_label(text):
             return text
         raise
 
@@ -81,6 +84,8 @@ class RolloutCommand(PanelCommand):
         self, args: Namespace, start: Callable[[Sequence[str]], RolloutPlan]
     ) -> ExitCode:
         plan = with_accepted_warnings(self, args, start, _("Do it anyway? [y/N] "))
+        if plan.rollout and was_stopped():
+            self.print_error(stopped_message())
         is_followed = args.wait and plan.rollout is not None
         if not (args.json and is_followed):
             self._print_plan(args, plan)
@@ -113,6 +118,9 @@ class RolloutCommand(PanelCommand):
         elif found.state == RolloutState.FAILED:
             line = self.command_line("control_rollout", str(found.id), "continue")
             self.print_line(_("Fix the cause, then continue with: %s") % line)
+        elif found.state == RolloutState.PAUSED:
+            line = self.command_line("control_rollout", str(found.id), "resume")
+            self.print_line(_("Resume it with: %s") % line)
         if not args.wait or found.state == RolloutState.SUCCEEDED:
             return ExitCode.DONE
         return ExitCode.FAILED if found.is_over else ExitCode.TIMED_OUT

@@ -75,6 +75,12 @@ def _find_snapshot(
     if by_cluster and not found and (named := _find_by_name(snapshots, reference)):
         return named
     text = say("There is no snapshot {id}.", id=reference)
+    if re.search(r"[./\\]", reference):  # in no ID or cluster name
+        text = say(
+            "There is no snapshot {id}. To use a file, first add it with "
+            "`etcdpanel snapshot upload`, then give the ID that it prints.",
+            id=reference,
+        )
     if by_cluster and _is_cluster(reference, scope):
         text = say("{name} has no snapshots yet.", name=reference)
     if found:

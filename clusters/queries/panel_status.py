@@ -74,6 +74,14 @@ def panel_summary(scope: ClusterScope, *, is_in_web_process: bool) -> PanelSumma
     return PanelSummary(version, state, "", has_workers, problems)
 
 
+def was_stopped() -> bool:
+    """Return whether this home's launcher has ended, and no worker was active since."""
+    if not settings.PANEL_LOCK_FILE.exists() or _launcher_address():
+        return False
+    active_at = recent_worker_activity()
+    return active_at is None or _has_lock_changed_since(active_at)
+
+
 def panel_home() -> str:
     return str(settings.PANEL_HOME)
 

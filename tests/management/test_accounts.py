@@ -84,3 +84,12 @@ def test_the_list_of_users_shows_how_each_logs_in(manage):
 
     assert "active  OpenID Connect" in ann
     assert "active  password + TOTP" in root
+
+
+def test_a_token_is_revoked_by_its_name_only_if_that_is_unique(manage):
+    for name in ("ci", "twice", "twice"):
+        manage("create_api_token", "--user", "root", "--name", name)
+    assert manage("revoke_api_token", "ci").code == 0
+    refused = manage("revoke_api_token", "twice")
+    assert refused.code == 2
+    assert [t.token_key in refused.err for t in ApiToken.objects.all()] == [True, True]

@@ -6,6 +6,7 @@ import pytest
 from django.core.management import CommandError
 
 from clusters.core.errors import SpecError
+from clusters.core.text import quote
 from clusters.models import Rollout, RolloutTurn
 from clusters.models.cluster_scope import ClusterScope
 from clusters.queries.rollouts.views import resolve_rollout_id
@@ -30,7 +31,7 @@ def test_rollout_is_shown_and_paused(manage, given):
 
 @pytest.mark.parametrize(
     ("given", "message"),
-    [("1f3a", "Several rollout IDs"), ("ffff", "no such")],
+    [("1f3a", "Several rollout IDs"), ("ffff", "no such"), ("shop", "no such")],
 )
 def test_unclear_id_is_refused(manage, given, message):
     shown = manage("show_rollout", given)
@@ -39,7 +40,7 @@ def test_unclear_id_is_refused(manage, given, message):
     assert Rollout.objects.filter(state="running").count() == 2
 
 
-@pytest.mark.parametrize("given", ["1f3", "", "shop"])
+@pytest.mark.parametrize("given", ["1f3", "", "a b"])
 def test_other_text_is_a_usage_error(manage, given):
     with pytest.raises(CommandError, match="invalid UUID value"):
         manage("show_rollout", given)
@@ -53,3 +54,20 @@ def test_prefix_reveals_no_rollout_of_other_clusters():
     assert resolve_rollout_id("1f3a", scope) == FIRST
     with pytest.raises(SpecError):
         resolve_rollout_id("1f3a0", scope)
+    with pytest.raises(SpecError):
+        resolve_rollout_id("other", scope)
+
+
+def test_a_cluster_name_means_its_unfinished_rollout(manage):
+    Rollout.objects.update(message=quote("Until noon.").as_json())
+    Rollout.objects.filter(pk=SECOND).update(state="cancelled")
+    for pk, state in ((FIRST, "queued"), (SECOND, "cancelled")):
+        RolloutTurn.objects.create(
+            rollout_id=pk, cluster_name="shop", state=state, changes=[]
+        )
+    shown = manage("control_rollout", "shop", "pause").out
+    assert f"{FIRST} resume" in shown
+    assert "noon" not in shown
+    status = manage("status").out
+    assert "rollout show 1f3a9c2e" in status
+    assert "1f3a0000" not in status

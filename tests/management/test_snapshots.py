@@ -122,3 +122,8 @@ def test_a_damaged_file_is_not_saved(manage, home, tmp_path):
     assert done.code != 0
     assert "checksum does not match" in done.err
     assert not (tmp_path / "a.db").exists()
+
+
+def test_a_file_name_points_to_the_upload(manage):
+    refused = manage("restore_cluster", "o.db", "--as", "r")
+    assert (refused.code, "snapshot upload" in refused.err) == (2, True)

@@ -4,10 +4,15 @@ import json
 import os
 import subprocess
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
+from celery import current_app
 from django.utils import timezone
+from kombu.exceptions import OperationalError
 
+from clusters.actions.enqueue import enqueue_host_checks
+from clusters.management.progress import explain_delay
 from clusters.models import Installation
 from etcdpanel.home import Home
 from etcdpanel.up.lock import HomeLock
@@ -91,3 +96,40 @@ def test_a_new_home_says_how_to_start(tmp_path):
     output = subprocess.check_output(["etcdpanel", "status"], env=variables, text=True)
     assert "never started" in output
     assert "etcdpanel run" in output
+
+
+@pytest.mark.parametrize(
+    ("severity", "is_silenced", "code"),
+    [("critical", False, 5), ("critical", True, 0), ("warning", False, 0)],
+)
+def test_a_critical_alert_fails_the_check(manage, severity, is_silenced, code):
+    check_with("k8s", answers_of())
+    store_alert(cluster="k8s", severity=severity, is_silenced=is_silenced)
+    shown = manage("status", "k8s", "--check")
+    assert (shown.code, "Next step: Start etcd2." in shown.out) == (code, bool(code))
+
+
+def test_unusable_hosts_are_shown_to_those_whom_they_affect(manage, admin_user):
+    builders.host_row("empty", usable=False)
+    builders.cluster_row("shop", host=builders.host_row("m1", usable=False))
+    check_with("k8s", answers_of())
+    assert "have members: 1\nm1:" in manage("status").out
+    assert manage("status", "shop", "--json").json()["unusable_hosts"] == ["m1"]
+    assert manage("status", "k8s", "--check").code == 0
+    assert "m1" not in run(
+        token_actor(admin_user, clusters=["k8s"]), "status", "--json"
+    )
+
+
+def test_a_request_says_that_the_panel_is_stopped(manage, home, caplog, monkeypatch):
+    builders.host_row()
+    Installation.objects.update(last_task_at=timezone.now() - timedelta(seconds=1))
+    lock = HomeLock(home, URL)
+    assert "not running" not in manage("create_cluster", "a").err
+    lock.release()
+    done = manage("create_cluster", "b")
+    assert (done.code, "not running" in done.err) == (0, True)
+    assert "not running" in explain_delay("")
+    monkeypatch.setattr(current_app, "send_task", Mock(side_effect=OperationalError))
+    enqueue_host_checks()
+    assert "broker" not in caplog.text

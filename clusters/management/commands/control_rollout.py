@@ -19,7 +19,11 @@ class Command(RolloutCommand):
     examples = ("1f3a9c2e pause",)
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("rollout", type=uuid_or_prefix, help=_("ID of the rollout"))
+        parser.add_argument(
+            "rollout",
+            type=uuid_or_prefix,
+            help=_("ID of the rollout, or the name of one of its clusters"),
+        )
         parser.add_argument(
             "command",
             choices=list(COMMANDS),

@@ -67,6 +67,7 @@ class Command(ProvisioningCommand):
         )
 
     def _show_preview(self, args: Namespace, plan: DrainPreview) -> ExitCode:
+        is_rejected = any(not problem.can_accept for problem in plan.problems)
         if args.json:
             self.print_json(_plan_json(plan))
         else:
@@ -78,9 +79,9 @@ class Command(ProvisioningCommand):
                 self.print_line(_("%s: its members are already moving.") % each.cluster)
             for problem in report_advisory(plan.problems):
                 self.print_line(f"{problem.code}: {translate(problem.text)}")
-            for note in plan.notes:
+            for note in () if is_rejected else plan.notes:
                 self.print_line(note)
-        is_rejected = any(not problem.can_accept for problem in plan.problems)
+            self.print_line(_("This was a dry run: %s is unchanged.") % plan.host)
         return ExitCode.BAD_INPUT if is_rejected else ExitCode.DONE
 
     def _report(self, args: Namespace, drain: Drain) -> ExitCode:

@@ -108,6 +108,12 @@ class Command(RestoreCommand):
         )
         if has_moment(args):
             return self._restore_moment(args, selection)
+        if args.revision and not args.json:
+            template = _(
+                "--revision only skips keys that were written later. To restore the "
+                "data of that revision, use: --at-revision %s"
+            )
+            self.print_error(template % args.revision)
         try:
             name, snapshot_id = find_subjects(self, args, is_restore=True)
             subjects = (self.actor, name, snapshot_id, selection)

@@ -18,7 +18,11 @@ from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import get_state_word
 from clusters.management.maintenance_lines import defragmentation_lines, window_lines
-from clusters.management.next_step import further_remedy_lines, next_step_lines
+from clusters.management.next_step import (
+    finish_lines,
+    further_remedy_lines,
+    next_step_lines,
+)
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
@@ -162,6 +166,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
         yield from _indented(note.commands)
     for warning in (w for w in page.warnings if not leading or w.code != leading.code):
         yield f"{warning.code}: {warning.what} {warning.do}".rstrip()
+    yield from finish_lines(page)
     for line in page.drift:
         yield _("Changed outside the panel: %s") % line
     for mark in page.marks:

@@ -29,7 +29,7 @@ class Command(RolloutCommand):
             "rollout",
             nargs="?",
             type=uuid_or_prefix,
-            help=_("ID of the rollout"),
+            help=_("ID of the rollout, or the name of one of its clusters"),
         )
         parser.add_argument(
             "--cluster",

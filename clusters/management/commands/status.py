@@ -15,6 +15,8 @@ from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.management.base import MAX_LIMIT, ExitCode, PanelCommand
 from clusters.management.commands.list_clusters import all_clusters
 from clusters.management.list_tables import (
+    OK_STATES,
+    SHORT_ID,
     cluster_table,
     get_state_word,
     has_problem,
@@ -22,8 +24,8 @@ from clusters.management.list_tables import (
     worst_first,
 )
 from clusters.models.operation import OperationState
-from clusters.queries import ClusterRow
-from clusters.queries.alerts.listing import AlertFilter, alert_counts
+from clusters.queries import ClusterRow, HostView
+from clusters.queries.alerts.listing import AlertFilter, alert_counts, alerts_by_urgency
 from clusters.queries.codes import translate_code
 from clusters.queries.operations.progress import OperationRow
 from clusters.queries.panel_status import (
@@ -32,6 +34,7 @@ from clusters.queries.panel_status import (
     panel_home,
     panel_summary,
 )
+from clusters.queries.rollouts.views import RolloutView, rollout_list
 
 MAX_SHOWN = 10
 _ALERT_COUNTS = ("critical", "warning", "silenced", "pending")
@@ -56,7 +59,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--check",
             action="store_true",
-            help=_("exit with code 5 if the panel or a cluster has a problem"),
+            help=_("exit with code 5 if there is a problem or a critical alert"),
         )
 
     def run(self, args: Namespace) -> ExitCode:
@@ -64,9 +67,12 @@ class Command(PanelCommand):
         panel = panel_summary(self.actor.scope, is_in_web_process=is_web)
         home = None if self.actor.user else panel_home()
         clusters, operations, alerts = [], [], dict.fromkeys(_ALERT_COUNTS, 0)
+        hosts, rollouts = [], []
         if has_data := panel.state != RunState.NEVER_STARTED:
             clusters = self._find_clusters(args.name)
             operations = self._find_operations(args.name)
+            hosts = self._find_unusable_hosts(args.name)
+            rollouts = rollout_list(self.actor.scope, cluster=args.name, only_open=True)
             found = alert_counts(AlertFilter(cluster=args.name, scope=self.actor.scope))
             alerts = {name: getattr(found, name) for name in _ALERT_COUNTS}
         if args.json:
@@ -76,14 +82,20 @@ class Command(PanelCommand):
                     "clusters": [asdict(cluster) for cluster in clusters],
                     "operations": [asdict(operation) for operation in operations],
                     "alerts": alerts,
+                    "unusable_hosts": [host.name for host in hosts],
+                    "rollouts": [asdict(rollout) for rollout in rollouts],
                 }
             )
         else:
             self.print_line("\n".join(_panel_lines(panel, home)))
             if has_data:
                 self._print_activity(args.name, operations, alerts)
+                self._print_rollouts(rollouts)
+                self._print_hosts(hosts)
                 self._print_clusters(clusters, is_named=bool(args.name))
-        all_ok = panel.is_healthy and not any(map(has_problem, clusters))
+                self._print_next_step(args.name, clusters, alerts["critical"])
+        has_problems = alerts["critical"] or hosts or any(map(has_problem, clusters))
+        all_ok = panel.is_healthy and not has_problems
         return ExitCode.DONE if all_ok or not args.check else ExitCode.UNHEALTHY
 
     def _find_clusters(self, name: str) -> list[ClusterRow]:
@@ -100,6 +112,30 @@ class Command(PanelCommand):
                 cluster_name=name, state=state, limit=MAX_LIMIT, scope=self.actor.scope
             )[0]
         ]
+
+    def _find_unusable_hosts(self, name: str) -> list[HostView]:
+        """Return those with members. A limited token may not list hosts."""
+        if self.actor.is_cluster_limited:
+            return []
+        hosts = [h for h in queries.host_list() if h.usable is False and h.members]
+        if name and hosts:
+            used = {member.host for member in queries.cluster_page(name).members}
+            return [host for host in hosts if host.name in used]
+        return hosts
+
+    def _print_hosts(self, hosts: Sequence[HostView]) -> None:
+        if hosts:
+            self.print_line(_("Unusable hosts that have members: %d") % len(hosts))
+        for host in hosts[:MAX_SHOWN]:
+            self.print_line(f"{host.name}: {host.reason} {host.cure}".rstrip())
+        self._print_rest(len(hosts), "list_hosts")
+
+    def _print_rollouts(self, rollouts: Sequence[RolloutView]) -> None:
+        for rollout in rollouts[:MAX_SHOWN]:
+            self.print_line(_("Rollout: %s") % translate_code(rollout.state))
+            line = self.command_line("show_rollout", str(rollout.id)[:SHORT_ID])
+            self.print_line(f"    {line}")
+        self._print_rest(len(rollouts), "show_rollout")
 
     def _print_activity(
         self, name: str, operations: Sequence[OperationRow], alerts: dict[str, int]
@@ -131,8 +167,21 @@ class Command(PanelCommand):
         if shown := clusters if is_named else affected[:MAX_SHOWN]:
             self.print_table(cluster_table(shown))
         self._print_rest(len(affected), "list_clusters")
-        if affected:
-            line = self.command_line("show_cluster", affected[0].name)
+
+    def _print_next_step(
+        self, name: str, clusters: Sequence[ClusterRow], critical: int
+    ) -> None:
+        """Explain the critical alerts, which outrank the warnings of clusters."""
+        selection = AlertFilter(cluster=name, scope=self.actor.scope)
+        for alert in alerts_by_urgency(selection, limit=min(critical, MAX_SHOWN)):
+            self.print_line(
+                _("Critical alert for %(subject)s: %(cause)s") % asdict(alert)
+            )
+            self.print_line(_("Next step: %s") % alert.next_step)
+        self._print_rest(critical, "list_alerts")
+        worst = next(filter(has_problem, clusters), None)
+        if worst and not (critical and worst.verdict.state in OK_STATES):
+            line = self.command_line("show_cluster", worst.name)
             self.print_line(_("Cause and next step: %s") % line)
 
     def _print_rest(self, total: int, module: str) -> None:
@@ -145,7 +194,9 @@ def _panel_lines(panel: PanelSummary, home: str | None) -> Iterator[str]:
     states = {
         RunState.STARTING: _("starting at %s") % panel.url,
         RunState.RUNNING: _("running at %s") % panel.url,
-        RunState.WORKERS_ONLY: _("this command did not reach a web process"),
+        RunState.WORKERS_ONLY: _(
+            "running as separate services; web server not checked"
+        ),
         RunState.STOPPED: _("not running"),
         RunState.NEVER_STARTED: _("never started on this home"),
     }

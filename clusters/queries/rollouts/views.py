@@ -196,12 +196,22 @@ def find_waiting(names: Collection[str]) -> dict[str, uuid.UUID]:
 
 
 def resolve_rollout_id(reference: uuid.UUID | str, scope: ClusterScope) -> uuid.UUID:
-    """Return a whole ID as it is, or find the one rollout that a prefix means."""
+    """Return a whole ID as it is, or find the one rollout that a prefix means.
+
+    A cluster name means its newest unfinished rollout, or else its newest one.
+    """
     if isinstance(reference, uuid.UUID):
         return reference
     found = ids_with_prefix(_visible(scope), reference)
     if len(found) == 1:
         return found[0]
+    named = (
+        _visible(scope).filter(turns__cluster_name=reference).order_by("-created_at")
+    )
+    if not found and (
+        row := named.filter(state__in=OPEN_STATES).first() or named.first()
+    ):
+        return row.pk
     text = say("There is no such rollout.")
     if found:
         text = say(
@@ -236,10 +246,12 @@ def find_existing(rollout: RolloutView) -> set[str]:
 
 
 def rollout_list(
-    scope: ClusterScope = ALL_CLUSTERS, *, cluster: str = ""
+    scope: ClusterScope = ALL_CLUSTERS, *, cluster: str = "", only_open: bool = False
 ) -> list[RolloutView]:
     """Return the latest rollouts, without their operations."""
     rows = _visible(scope)
+    if only_open:
+        rows = rows.filter(state__in=OPEN_STATES)
     if cluster:
         rows = rows.filter(turns__cluster_name=cluster)
     rows = rows.prefetch_related("turns")[:MAX_LISTED]
@@ -308,7 +320,10 @@ def _describe(row: Rollout, operations: dict[str, dict[str, Any]]) -> RolloutVie
         kind=row.kind,
         state=row.state,
         is_over=row.state not in OPEN_STATES,
-        message=translate_stored(row.message),
+        # What it waited for before a pause is out of date.
+        message=""
+        if row.state == RolloutState.PAUSED
+        else translate_stored(row.message),
         actor=row.actor_name,
         observe_seconds=row.observe_seconds,
         in_window=row.in_window,

@@ -155,3 +155,11 @@ def test_the_command_previews_and_drains(two_clusters):
     assert "a: Clients lose: http://10.0.0.100:" in run()
     again = json.loads(run("--json"))
     assert [each["cluster"] for each in again["operations"]] == ["a", "b"]
+
+
+def test_a_refused_dry_run_claims_no_effect(two_clusters, capsys):
+    with pytest.raises(SystemExit):
+        call_command("drain_host", "world", "--to", "absent", "--dry-run")
+    shown = capsys.readouterr().out
+    assert "no new members" not in shown
+    assert shown.endswith("world is unchanged.\n")

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import pytest
 from cryptography import x509
+from django.core.management import call_command
 from django.utils import timezone
 
 from clusters import actions, queries
@@ -22,6 +23,7 @@ from clusters.core.tls.files import CRL_FILE
 from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode, TlsState
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch, step_runner
+from clusters.management.provisioning import ProvisioningCommand
 from clusters.models import (
     CertificateAuthority,
     ClientCertificate,
@@ -469,3 +471,14 @@ def test_a_new_member_needs_names_that_the_supplied_ca_permits(form, succeed):
     refused = get_rejection_codes("add", name="forbidden", accept=["size_even"])
     assert refused == ["ca_name_constraints"]
     succeed("add", name="permitted", accept=["size_even"])
+
+
+@pytest.mark.parametrize(
+    ("kind", "verb"),
+    [("enable_tls", "tls finish"), ("rotate_ca", "certificate finish-rotation")],
+)
+def test_commands_name_the_second_stage(form, succeed, capsys, kind, verb):
+    form(tls=kind == "rotate_ca")
+    ProvisioningCommand().print_success(queries.operation_progress(succeed(kind).id))
+    call_command("show_cluster", "a")
+    assert capsys.readouterr().out.count(f"etcdpanel {verb} a\n") == 2

@@ -153,6 +153,7 @@ def test_every_command_begins_with_the_keys(history, manage, way, how):
     done = manage(*command, *how)
     assert (done.code, done.out.partition("\n")[0]) == (0, LEAD)
     assert "Warning (empties_cluster)" in done.err
+    assert ("only selects" in done.err) == (way == "moment")
     Operation.objects.filter(finished_at=None).delete()
     answer = manage(*command, *how, "--json").json()
     assert (answer["keys_now"], answer["keys_afterwards"]) == (413, 0)
@@ -308,6 +309,8 @@ def test_keys_that_no_snapshot_has_lead_to_the_moment_before_their_delete(
 
     assert (done.code, "--at-revision 41" in done.err) == (2, True)
     assert "older" not in done.err
+    guarded = manage("restore_keys", "a", "--prefix=/app/", "--revision=7", "--dry-run")
+    assert "--at-revision 7" in guarded.err
 
 
 @pytest.mark.parametrize(
