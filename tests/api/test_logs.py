@@ -442,3 +442,10 @@ def test_stream_resumes_and_ends_with_the_role_or_the_token(
         assert [kind for kind, _id, _body in stream][-1] == "end"
     finally:
         web.stop()
+
+
+@pytest.mark.parametrize("since", ["2999-01-02 14:25:33", "9999-12-31 23:59:59.999999"])
+def test_a_start_in_the_future_is_pointed_out(worker, since):
+    code, out, err = command("shop", "--since", since)
+    assert (code, out) == (0, "")
+    assert err.count("starts in the future") == 1

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Self
 
+from clusters.core.clock import format_time
 from clusters.core.errors import PanelError
 from clusters.core.logs.entries import parse_entry
 from clusters.core.logs.request import (
@@ -114,6 +115,15 @@ class LogNotice:
             member=member,
         )
         return cls(member=member, code="log_delayed", message=translate(text))
+
+    @classmethod
+    def for_future_start(cls, now: float) -> Self:
+        text = say(
+            "The time range starts in the future: it is now {time} UTC. If you meant "
+            "local time, add its zone, such as +08:00.",
+            time=format_time(now),
+        )
+        return cls(member="", code="since_in_future", message=translate(text))
 
     @classmethod
     def for_full_tail(cls, lines: Sequence[MemberLine]) -> Self:

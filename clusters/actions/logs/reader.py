@@ -156,6 +156,9 @@ class LogReader:
         ]
         if self._query.filter.since and len(past) == MAX_TAIL:
             notices.append(LogNotice.for_full_tail(past))
+        has_all_history = history and None not in self._cursors.values()
+        if has_all_history and not past and self._query.filter.since > time.time():
+            notices.append(LogNotice.for_future_start(time.time()))
         return LogBatch(
             lines=_merge([past, *new]),
             notices=notices,
