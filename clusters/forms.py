@@ -19,7 +19,7 @@ from clusters.core.etcd.option_input import (
 )
 from clusters.core.etcd.option_text import MAX_TEXT_LENGTH, split_options
 from clusters.core.etcd.option_values import Value
-from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.etcd.options import OPTIONS, Option, OptionKind, option_error
 from clusters.core.keys import extract_certificates
 from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
@@ -162,10 +162,13 @@ class OtherFlagsField(forms.CharField):
     def __init__(self) -> None:
         super().__init__(
             label=_("Other flags"),
-            help_text=_("Flags of etcd --help, one per line: bcrypt-cost=12."),
+            help_text=_(
+                "One per line, such as bcrypt-cost=12, or pasted from an environment "
+                "file, a unit or a manifest. They replace prefilled values."
+            ),
             max_length=MAX_TEXT_LENGTH,
             required=False,
-            widget=forms.Textarea({"rows": 2, "spellcheck": "false"}),
+            widget=forms.Textarea({"rows": 6, "spellcheck": "false"}),
         )
 
     def clean(self, value: Any) -> dict[str, Value | None]:
@@ -237,11 +240,20 @@ def entered_options(cleaned: Mapping[str, Any], prefix: str) -> dict[str, Value]
 def refuse_repeated_options(
     form: forms.BaseForm, prefix: str, prefilled: Mapping[str, Value]
 ) -> None:
-    """Add an error for each of the other flags that contradicts an edited field."""
+    """Add an error for each of the other flags that contradicts an edited field.
+
+    Report invalid values there too: the action would mark the option's own field.
+    """
     for name, value in form.cleaned_data.get(prefix + OTHER, {}).items():
         entered = form.cleaned_data.get(prefix + name) if name in OPTIONS else None
         if entered not in (None, "", value, prefilled.get(name)):
             form.add_error(prefix + OTHER, translate(describe_repeated(name)))
+        elif (
+            name in OPTIONS
+            and value is not None
+            and (why := option_error(name, value, None))
+        ):
+            form.add_error(prefix + OTHER, f"{OPTIONS[name].flag}: {translate(why)}")
 
 
 def option_texts(options: Mapping[str, object]) -> dict[str, str]:

@@ -147,6 +147,12 @@ def parse_option_pairs(pairs: Sequence[str]) -> dict[str, str | int | bool]:
     if not all(map(str.strip, pairs)):
         text = say("Write KEY=VALUE instead of {words}.", words='""')
         raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
+    if any(re.fullmatch(r"(#|;|//)\S*", word) for word in pairs):
+        text = say(
+            "The shell split a comment into words, which could be read as options. "
+            'Quote the text: --option="$(cat FILE)".'
+        )
+        raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
     options = collect_options(split_options("\n".join(pairs)))
     return {name: value for name, value in options.items() if value is not None}
 

@@ -11,6 +11,7 @@ from django.utils.translation import gettext as _
 from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
+from clusters.core.etcd.options import OPTIONS
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.members.fault_tolerance import QuorumState
@@ -250,7 +251,9 @@ def change_lines(
     elif preview.risk:
         yield preview.risk
     for problem in preview.problems if with_problems else ():
-        yield f"{problem.code}: {translate(problem.text)}"
+        option = problem.field.removeprefix("options.")
+        place = f"{option}: " if option in OPTIONS else ""
+        yield f"{problem.code}: {place}{translate(problem.text)}"
     if preview.text:
         yield preview.text
 

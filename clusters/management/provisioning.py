@@ -58,6 +58,8 @@ def _plan_lines(preview: PlanPreview) -> Iterator[str]:
     yield _("Cluster ID %s") % (
         preview.cluster_id or _("(computed once its token exists)")
     )
+    if preview.option_lines:
+        yield _("Options: %s") % ", ".join(preview.option_lines)
     yield from _discovery_lines(preview)
     for mark in preview.marks:
         yield f"{mark.code}: {mark.text}"

@@ -273,6 +273,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "other_history": _("the other history is not used"),
     "destination_not_listed": _("these destinations may have newer data"),
     "less_protection": _("backups protect less"),
+    "retention_unit_changes": _("the retention changes its unit"),
     "no_auto_compaction": _("old revisions fill the database"),
     "window_shortened": _("these recorded changes are deleted"),
     "upgrade_with_auth": _("etcd does not support this upgrade"),

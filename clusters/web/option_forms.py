@@ -52,6 +52,9 @@ class BaseOptionsForm(forms.Form):
 
     def field_of(self, problem: Problem) -> str:
         """Return the name of the field that shows a problem, or "" if none does."""
+        pasted = getattr(self, "cleaned_data", {}).get(OTHER_FIELD, ())
+        if problem.field in {PREFIX + name for name in pasted}:
+            return OTHER_FIELD
         if problem.field in self.fields:
             return problem.field
         return OTHER_FIELD if problem.field.startswith(PREFIX) else ""

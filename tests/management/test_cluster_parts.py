@@ -34,6 +34,7 @@ def test_options_of_an_external_cluster_are_those_that_it_reports(manage):
         due_at=timezone.now(),
     )
     shown = manage("list_options", "k8s")
+    assert "only after the periodic check-up" in shown.err
     assert shown.out == "snapshot_count=10000\n"
     assert "may have more" in shown.err
 

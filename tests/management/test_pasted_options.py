@@ -163,3 +163,54 @@ def test_compose_takes_quoted_values_and_reports_repeats():
     options, notes = compose(command=[f"--feature-gates={each}" for each in gates])
     assert options == {"compact_hash_check": False, "initial_corrupt_check": True}
     assert "compact_hash_check is given twice" in notes
+
+
+@pytest.mark.parametrize(
+    ("words", "reason"),
+    [
+        ("# ETCD_MAX_WALS=1", "split a comment"),
+        ("#old --max-wals=1", "split a comment"),
+        ("ETCD_ELECTION_TIMEOUT=${T:-3000} --dry-run", "election_timeout: Use a"),
+        ("quota-backend-byte=1 --dry-run", "Did you mean quota_backend_bytes?"),
+        ("ETCD_QUOTA_BACKEND_BYTE=1", "Did you mean quota_backend_bytes?"),
+    ],
+)
+def test_refusal_names_its_cause(run, shop, words, reason):
+    assert reason in run("set_options", "shop", *words.split())
+    assert not Operation.objects.exists()
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "warning"),
+    [
+        ("auto_compaction_mode", "revision", "but 8 revisions"),
+        ("auto_compaction_retention", "0", "Auto-compaction is off"),
+    ],
+)
+@pytest.mark.usefixtures("shop")
+def test_change_of_compaction_warns(run, plan, name, value, warning):
+    Cluster.objects.update(options={"auto_compaction_retention": "8"})
+    assert warning in run("set_options", "shop", f"{name}={value}", "--dry-run")
+    assert plan(name="shop", options={name: value}).count(warning) == 1
+
+
+def test_plan_of_a_create_lists_the_options(run, docker):
+    assert "max_wals=3" in run("create_cluster", "a", "--max-wals=3", "--dry-run")
+
+
+def test_form_names_the_pasted_line_that_is_invalid(visitor, shop):
+    data = {"name": "a", "size": "3", FIELD: "ETCD_SNAPSHOT_COUNT=10\nlog-level=x"}
+    for path in ("/clusters/new/", "/clusters/shop/options/"):
+        text = visitor.post(path, data).root.text
+        assert "--snapshot-count: Use a whole number" in text
+        assert "--log-level: Choose" in text
+    assert not Operation.objects.exists()
+
+
+def test_import_reads_the_env_file_that_it_is_given(manage, docker, tmp_path):
+    service = {"image": "quay.io/coreos/etcd:v3.6.17", "env_file": "./t.env"}
+    (file := tmp_path / "c.yml").write_text(json.dumps({"services": {"a": service}}))
+    (env := tmp_path / "t.env").write_text("ETCD_MAX_WALS=010")
+    words = ("import_cluster", str(file), "--name=b", "--dry-run")
+    assert "with --env-file" in manage(*words).out
+    assert "--max-wals is 8." in manage(*words, f"--env-file={env}").out

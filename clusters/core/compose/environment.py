@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from posixpath import normpath
 from typing import Any
 
 from clusters.core.compose.dotenv import FIELD as ENV_FILE
@@ -45,15 +46,21 @@ class ResolvedDocument:
 
 
 def apply_env_values(
-    document: Mapping[str, object], values: Mapping[str, str], repository: str = ""
+    document: Mapping[str, object],
+    values: Mapping[str, str],
+    repository: str = "",
+    path: str = ".env",
 ) -> ResolvedDocument:
-    """Substitute the variables of etcd services; no other value is returned."""
+    """Substitute the variables of etcd services; no other value is returned.
+
+    `path` is that of the file with the values, relative to the Compose file.
+    """
     services = read_services(document, ImportNotes()) if values else {}
     if not services:  # invalid documents are reported by the importer
         return ResolvedDocument(document=document, used={})
     lookup = BoundedLookup(values, MAX_TOTAL_LENGTH)
     try:
-        return _resolve_document(document, services, lookup, repository)
+        return _resolve_document(document, services, lookup, repository, path)
     except OverflowError:
         text = say("The values of its variables are too long.")
         problem = Problem(field=ENV_FILE, code="env_file_too_large", text=text)
@@ -65,6 +72,7 @@ def _resolve_document(
     services: Mapping[str, Mapping[str, object]],
     lookup: BoundedLookup,
     repository: str,
+    path: str,
 ) -> ResolvedDocument:
     interpolators = {name: _Interpolator(lookup) for name in services}
     bodies = {
@@ -80,7 +88,8 @@ def _resolve_document(
         bodies,
     )
     resolved = {
-        name: interpolators[name].with_env_file(bodies[name]) for name in etcd_names
+        name: interpolators[name].with_env_file(bodies[name], path)
+        for name in etcd_names
     }
     used = {
         key: value
@@ -139,12 +148,14 @@ class _Interpolator:
             filled["environment"] = self._environment(body["environment"])
         return filled
 
-    def with_env_file(self, body: Mapping[str, object]) -> Mapping[str, object]:
+    def with_env_file(
+        self, body: Mapping[str, object], path: str
+    ) -> Mapping[str, object]:
         """Add the etcd settings from `.env` if the service lists it in `env_file`."""
         filled = dict(body)
         listed = body.get("env_file")
         files = listed if isinstance(listed, list) else [listed]
-        others = [file for file in files if _path(file) not in ENV_FILE_PATHS]
+        others = [file for file in files if _path(file) not in {*ENV_FILE_PATHS, path}]
         if len(others) < len(files):
             filled["env_file"] = others
             filled["environment"] = self._with_settings(body.get("environment"))
@@ -204,4 +215,4 @@ class _Interpolator:
 
 
 def _path(file: object) -> str:
-    return str(file.get("path") if isinstance(file, Mapping) else file)
+    return normpath(str(file.get("path") if isinstance(file, Mapping) else file))

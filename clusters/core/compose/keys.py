@@ -141,6 +141,12 @@ def _warn_unavailable_files(
         )
         if file in ENV_FILE_PATHS:
             text = say("The .env file is missing. Upload it with the Compose file.")
+        elif key == "env_file":
+            text = say(
+                "{reason} To import them, copy them under environment, or give the "
+                "file with --env-file.",
+                reason=text,
+            )
         notes.warn(service, key, text)
 
 

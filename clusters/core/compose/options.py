@@ -8,7 +8,12 @@ from clusters.core.compose.services import Service
 from clusters.core.compose.settings import note_repeated
 from clusters.core.compose.variables import interpolate
 from clusters.core.etcd.fixed_flags import is_fixed
-from clusters.core.etcd.flag_releases import FEATURE_GATES, GATES, read_setting
+from clusters.core.etcd.flag_releases import (
+    FEATURE_GATES,
+    GATES,
+    format_value,
+    read_setting,
+)
 from clusters.core.etcd.option_input import (
     MAX_INPUT_LENGTH,
     is_flag,
@@ -159,7 +164,9 @@ def read_options(
                 notes.note_changed(peer.service.name, option.flag, text)
             else:
                 text = say(
-                    "{flag} is {value}.", flag=option.flag, value=quote_value(written)
+                    "{flag} is {value}.",
+                    flag=option.flag,
+                    value=quote_value(format_value(value)),
                 )
                 notes.note_imported(peer.service.name, option.flag, text)
     return options

@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Iterator, Mapping
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.text import Text, say
 
 _FIELD = "options.auto_compaction_retention"
@@ -18,6 +18,14 @@ _SECONDS = {"h": 3600, "m": 60, "s": 1}
 # Far less than the 292 years at which etcd's hours overflow and history is lost.
 _MAX_HOURS = 10 * 365 * 24
 _REVISION_MODE_INTERVAL = 300
+NO_COMPACTION = advisory_problem(
+    "options",
+    "no_auto_compaction",
+    say(
+        "Auto-compaction is off: old revisions fill the database unless a client such "
+        "as Kubernetes compacts them. Set auto_compaction_retention, for example to 1h."
+    ),
+)
 
 
 def retention_format_error(value: object) -> Text | None:
@@ -53,6 +61,27 @@ def retention_problems(values: Mapping[str, object]) -> Iterator[Problem]:
             most=_MAX_HOURS,
         )
         yield Problem(field=_FIELD, code="retention_too_long", text=text)
+
+
+def compaction_warnings(
+    before: Mapping[str, object], after: Mapping[str, object]
+) -> Iterator[Problem]:
+    """Warn if a change ends auto-compaction, or gives its retention another unit."""
+    value = after.get("auto_compaction_retention", "0")
+    if not auto_compacts(before) or retention_format_error(value):
+        return
+    modes = {each.get("auto_compaction_mode", "periodic") for each in (before, after)}
+    is_kept = str(value) == str(before["auto_compaction_retention"])
+    if not auto_compacts(after):
+        yield NO_COMPACTION
+    elif modes == {"periodic", "revision"} and is_kept and _is_number(value):
+        text = say(
+            "The retention changes its meaning: {count} hours in the mode periodic, "
+            "but {count} revisions in the mode revision. Set auto_compaction_retention "
+            "for the new mode.",
+            count=str(value),
+        )
+        yield advisory_problem("options", "retention_unit_changes", text)
 
 
 def auto_compacts(options: Mapping[str, object]) -> bool:

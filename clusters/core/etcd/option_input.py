@@ -53,6 +53,8 @@ _BOOLEANS = {
     **dict.fromkeys(("true", "yes", "on", "t", "1"), True),
     **dict.fromkeys(("false", "no", "off", "f", "0"), False),
 }
+# A duration in etcd's configuration file, if it is a whole number of milliseconds
+_NANOSECONDS = re.compile(r"([1-9][0-9]{0,11})000000")
 _TIME_UNITS = {"ms": quantities.MILLISECOND, "s": quantities.SECOND}
 
 
@@ -97,7 +99,10 @@ def option_value(name: str, value: Value) -> Value:
     """Convert input to etcd's form: `8GB` to bytes, `1d` to `24h`, `WARN` to `warn`."""
     if not is_flag(name) or not isinstance(value, str) or len(value) > MAX_INPUT_LENGTH:
         return value
-    text = unwrap(value).rstrip(" ,;")
+    written = unwrap(value)
+    text = written.rstrip(" ,;")
+    if not text and name in ALL_OPTIONS:
+        return written  # a lone separator must not remove the option
     if is_switch(name) and text.lower() in _BOOLEANS:
         return _BOOLEANS[text.lower()]
     if takes_list(name):
@@ -160,6 +165,9 @@ def _parse(option: Option, text: str) -> Value | None:
             return _integer(option, text)
         case OptionKind.CIPHER_SUITES:
             return effective_suites(text.upper())
+        case OptionKind.DURATION if found := _NANOSECONDS.fullmatch(text):
+            count = int(found[1])
+            return f"{count}ms" if count % 1000 else f"{count // 1000}s"
         case _:
             is_retention = option.kind == OptionKind.RETENTION
             has_unit = option.kind == OptionKind.DURATION and text[-1:].isalpha()

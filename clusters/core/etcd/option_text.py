@@ -20,15 +20,29 @@ from clusters.core.etcd.option_input import (
     unwrap,
 )
 from clusters.core.etcd.options import ALL_OPTIONS
+from clusters.core.etcd.other_flags import PACKAGE_LEVEL
 from clusters.core.text import say
 
 MAX_TEXT_LENGTH = 20_000
 
 # Comments, Markdown fences, YAML's document markers, and INI sections
 _SKIPPED = re.compile(r"(#|;|//|```|~~~).*|---|\.\.\.|\[[A-Za-z]+\]")
+# The lines of a systemd unit that hold no options
+_UNIT_SETTING = re.compile(
+    r"(After|Alias|Before|Conflicts|Description|Documentation|Group|Nice|NotifyAccess|"
+    r"NoNewPrivileges|OOMScoreAdjust|PermissionsStartOnly|Requires|Type|User|Wants|"
+    r"Exec(StartPre|StartPost|Reload|Stop|StopPost)|(Required|Wanted)By|"
+    r"(Runtime|State|Working)Directory|(CPU|IO|Kill|Limit|Private|Protect|Restart|"
+    r"Standard|StartLimit|Syslog|Timeout)[A-Za-z]*) ?=.*"
+)
+_REFERENCE = re.compile(r"\b(valueFrom|envFrom|env_file|EnvironmentFile) ?[:=]")
+_OTHER_PROGRAM = re.compile(r"\b(apiServer|controllerManager|scheduler):(?!\d)")
+_PACKAGE_LEVEL = re.compile(PACKAGE_LEVEL)
 # What stands before options in scripts, units, Dockerfiles and manifests
 _LEAD_IN = re.compile(
     r"(?:[\[\]{}, ]|(?:Environment|ExecStart) ?=|"
+    r"(?:ETCD|DAEMON)_(?:EXTRA_)?(?:ARGS|FLAGS|OPTS|OPTIONS)[=:]|"
+    r"(?:etcd|local):$|"
     r"(?:args|command|env|environment|extraArgs|options):(?: [>|]-?)?|"
     r"(?:[-$]|-e|--env|ENV|exec|export)(?=[ ,]|$))*"
 )
@@ -53,6 +67,8 @@ class _Entry:
         needs_value = not (self.parts or self.sign or is_switch(self.name))
         if needs_value and pair and not re.search("^--|=|: ", pair[0]):
             return True  # even one that is a flag's name too, such as `debug`
+        if pair and self.name == "log_package_levels" and _PACKAGE_LEVEL.match(pair[0]):
+            return True
         if pair and (is_flag(option_name(pair[1])) or pair[1].startswith("--")):
             return False
         if pair and pair[2] and (pair[2] == ":" or self.name not in _LISTS_OF_PAIRS):
@@ -101,11 +117,14 @@ def split_options(text: str) -> list[tuple[str, str]]:
 def _split_line(line: str) -> Iterator[str]:
     """Yield a line's options and list items, without the syntax around them."""
     line, start = unwrap(line), 0
-    if _SKIPPED.fullmatch(line):
+    if _SKIPPED.fullmatch(line) or _UNIT_SETTING.fullmatch(line):
         return
+    _require_etcd_values(line)
     for found in _NEXT_NAME.finditer(line):
         if found[2] == ":" and line.endswith(_ADDRESS_KEYS, 0, found.start()):
             continue  # as in `proxy:4317`
+        if _PACKAGE_LEVEL.match(line, found.end()):
+            continue  # a package may have a flag's name, as in `discovery=INFO`
         name = option_name(found[1])
         is_key = is_flag(name) or name in SECTIONS or found[1].startswith("ETCD_")
         is_marked = found[2] or found[1].startswith("-")
@@ -115,5 +134,23 @@ def _split_line(line: str) -> Iterator[str]:
     yield _trim(line[start:])
 
 
+def _require_etcd_values(line: str) -> None:
+    if found := _REFERENCE.search(line):
+        text = say(
+            "{key} refers to values that are not in this text. Replace it with them.",
+            key=found[1],
+        )
+        raise field_error("option", "option_invalid", text)
+    if found := _OTHER_PROGRAM.search(line):
+        text = say(
+            "{key} configures another program. Paste only the extraArgs of etcd.",
+            key=found[1],
+        )
+        raise field_error("option", "option_invalid", text)
+
+
 def _trim(piece: str) -> str:
-    return _LEAD_IN.sub("", piece, count=1).rstrip(" ,;[]{}")
+    """Keep a value that is all punctuation: an empty one would remove the option."""
+    piece = _LEAD_IN.sub("", piece, count=1).rstrip()
+    trimmed = piece.rstrip(" ,;[]{}")
+    return piece if trimmed.endswith("=") or "{{" in piece else trimmed

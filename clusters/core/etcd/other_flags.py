@@ -39,13 +39,13 @@ DURATIONS = {
 CHOICES = {"backend_bbolt_freelist_type": ("array", "map")}
 _HOST = r"[A-Za-z0-9][A-Za-z0-9.-]*"
 _ORIGIN = rf"https?://{_HOST}:[0-9]{{1,5}}"  # etcd requires the port
-_LEVEL = r"[a-z0-9/]+=(CRITICAL|ERROR|WARNING|NOTICE|INFO|DEBUG|TRACE)"
+PACKAGE_LEVEL = r"[a-z0-9/]+=(CRITICAL|ERROR|WARNING|NOTICE|INFO|DEBUG|TRACE)"
 # A pattern and an example.
 TEXTS = {
     "cors": (rf"\*|{_ORIGIN}(,{_ORIGIN})*", "https://app.example.org:8443"),
     "distributed_tracing_address": (rf"{_HOST}:[0-9]{{1,5}}", "localhost:4317"),
     "distributed_tracing_service_name": (r"[A-Za-z0-9][A-Za-z0-9._-]*", "etcd"),
-    "log_package_levels": (rf"{_LEVEL}(,{_LEVEL})*", "etcdserver=DEBUG"),
+    "log_package_levels": (rf"{PACKAGE_LEVEL}(,{PACKAGE_LEVEL})*", "etcdserver=DEBUG"),
 }
 
 _REASONS = (

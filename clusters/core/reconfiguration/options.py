@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.auto_compaction import compaction_warnings
 from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.option_values import Value, without_default_zeros
 from clusters.core.etcd.options import (
@@ -75,6 +76,7 @@ def option_change_problems(
         return
     yield from option_problems(target, Version.parse(spec.version))
     yield from other_flag_warnings(target, spec.options)
+    yield from compaction_warnings(spec.options, target)
     yield from quota_problems(target, db_size)
     if spec.options.get("lease_checkpoint") and not target.get("lease_checkpoint"):
         yield _lease_remainder_warning()

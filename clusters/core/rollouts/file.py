@@ -255,7 +255,11 @@ class _Reader:
             node.id == "sequence" or getattr(node, "style", "") in {"|", ">"}
         ):
             is_block = node.id == "scalar"
-            text = node.value if is_block else "\n".join(_list(_text, node, _MAX_ITEMS))
+            text = (
+                node.value
+                if is_block
+                else "\n".join(_list(_option_line, node, _MAX_ITEMS))
+            )
             self._count(node, len(text))
             yield from ((name, node, value) for name, value in split_options(text))
             return
@@ -431,6 +435,18 @@ def _flag(node: Any) -> bool:
     if node.id != "scalar" or (flag := _FLAGS.get(node.value.lower())) is None:
         raise _FaultError(node, say("Use true or false."))
     return flag
+
+
+def _option_line(node: Any) -> str:
+    """Read a listed option: a line, `NAME: VALUE`, or as in a pod's env."""
+    if node.id != "mapping":
+        return _text(node)
+    match sorted(((_text(k), v) for k, v in node.value[:3]), key=lambda pair: pair[0]):
+        case [("name", name), ("value", value)]:
+            return f"{_word(name)}: {_word(value)}"
+        case [(name, value)] if name != "name":
+            return f"{name}: {_word(value)}"
+    raise _FaultError(node, say("Give each item one name and one value."))
 
 
 def _folded(node: Any) -> str:

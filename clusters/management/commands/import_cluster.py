@@ -3,6 +3,8 @@
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
+from os.path import relpath
+from pathlib import Path
 from textwrap import indent
 
 from django.core.management.base import CommandParser
@@ -98,6 +100,7 @@ class Command(ProvisioningCommand):
             accept=args.accept,
             discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",
+            env_path=relpath(env_file, Path(args.file).parent) if env_file else ".env",
         )
         if args.dry_run:
             return self._dry_run(args, view)

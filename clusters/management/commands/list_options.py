@@ -36,6 +36,10 @@ class Command(PanelCommand):
                 "This external cluster may have more options: etcd does not report "
                 "those from environment variables or a configuration file."
             )
+            note += "\n" + _(
+                "Flags on its command line appear only after the periodic check-up or "
+                "a migration rehearsal has read them."
+            )
         if args.json:
             self.print_json(options)
             return ExitCode.DONE

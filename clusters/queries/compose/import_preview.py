@@ -74,14 +74,16 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     hosts: Sequence[str] = (),
     discovery: str = TokenChoice.KEEP,
     env_file: str = "",
+    env_path: str = ".env",
     service: str = "",
     accept: Sequence[str] = (),
     environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
     """Read a Compose file for these hosts; problems are returned in the view.
 
-    `env_file` is the text of its `.env`. Only variables that etcd services use are
-    kept. Flags that need an acceptance are ignored unless `accept` has it.
+    `env_file` is the text of its `.env`, or of the file that it lists as `env_path`.
+    Only variables that etcd services use are kept. Flags that need an acceptance are
+    ignored unless `accept` has it.
     """
     environment = environment or load_environment()
     used: Mapping[str, str] = {}
@@ -89,7 +91,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     chosen = [environment.offers[host] for host in named if host in environment.offers]
     repository = next((candidate.image_repository for candidate in chosen), "")
     try:
-        document, used = _document(text, env_file, repository)
+        document, used = _document(text, env_file, env_path, repository)
     except SpecError as error:
         reading = ComposeImportResult(request=None, problems=error.problems)
     else:
@@ -135,7 +137,7 @@ def _network_snippet(reading: ComposeImportResult) -> str:
 
 
 def _document(
-    text: str, env_file: str, repository: str
+    text: str, env_file: str, env_path: str, repository: str
 ) -> tuple[Mapping[str, object], Mapping[str, str]]:
     """Return the document with `.env` values substituted, and the values used."""
     if len(env_file) > MAX_COMPOSE_SIZE:
@@ -148,7 +150,7 @@ def _document(
     document = load_compose(
         without_fences(normalize_text(text), field=FIELD), repository
     )
-    supplied = apply_env_values(document, values, repository)
+    supplied = apply_env_values(document, values, repository, env_path)
     return supplied.document, supplied.used
 
 

@@ -7,6 +7,7 @@ from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.images import full_reference, image_version
+from clusters.core.etcd.option_input import format_option
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.hosts.failure_domains import domain_losses
@@ -107,6 +108,11 @@ class PlanPreview:
     tls: bool = False
     tls_note: str = ""
     server_names: tuple[str, ...] = ()
+
+    @property
+    def option_lines(self) -> list[str]:
+        options = sorted(self.spec.options.items())
+        return [f"{name}={format_option(name, value)}" for name, value in options]
 
     @property
     def shown_losses(self) -> tuple[PlannedLoss, ...]:

@@ -15,7 +15,7 @@ from clusters.core.errors import (
     advisory_problem,
     field_problem,
 )
-from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.auto_compaction import NO_COMPACTION, auto_compacts
 from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
@@ -69,14 +69,6 @@ from clusters.queries.texts import translate
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 SHRINKING = say("Shrinking removes members, and the cluster survives fewer failures.")
-_NO_COMPACTION = advisory_problem(
-    "options",
-    "no_auto_compaction",
-    say(
-        "Auto-compaction is off: old revisions fill the database unless a client such "
-        "as Kubernetes compacts them. Set auto_compaction_retention, for example to 1h."
-    ),
-)
 _NEW_SETTINGS = {"snapshots": DEFAULT_SCHEDULE, THRESHOLDS: {}, WINDOW: None}
 
 
@@ -137,7 +129,7 @@ def _plan_create(
     if wanted.get("auto_defragment"):
         plan.problems += disk_warnings(found.spec, is_advisory=True)
     if not auto_compacts(found.spec.options):
-        plan.problems.append(_NO_COMPACTION)
+        plan.problems.append(NO_COMPACTION)
     chosen = {*fields.get("client_ports", ()), *fields.get("peer_ports", ())}
     for member in found.spec.members:
         for port in chosen & {member.client_port, member.peer_port}:
@@ -244,8 +236,6 @@ class _Planner:
         }
         configure = MemberOperation(OperationKind.CONFIGURE, options, container)
         target = apply_option_changes(self._spec.options, options)
-        if auto_compacts(self._spec.options) and not auto_compacts(target):
-            self._plan.problems.append(_NO_COMPACTION)
         is_late = hops and any(
             option_problems(target, Version.parse(self._spec.version))
         )

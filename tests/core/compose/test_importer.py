@@ -176,7 +176,8 @@ def test_root_password_is_dropped_with_a_warning():
     assert format_lines(reading.not_understood) == [
         (
             "etcd-00: env_file | The file etcd.env is not available here. Its "
-            "settings are ignored."
+            "settings are ignored. To import them, copy them under environment, or "
+            "give the file with --env-file."
         ),
         "etcd-00: environment: ETCD_ON_K8S | Ignored: “ETCD_ON_K8S” is not recognized.",
         "etcd-00: environment: TZ | Ignored: “TZ” is not recognized.",

@@ -32,6 +32,9 @@ def read_file(options):
         '[Service]\nEnvironment="ETCD_MAX_WALS=3" "ETCD_PRE_VOTE=1"',
         "ExecStart=/usr/bin/etcd \\\n  --max-wals 3 \\\n  --pre-vote",
         "$ etcd --pre-vote \u2013max-wals=3",
+        'ETCD_OPTS="--max-wals 3 --pre-vote"',
+        "[Service]\nRestart=always\nExecStart=etcd --max-wals 3 --pre-vote\nUser=etcd",
+        "etcd:\n local:\n  extraArgs:\n   max-wals: '3'\n   pre-vote: 'true'",
         "etcd -pre-vote -max-wals 3",
         "./etcd --pre-vote --max-wals 3",
         "- command:\n  - etcd\n  - --max-wals\n  - '3'\n  - \"--pre-vote=true\"",
@@ -89,6 +92,8 @@ def test_sections_of_the_configuration_file_are_read(reader):
     "options",
     [
         "\n- --max-wals=3",
+        "[{name: ETCD_MAX_WALS, value: '3'}]",
+        "\n- max-wals: 3",
         '|\nETCD_MAX_WALS="3"',
         "{max-wals: 3, ETCD_MAX_WALS: '3'}",
         "{<<: {max-wals: }, max_wals: 3}",
@@ -117,6 +122,8 @@ def test_aliases_of_long_lists_are_refused():
         ("lease-checkpoint=no\nfeature-gates=LeaseCheckpoint=true", "given twice"),
         ("--max-wals\n--pre-vote", "KEY=VALUE instead of max_wals"),
         ("log-level:\nmax-wals: 3", "log_level is blank"),
+        ("apiServer:\n extraArgs:\n  tls-min-version: TLS1.3", "another program"),
+        ("- name: ETCD_NAME\n  valueFrom:\n   name: a", "valueFrom refers"),
         ("max-wals=\n3", "KEY=VALUE instead of 3"),
         pytest.param("#" * (MAX_TEXT_LENGTH + 1), "at most", id="long"),
     ],
@@ -129,3 +136,22 @@ def test_ambiguous_text_is_refused(text, reason):
 @pytest.mark.parametrize("value", ["1,5", "3 4", "3#4", "${N}", "{{ n }}", "[3, 4]"])
 def test_no_value_is_guessed(value):
     assert list(option_problems(read(f"max-wals={value}"), None))
+
+
+@pytest.mark.parametrize("name", ["max_wals", "cors"])
+@pytest.mark.parametrize("rest", ["={{ }}", "={}", "=;", "=,", ": {{ }}"])
+def test_placeholder_removes_no_option(name, rest):
+    options = read(name + rest)
+    assert options[name]
+    assert list(option_problems(options, None))
+
+
+@pytest.mark.parametrize("separator", [",", "\n- "])
+def test_package_may_have_the_name_of_a_flag(separator):
+    found = read(f"log_package_levels=etcdmain=DEBUG{separator}discovery=INFO")
+    assert found == {"log_package_levels": "etcdmain=DEBUG,discovery=INFO"}
+
+
+def test_duration_may_be_in_nanoseconds():
+    found = read("grpc-keepalive-min-time: 5000000000")
+    assert found == {"grpc_keepalive_min_time": "5s"}
