@@ -36,9 +36,9 @@ _MAX_SMALL_VALUE_BYTES = 1 << 14
 HEAD_BYTES = PAGE_HEADER.size + META.size
 
 
-def map_file(file: BinaryIO) -> AbstractContextManager[mmap.mmap]:
-    """Memory-map a non-empty file for reading."""
-    return closing(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
+def map_file(file: BinaryIO, length: int = 0) -> AbstractContextManager[mmap.mmap]:
+    """Memory-map a non-empty file for reading, or only its first `length` bytes."""
+    return closing(mmap.mmap(file.fileno(), length, access=mmap.ACCESS_READ))
 
 
 class DamagedDatabaseError(Exception):

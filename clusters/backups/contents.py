@@ -7,7 +7,6 @@ Sources: https://github.com/etcd-io/etcd, `server/storage/schema` for the bucket
 import json
 import mmap
 import re
-from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
@@ -20,6 +19,7 @@ from clusters.backups.bbolt import (
     newest_meta,
 )
 from clusters.backups.live_keys import LiveKeyCounter, TableFullError, count_passes
+from clusters.core.protobuf import iter_fields
 
 # A key in the `key` bucket is 8 bytes, `_` and 8 bytes, plus `t` for a deletion.
 REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
@@ -30,6 +30,7 @@ LOW_SEVEN_BITS = 0x7F
 # The protobuf tag with which every KeyValue begins.
 KEY_FIELD = 0x0A
 _MAX_NAME_LENGTH = 100
+_ALARM_FIELD_NUMBER, _ALARMS = 2, {1: "NOSPACE", 2: "CORRUPT"}
 _RELEASE = re.compile(r"\d{1,3}\.\d{1,3}\.\d{1,4}", re.ASCII)
 
 _Entries = dict[bytes, bytes]
@@ -60,7 +61,7 @@ def read_contents(path: Path) -> SnapshotContents:
         meta = newest_meta(data)
         if meta is None or len(data) < meta.size:
             raise DamagedDatabaseError
-        return _contents(Database(data, meta))
+        return summarize(Database(data, meta))
 
 
 def read_compaction_mark(path: Path) -> int:
@@ -98,13 +99,26 @@ def read_last_revision(path: Path) -> int:
     ):
         if meta := newest_meta(data):
             database = Database(data, meta)
-            for leaf in deque(database.leaves(database.buckets()[b"key"]), maxlen=1):
-                revisions = (revision for revision, *_ in database.entries(leaf))
-                return int.from_bytes(max(revisions, default=b"")[:8])
+            return _find_last_revision(database, database.buckets()[b"key"])
     return 0
 
 
-def _contents(database: Database) -> SnapshotContents:
+def _find_last_revision(database: Database, bucket: int) -> int:
+    for leaf in database.leaves(bucket, reverse=True):
+        revisions = (revision for revision, *_ in database.entries(leaf))
+        return int.from_bytes(max(revisions, default=b"")[:8])
+    return 0
+
+
+def read_alarms(database: Database) -> set[str]:
+    """Return the names of the active alarms, which are stored as AlarmMembers."""
+    stored = _read_bucket(database, database.buckets(), b"alarm")
+    kinds = {dict(iter_fields(one)).get(_ALARM_FIELD_NUMBER) for one in stored}
+    return {name for kind, name in _ALARMS.items() if kind in kinds}
+
+
+def summarize(database: Database, keys: int | None = None) -> SnapshotContents:
+    """Summarize a database. Given the number of its `keys`, read only a few pages."""
     buckets = database.buckets()
     if b"key" not in buckets:
         raise DamagedDatabaseError
@@ -113,7 +127,10 @@ def _contents(database: Database) -> SnapshotContents:
     members = _read_bucket(database, buckets, b"members")
     auth = _read_bucket(database, buckets, b"auth")
     compacted = _read_int(meta, b"finishedCompactRev")
-    last, keys = _scan_history(database, buckets[b"key"])
+    if keys is None:
+        last, keys = _scan_history(database, buckets[b"key"])
+    else:
+        last = _find_last_revision(database, buckets[b"key"])
     return SnapshotContents(
         # After a compaction, the last revision may be a deletion that is no longer
         # stored.

@@ -1,6 +1,6 @@
 """File type detection and errors for uploads that are not valid snapshots."""
 
-from pathlib import Path
+from typing import BinaryIO
 
 from clusters.backups.bbolt import HEAD_BYTES, map_file, newest_meta, read_meta
 from clusters.backups.checksum import TRAILER_BYTES
@@ -49,7 +49,7 @@ def detect_archive_format(head: bytes) -> str:
 
 def unsupported_format_error(archive_format: str | Text) -> SpecError:
     text = say(
-        "The file is packed ({how}). Unpack it, and upload the snapshot in it.",
+        "The file is packed ({how}). Unpack it, and use the snapshot in it.",
         how=archive_format,
     )
     return upload_error("file_packed", text)
@@ -92,15 +92,19 @@ def diagnose_header(head: bytes) -> SpecError | None:
         return upload_error("file_describes", text)
     if len(head) >= HEAD_BYTES and read_meta(head):
         return None
+    return diagnose_encryption(head) or not_a_snapshot_error()
+
+
+def not_a_snapshot_error() -> SpecError:
     text = say(
         "This is not an etcd snapshot. Create one with: etcdctl snapshot save FILE"
     )
-    return diagnose_encryption(head) or upload_error("no_snapshot", text)
+    return upload_error("no_snapshot", text)
 
 
-def diagnose_bad_checksum(path: Path) -> SpecError:
+def diagnose_bad_checksum(file: BinaryIO) -> SpecError:
     """Return an error that explains why a file's checksum trailer is wrong."""
-    with path.open("rb") as file, map_file(file) as data:
+    with map_file(file) as data:
         meta, size = newest_meta(data), len(data)
     expected_size = meta.size + TRAILER_BYTES if meta else 0
     if meta is None or size < meta.size or meta.size < size < expected_size:

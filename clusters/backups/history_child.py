@@ -72,13 +72,13 @@ def analyze_files(files: Sequence[SnapshotFile], progress: Progress) -> Analysis
         opened = [stack.enter_context(Path(file.path).open("rb")) for file in files]
         scans = [HistoryScan(stack.enter_context(map_file(file))) for file in opened]
         digests = thread.map(_hash_file, opened)
-        result = _analyze(scans, [file.scope for file in files], progress)
+        result = analyze_scans(scans, [file.scope for file in files], progress)
         if list(digests) != [file.sha256 for file in files]:
             raise DamagedDatabaseError
     return result
 
 
-def _analyze(
+def analyze_scans(
     scans: Sequence[HistoryScan], scopes: Sequence[SnapshotScope], progress: Progress
 ) -> AnalysisResult:
     def report(number: int, first: float, last: float) -> Callable[[float], None]:

@@ -63,13 +63,17 @@ class Usage:
 
 
 class HistoryScan:
-    """One snapshot. Call `survey` first; any call may raise DamagedDatabaseError."""
+    """One snapshot. Call `survey` first; any call may raise DamagedDatabaseError.
 
-    def __init__(self, data: mmap.mmap) -> None:
+    After `count`, `found` has those of the `wanted` keys that have a revision.
+    """
+
+    def __init__(self, data: mmap.mmap, wanted: Sequence[bytes] = ()) -> None:
         meta = newest_meta(data)
         if meta is None or len(data) < meta.size:
             raise DamagedDatabaseError
         self.size = len(data)
+        self._wanted, self.found = wanted, set[bytes]()
         self.leases = self.lease_bytes = self.longest_lease = 0
         self._database = Database(data, meta)
         self._buckets = self._database.buckets()
@@ -169,6 +173,7 @@ class HistoryScan:
                 seen.add(identity)
             if len(seen) > MAX_KEYS_PER_PASS:
                 return False
+        self.found.update(key for key in self._wanted if hash(key) in seen)
         return True
 
     def _leaves(self, total: int, progress: Progress) -> Iterator[Leaf]:

@@ -260,7 +260,7 @@ class Unpacker:
         if self._found is not None:
             text = say(
                 "The archive contains several databases, such as {first} and {second}. "
-                "Unpack it, and upload one of them.",
+                "Unpack it, and use one of them.",
                 first=_printable(self._found),
                 second=_printable(name),
             )
@@ -274,7 +274,7 @@ class Unpacker:
         if self._bytes_by_layer[layer] > self._allowed_bytes:
             text = say(
                 "The other files in the archive unpack to over {ratio} times its size. "
-                "Unpack it, and upload the snapshot alone.",
+                "Unpack it, and use the snapshot alone.",
                 ratio=MAX_RATIO,
             )
             raise upload_error("archive_too_large", text)
@@ -304,7 +304,7 @@ def _no_snapshot_error() -> SpecError:
 def _over_limit_error() -> SpecError:
     text = say(
         "The archive exceeds a limit: {size} GB unpacked, {entries} entries or "
-        "{layers} nested formats. Unpack it, and upload the snapshot alone.",
+        "{layers} nested formats. Unpack it, and use the snapshot alone.",
         size=MAX_UNPACKED_BYTES // 1024**3,
         entries=MAX_ENTRIES,
         layers=MAX_LAYERS,

@@ -163,7 +163,7 @@ class IncomingSnapshot:
             self._file.flush()
             self.sha256 = self._checksum.file_sha256
             if not self._checksum.is_valid:
-                error = diagnose_bad_checksum(self.path)
+                error = diagnose_bad_checksum(self._file)
                 if error.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
                     raise error
                 self._convert_member_database()

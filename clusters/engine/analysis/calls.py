@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, wait
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from clusters.core.analysis.results import Gap
 from clusters.core.errors import PanelError, Unavailable
@@ -12,7 +12,9 @@ from clusters.core.text import say
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
 from clusters.engine.health.threads import network_call
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
-from clusters.models import Cluster
+
+if TYPE_CHECKING:
+    from clusters.models import Cluster
 
 T = TypeVar("T")
 
@@ -45,7 +47,7 @@ def call_all(calls: Sequence[Callable[[], T]], seconds: float) -> list[Callable[
     return [future.result if future.done() else time_out for future in futures]
 
 
-def to_gap(part: str, cluster: Cluster, error: PanelError) -> Gap:
+def to_gap(part: str, cluster: "Cluster", error: PanelError) -> Gap:
     """Replace the advice that is meant for snapshots, or for reading keys."""
     advice = error.advice
     if error.code in {CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED}:

@@ -1,33 +1,33 @@
 """Measure the recent writes of a cluster, from its change log or with a sample."""
 
 import time
-from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING
 
 from clusters.backups.change_log import ChangeLogFolder
-from clusters.core.analysis.results import AnalysisResult, Gap, WriteScope
-from clusters.core.analysis.writes import MAX_WRITES, SAMPLE_SECONDS, Write, rank_writes
+from clusters.core.analysis.results import AnalysisResult, Gap
+from clusters.core.analysis.writes import MAX_WRITES, SAMPLE_SECONDS, Write
 from clusters.core.backups.change_log import BUCKET_SECONDS, get_etcd_id
 from clusters.core.backups.restore_window import Range
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.health.issue import IssueCode
 from clusters.core.keyspace.encoding import key_to_text
-from clusters.core.keyspace.errors import PERMISSION_DENIED
 from clusters.core.keyspace.wire import from_wire
-from clusters.core.text import quote, say
+from clusters.core.text import say
 from clusters.engine import wiring
 from clusters.engine.analysis.calls import call_all, to_gap
+from clusters.engine.analysis.sample import (
+    CALL_SECONDS,
+    DATABASE_FULL,
+    summarize_writes,
+    take_sample,
+)
 from clusters.engine.keyspace.access import prepare_session
 from clusters.models import ChangeSegment, Cluster, Observation
 from clusters.models.change_log import load_window
 from clusters.models.space_facts import KEY_WRITING_KINDS
-
-if TYPE_CHECKING:
-    from clusters.etcd.keyspace.session import KeySession
 
 # A longer period would understate a load that has just begun.
 LOG_SECONDS = 30.0
@@ -35,7 +35,6 @@ LOG_SECONDS = 30.0
 _MAX_LOG_AGE_SECONDS = 15.0
 # A file is read from its start, and a merged one has ten minutes of changes.
 _READ_SECONDS = 2.0
-_CALL_SECONDS = 12
 _KEPT_SECONDS = 24 * 3600
 
 
@@ -70,8 +69,8 @@ def _measure(cluster: Cluster, prefix: bytes) -> AnalysisResult:
     if recorded:
         return recorded
     try:
-        sample = partial(_sample, prepare_session(cluster), prefix)
-        return call_all([sample], _CALL_SECONDS)[0]()
+        sample = partial(take_sample, prepare_session(cluster), prefix)
+        return call_all([sample], CALL_SECONDS)[0]()
     except PanelError as error:
         return AnalysisResult(gaps=(to_gap("writes", cluster, error),))
 
@@ -95,11 +94,8 @@ def _is_full(cluster: Cluster) -> bool:
 
 
 def _full_gap(recorded: AnalysisResult | None) -> Gap:
-    message = say("The database is full, so there are no writes to measure.")
-    advice = say("Analyze the cluster again once it accepts writes.")
-    if recorded:
-        message = say("The database is full. These writes were measured before that.")
-    return Gap(part="writes", code=IssueCode.NO_SPACE, message=message, advice=advice)
+    message = say("The database is full. These writes were measured before that.")
+    return replace(DATABASE_FULL, message=message) if recorded else DATABASE_FULL
 
 
 def _read_log(
@@ -127,7 +123,7 @@ def _read_log(
         writes = [one for one in writes if one.at <= until]
     # The silence before the first write is not part of the load.
     seconds = max(until - (writes[0].at if writes else since), SAMPLE_SECONDS)
-    return _to_result("change_log", writes, until, seconds, prefix)
+    return summarize_writes("change_log", writes, until, seconds, prefix)
 
 
 def _find_current_range(cluster: Cluster) -> Range | None:
@@ -146,46 +142,3 @@ def _find_last_put(cluster: Cluster, span: Range) -> float:
         if starts := [start for start, puts, _ in activity or () if puts]:
             return float(min(max(starts) + BUCKET_SECONDS, span.until))
     return span.since
-
-
-def _sample(
-    connect: Callable[[bytes | None], "KeySession"], prefix: bytes
-) -> AnalysisResult:
-    from clusters.etcd.keyspace.write_sample import find_readable_prefix, sample_writes
-
-    try:
-        with connect(prefix) as session:
-            writes, seconds = sample_writes(session, prefix)
-    except BackendError as error:
-        if prefix or error.code != PERMISSION_DENIED:
-            raise
-        with connect(None) as session:
-            if not (readable := find_readable_prefix(session)):
-                raise
-        return replace(_sample(connect, readable), gaps=(_limited_gap(readable),))
-    return _to_result("sample", writes, time.time(), seconds, prefix)
-
-
-def _limited_gap(prefix: bytes) -> Gap:
-    return Gap(
-        part="writes",
-        code=PERMISSION_DENIED,
-        message=say(
-            "The panel's etcd user may not read all keys, so only the writes under "
-            "{prefix} were measured.",
-            prefix=quote(key_to_text(prefix)),
-        ),
-        advice=say("Use a prefix that its roles cover, or set other credentials."),
-    )
-
-
-def _to_result(
-    source: str, writes: Sequence[Write], ended_at: float, seconds: float, prefix: bytes
-) -> AnalysisResult:
-    period = WriteScope(
-        source=source,
-        ended_at=round(ended_at, 3),
-        seconds=round(seconds, 3),
-        prefix=key_to_text(prefix),
-    )
-    return AnalysisResult(write_period=period, writes=rank_writes(writes, seconds))

@@ -233,5 +233,5 @@ def test_a_sample_that_fails_gives_a_gap(prod, member, monkeypatch):
     member.refusal = "etcdserver: authentication failed"
     assert gap().advice == CHANGE_CREDENTIALS
     member.refusal, member.responses = "", []
-    monkeypatch.setattr(writes, "_CALL_SECONDS", 0.1)
+    monkeypatch.setattr(writes, "CALL_SECONDS", 0.1)
     assert gap().code == "no_answer_in_time"

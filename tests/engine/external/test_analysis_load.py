@@ -33,7 +33,7 @@ def _patient(monkeypatch):
     """End a sample by its number of writes, however loaded the machine is."""
     monkeypatch.setattr(write_sample, "SAMPLE_SECONDS", 60)
     monkeypatch.setattr(write_sample, "MAX_WRITES", 20)
-    monkeypatch.setattr(writes, "_CALL_SECONDS", 90)
+    monkeypatch.setattr(writes, "CALL_SECONDS", 90)
     monkeypatch.setattr(clients, "_CALL_SECONDS", 90)
     monkeypatch.setattr("clusters.engine.metrics.dialing.TIMEOUT_SECONDS", 30)
 

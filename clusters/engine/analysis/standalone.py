@@ -1,0 +1,107 @@
+"""Sample the writes and read a snapshot of a cluster that no panel knows."""
+
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+
+from clusters.backups.database_file import StageProgress, analyze_database
+from clusters.backups.private_copy import PrivateCopy
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.analysis.results import AnalysisResult, Gap
+from clusters.core.errors import PanelError, Unavailable
+from clusters.core.etcd.access import MemberAccess
+from clusters.core.keyspace.errors import NO_QUORUM, PERMISSION_DENIED
+from clusters.core.text import NOTHING, Text, say
+from clusters.engine.analysis.calls import call_all
+from clusters.engine.analysis.sample import CALL_SECONDS, DATABASE_FULL, take_sample
+from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
+from clusters.etcd.external.clients import VerifiedSnapshots
+from clusters.etcd.external.identity import is_user_denied
+from clusters.etcd.external.verification import open_verified
+from clusters.etcd.keyspace.session import open_session
+
+_DENIED = {
+    CREDENTIALS_REJECTED,
+    CREDENTIALS_REQUIRED,
+    PERMISSION_DENIED,
+    "login_too_weak",
+}
+_USE_ROOT = say("Use the password or certificate of a user with the root role.")
+_USE_FILE = say("You can also give this command the data directory of a member.")
+_NO_QUORUM = Gap(
+    part="writes",
+    code=NO_QUORUM,
+    message=say("No member serves requests, so there are no writes to measure."),
+)
+# The prefix is only in `write_period`, where it can be hidden.
+_SOME_KEYS = Gap(
+    part="writes",
+    code=PERMISSION_DENIED,
+    message=say("The user may not read all keys, so only some writes were measured."),
+    advice=_USE_ROOT,
+)
+
+
+def sample_members(
+    serving: Sequence[MemberAccess],
+    cluster_id: int,
+    progress: StageProgress,
+    *,
+    is_full: bool,
+) -> AnalysisResult:
+    """Return `write_period` and `writes`, or a gap."""
+    if is_full or not serving:
+        return AnalysisResult(gaps=(DATABASE_FULL if is_full else _NO_QUORUM,))
+    progress(say("Sampling writes"), 0)
+    connect = partial(
+        open_session, [partial(replace, one) for one in serving], cluster_id
+    )
+    try:
+        result = call_all([partial(take_sample, connect, b"")], CALL_SECONDS)[0]()
+    except PanelError as error:
+        why, advice = _explain(error)
+        text = say("No writes were measured. {why}", why=why)
+        gap = Gap(part="writes", code=error.code, message=text, advice=advice)
+        return AnalysisResult(gaps=(gap,))
+    return replace(result, gaps=(_SOME_KEYS,)) if result.gaps else result
+
+
+def read_snapshot(
+    members: Sequence[MemberAccess], cluster_id: int, progress: StageProgress
+) -> AnalysisResult:
+    """Analyze the database of the first member that sends it, which needs no quorum."""
+    gaps: list[Gap] = []
+    for access in members:
+        try:
+            return replace(_download(access, cluster_id, progress), gaps=tuple(gaps))
+        except PanelError as error:
+            why, advice = _explain(error)
+            url = access.client.url
+            text = say("No snapshot of {url} was read. {why}", url=url, why=why)
+            gaps.append(
+                Gap(part="history", code=error.code, message=text, advice=advice)
+            )
+            if not isinstance(error, Unavailable):
+                break
+    last = [replace(g, advice=join_sentences(g.advice, _USE_FILE)) for g in gaps[-1:]]
+    return AnalysisResult(gaps=(*gaps[:-1], *last))
+
+
+def _download(
+    access: MemberAccess, cluster_id: int, progress: StageProgress
+) -> AnalysisResult:
+    member = VerifiedSnapshots(access, partial(open_verified, access, cluster_id, 0))
+    stage = say("Downloading a snapshot")
+    progress(stage, 0)
+    with PrivateCopy() as copy, closing(member.copy(lambda: False)) as chunks:
+        for share in copy.fill(chunks):
+            progress(stage, share)
+        return analyze_database(copy.file, progress).result
+
+
+def _explain(error: PanelError) -> tuple[Text, Text]:
+    """Return the reason and the advice, without those that are about a panel."""
+    if error.code in _DENIED or is_user_denied(str(error)):
+        return say("etcd denied the request."), _USE_ROOT
+    return error.text, NOTHING if isinstance(error, Unavailable) else error.advice
