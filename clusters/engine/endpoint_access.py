@@ -24,9 +24,17 @@ def endpoint_access(
             code="endpoint_removed",
             advice=say("Try again."),
         )
-    client = Endpoint.from_url(url)
     if ssh is not None:
         with suppress(BackendError):  # a call through the tunnel fails likewise
             ssh.connect(LOGIN_SECONDS)
-        client = with_tunnel(client, client.host.strip("[]"), ssh)
-    return MemberAccess(client=client, credentials=settings.credentials)
+    metrics_url = settings.metrics_urls.get(url)
+    return MemberAccess(
+        client=_endpoint(url, ssh),
+        metrics=_endpoint(metrics_url, ssh) if metrics_url else None,
+        credentials=settings.credentials,
+    )
+
+
+def _endpoint(url: str, ssh: SshConnection | None) -> Endpoint:
+    direct = Endpoint.from_url(url)
+    return direct if ssh is None else with_tunnel(direct, direct.host.strip("[]"), ssh)

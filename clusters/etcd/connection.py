@@ -4,25 +4,25 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from http import HTTPStatus
-from typing import Literal, NamedTuple
+from typing import Literal
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.access import Endpoint, MemberAccess, Trust, Tunnel
+from clusters.core.etcd.access import MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
 from clusters.etcd.auth_detection import probe_auth_enabled
 from clusters.etcd.auth_store import AuthStore, EtcdAuthStore
-from clusters.etcd.certificates import read_served_certificate, system_roots
+from clusters.etcd.certificates import read_served_certificate
 from clusters.etcd.channels import ChannelPool
-from clusters.etcd.http import http_get
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
+from clusters.etcd.metrics_page import MetricsPage, read_metrics
 from clusters.etcd.probe_failures import are_silent
 from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
 from clusters.etcd.status import probe
+from clusters.etcd.trust import trust_for
 from clusters.etcd.unauthenticated import query_peer_port
 
 _LOGIN_SECONDS = 5.0
@@ -31,13 +31,6 @@ _TUNNEL_SECONDS = 0.5
 _ROUTE_SECONDS = 10.0
 
 Port = Literal["client", "peer"]
-
-
-class MetricsPage(NamedTuple):
-    """A member's Prometheus metrics, or why there are none."""
-
-    text: str = ""
-    problem: ScrapeProblem | None = None
 
 
 class Connection(ABC):
@@ -86,8 +79,16 @@ class Connection(ABC):
             if error.code != "forward_failed":
                 raise
 
-    def scrape(self, member: str, seconds: float) -> MetricsPage:
-        """Return what `metrics` does, with the reason for a failure."""
+    def scrape(
+        self,
+        member: str,
+        seconds: float,
+        member_id: int = 0,  # noqa: ARG002
+    ) -> MetricsPage:
+        """Return what `metrics` does, with the reason for a failure.
+
+        A metrics URL must serve the page of `member_id`.
+        """
         text = self.metrics(member, seconds)
         return MetricsPage(text, None if text else ScrapeProblem.NO_RESPONSE)
 
@@ -203,7 +204,7 @@ class EtcdConnection(Connection):
     def await_peer_answer(self, member: str, seconds: float) -> bool:
         access = self.access(member)
         return access.peer is not None and peers.await_peer_answer(
-            access.peer.dial_address, seconds, _trust(access, access.peer)
+            access.peer.dial_address, seconds, trust_for(access, access.peer)
         )
 
     def served_certificate(self, member: str, port: Port, seconds: float) -> str:
@@ -212,23 +213,14 @@ class EtcdConnection(Connection):
         if endpoint is None:
             return ""
         host = endpoint.dial_address.rpartition(":")[0]
-        trust = _trust(access, endpoint)
+        trust = trust_for(access, endpoint)
         return read_served_certificate(host, endpoint.port, seconds, trust)
 
     def metrics(self, member: str, seconds: float) -> str:
         return self.scrape(member, seconds).text
 
-    def scrape(self, member: str, seconds: float) -> MetricsPage:
-        address, _, trust = client_arguments(self.access(member))
-        try:
-            response = http_get(address, "/metrics", seconds, trust, accepts_gzip=True)
-        except (OSError, ValueError):
-            return MetricsPage(problem=ScrapeProblem.NO_RESPONSE)
-        if response.status == HTTPStatus.OK:
-            return MetricsPage(response.text)
-        if response.status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
-            return MetricsPage(problem=ScrapeProblem.REFUSED)
-        return MetricsPage(problem=ScrapeProblem.NOT_SERVED)
+    def scrape(self, member: str, seconds: float, member_id: int = 0) -> MetricsPage:
+        return read_metrics(self.access(member), seconds, member_id)
 
     def try_login(self, member: str, login: EtcdLogin) -> None:
         from clusters.etcd.auth import try_login
@@ -254,19 +246,7 @@ def client_arguments(
 ) -> tuple[str, EtcdLogin | None, Trust | None]:
     """Return the address to dial, the login and the TLS settings of the client port."""
     client = access.client
-    return client.dial_address, access.credentials.login, _trust(access, client)
-
-
-def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
-    """Return the TLS settings for an https endpoint, and None for an http one."""
-    if endpoint.scheme == "http":
-        return None
-    credentials = access.credentials
-    for_peer = credentials.peer_trust if endpoint is access.peer else None
-    trust = for_peer or credentials.trust or Trust(roots="")
-    if endpoint.tunnel is not None and not trust.name:
-        trust = replace(trust, name=endpoint.host)
-    return trust if trust.roots else replace(trust, roots=system_roots())
+    return client.dial_address, access.credentials.login, trust_for(access, client)
 
 
 def _with_tunnel_failure(report: MemberReport, tunnel: Tunnel) -> MemberReport:
@@ -287,7 +267,7 @@ def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberRepor
     """Add the cluster ID and member list from the unauthenticated peer port."""
     if access.peer is None:
         return report
-    trust = _trust(access, access.peer)
+    trust = trust_for(access, access.peer)
     cluster_id, members = query_peer_port(
         access.peer.dial_address, _PEER_SECONDS, trust
     )

@@ -9,6 +9,7 @@ from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external.survey import build_survey
 from clusters.etcd.external import v2_keys
 from clusters.etcd.http import PlainResponse
+from clusters.etcd.metrics_page import MetricsPage
 from tests.engine.external.surveys import answers_of
 
 pytestmark = pytest.mark.quick
@@ -42,13 +43,14 @@ def read(monkeypatch):
         ]
         by_url = dict(zip((answer.url for answer in answers), roots, strict=True))
 
-        def get(url, path, *_, **__):
+        def get(url, *_, **__):
             if by_url[url] is None:
                 raise TimeoutError
-            return response(200, page) if path == "/metrics" else by_url[url]
+            return by_url[url]
 
         monkeypatch.setattr(v2_keys, "client_arguments", lambda url: (url, None, None))
         monkeypatch.setattr(v2_keys, "http_get", get)
+        monkeypatch.setattr(v2_keys, "read_metrics", lambda *_: MetricsPage(page))
         return v2_keys.read_v2_usage({u: u for u in by_url}, build_survey(answers), 1)
 
     return run

@@ -27,6 +27,7 @@ from clusters.actions.submission import (
     start_operation,
 )
 from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.core.external.request import ConnectRequest
 from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
 from clusters.core.external.validation import build_settings
@@ -78,9 +79,13 @@ def connect_cluster(actor: Actor, request: ConnectRequest) -> Operation:
         "has_credentials": any(getattr(settings, name) for name in SECRET_FIELDS),
         "accept": sorted(request.accept),
     }
+    covered = asdict(settings)
+    # Left out if empty, so that a request matches its record from an earlier version.
+    if metrics_urls := covered.pop("metrics_urls"):
+        recorded["metrics_urls"] = metrics_urls
     # A keyed digest lets the idempotency key cover the credentials, without making a
     # password guessable from the database.
-    digest = salted_hmac(__name__, json.dumps(asdict(settings)), algorithm="sha256")
+    digest = salted_hmac(__name__, json.dumps(covered), algorithm="sha256")
     hashed = recorded | {"credentials": digest.hexdigest()}
     submit = partial(_submit, actor, settings, recorded, hashed)
     return run_idempotent(actor, OperationKind.CONNECT, hashed, submit)
@@ -100,6 +105,7 @@ def retry_connect(actor: Actor, old: Operation) -> Operation:
         endpoints=tuple(recorded["endpoints"]),
         via=recorded["via"],
         server_name=recorded["server_name"],
+        metrics_urls=format_metrics_urls(recorded.get("metrics_urls", {})),
         accept=tuple(recorded["accept"]),
     )
     return connect_cluster(actor, request)

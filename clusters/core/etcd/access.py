@@ -21,7 +21,7 @@ class Tunnel:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Endpoint:
-    """The client port or peer port of a member."""
+    """The client, peer or metrics port of a member."""
 
     scheme: Literal["http", "https"] = "http"
     host: str
@@ -82,10 +82,12 @@ class MemberAccess:
     """The endpoints of one member as the panel dials them, and its credentials.
 
     `peer` is None if the panel cannot reach the member's peer port. `is_periodic`
-    marks a recurring check, which backs off if its password is rejected.
+    marks a recurring check, which backs off if its password is rejected. `metrics`
+    is set if /metrics is not read from the client port.
     """
 
     client: Endpoint
     peer: Endpoint | None = None
     credentials: Credentials = Credentials()
     is_periodic: bool = False
+    metrics: Endpoint | None = None

@@ -36,12 +36,12 @@ def parse_endpoints(written: Iterable[str], *, has_tls: bool) -> tuple[str, ...]
                 "them in their own fields."
             )
         )
-    items = dict.fromkeys(_split_list(text))
+    items = dict.fromkeys(split_list(text))
     if not items:
         missing = say("Give at least one endpoint, such as https://10.0.0.1:2379.")
         raise _error(missing, "required")
     scheme = "https" if has_tls else "http"
-    urls = tuple(dict.fromkeys(_parse(item, scheme) for item in items))
+    urls = tuple(dict.fromkeys(parse_url(item, scheme) for item in items))
     if len(urls) > MAX_ENDPOINTS:
         too_many = say(
             "There are {count} endpoints; the limit is {most}.",
@@ -75,7 +75,7 @@ def name_for_wildcard(name: str) -> str:
     return example if is_valid and not _host_problem(example) else ""
 
 
-def _split_list(text: str) -> list[str]:
+def split_list(text: str) -> list[str]:
     """Return the items, also of a list that was copied from a shell, JSON or YAML."""
     text = _SEPARATORS.sub(" ", _SETTING.sub("", text)).strip()
     is_ipv6 = re.match(r"\[[0-9a-fA-F:.]*(?:%\w*)?\]", text)
@@ -84,7 +84,8 @@ def _split_list(text: str) -> list[str]:
     return [item for item in text.split() if item != "-"]
 
 
-def _parse(item: str, default_scheme: str) -> str:
+def parse_url(item: str, default_scheme: str, default_port: int = CLIENT_PORT) -> str:
+    """Return SCHEME://HOST:PORT; SpecError if it is invalid or may not be dialed."""
     if len(item) > MAX_ENDPOINT_LENGTH or "-----" in item:  # it may be a pasted key
         raise _error(
             say(
@@ -103,17 +104,17 @@ def _parse(item: str, default_scheme: str) -> str:
     address = address.rstrip("/")
     if any(character in address for character in "/?#"):
         raise _invalid(item, say("Give only the host and the port, without a path."))
-    return f"{scheme}://{_parse_address(address, item)}"
+    return f"{scheme}://{_parse_address(address, item, default_port)}"
 
 
-def _parse_address(address: str, item: str) -> str:
+def _parse_address(address: str, item: str, default_port: int) -> str:
     if address.startswith(":") and _PORT.fullmatch(address[1:]):
         address = f"127.0.0.1{address}"  # as etcdctl dials it
     parts = _PARTS.fullmatch(address)
     if parts is None:
         form = say("Use the form HOST:PORT, or [ADDRESS]:PORT for IPv6.")
         raise _invalid(item, form)
-    port = str(CLIENT_PORT) if parts["port"] is None else parts["port"]
+    port = str(default_port) if parts["port"] is None else parts["port"]
     if not (_PORT.fullmatch(port) and 0 < int(port) <= _MAX_PORT):
         reason = say("The port must be a number from 1 to {last}.", last=_MAX_PORT)
         raise _invalid(item, reason)

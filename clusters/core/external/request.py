@@ -21,7 +21,8 @@ CA_TOO_LONG = say(
 class ConnectRequest:
     """An unvalidated request; `ConnectionSettings` describes the fields.
 
-    An item of `endpoints` may list several, separated by commas or white space.
+    An item of `endpoints` may list several, separated by commas or white space. So may
+    one of `metrics_urls`, each as URL or ENDPOINT=URL.
     `accept` has the codes of accepted warnings.
     """
 
@@ -34,6 +35,7 @@ class ConnectRequest:
     password: str = field(default="", repr=False)
     via: str = ""
     server_name: str = ""
+    metrics_urls: tuple[str, ...] = ()
     accept: tuple[str, ...] = ()
 
 
@@ -49,6 +51,7 @@ class ConnectionChange:
     password: str | None = field(default=None, repr=False)
     via: str | None = None
     server_name: str | None = None
+    metrics_urls: tuple[str, ...] | None = None
     accept: tuple[str, ...] = ()
 
     @property

@@ -1,5 +1,6 @@
 """The settings with which the panel connects to an external cluster."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from clusters.core.etcd.access import Credentials, Trust
@@ -15,7 +16,8 @@ class ConnectionSettings:
     `endpoints` are URLs of the form SCHEME://HOST:PORT that the user gave or confirmed;
     the panel dials no others. `ca`, `certificate` and `key` are PEM texts. `via` names
     the SSH host to tunnel through. `server_name` is the name expected in the members'
-    certificates, if not the dialed host.
+    certificates, if not the dialed host. `metrics_urls` has, by endpoint, the URL at
+    which the user says that its member serves /metrics.
     """
 
     endpoints: tuple[str, ...]
@@ -26,6 +28,7 @@ class ConnectionSettings:
     password: str = field(default="", repr=False)
     via: str = ""
     server_name: str = ""
+    metrics_urls: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     @property
     def credentials(self) -> Credentials:

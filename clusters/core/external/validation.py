@@ -7,6 +7,7 @@ from typing import TypeVar
 from clusters.core.errors import Problem, SpecError
 from clusters.core.external import credentials
 from clusters.core.external.endpoints import parse_endpoints, parse_server_name
+from clusters.core.external.metrics_urls import parse_metrics_urls
 from clusters.core.external.request import ConnectionChange, ConnectRequest
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.text import say
@@ -31,6 +32,11 @@ def build_settings(request: ConnectRequest) -> ConnectionSettings:
     endpoints = collect(
         lambda: parse_endpoints(request.endpoints, has_tls=has_tls), request.endpoints
     )
+    metrics_urls: dict[str, str] = {}
+    if not problems:
+        metrics_urls = collect(
+            lambda: parse_metrics_urls(request.metrics_urls, endpoints), {}
+        )
     ca = collect(lambda: credentials.parse_ca(request.ca), "")
     certificate, key = collect(
         lambda: credentials.parse_client_certificate(request.certificate, request.key),
@@ -51,6 +57,7 @@ def build_settings(request: ConnectRequest) -> ConnectionSettings:
         password=password,
         via=request.via.strip(),
         server_name=server_name,
+        metrics_urls=metrics_urls,
     )
 
 
@@ -63,9 +70,10 @@ def change_settings(
     """
     request = _merge(current, change)
     new = build_settings(request)
-    if _has_new_recipient(current, new) and (
-        problems := list(_reused_secret_problems(request, change))
-    ):
+    if change.metrics_urls is None:
+        kept = {e: url for e, url in current.metrics_urls.items() if e in new.endpoints}
+        new = replace(new, metrics_urls=kept)
+    if problems := list(_reused_secret_problems(current, new, request, change)):
         raise SpecError(problems)
     return new
 
@@ -74,12 +82,18 @@ def needs_admin(current: ConnectionSettings, change: ConnectionChange) -> bool:
     """Return whether a change decides what the panel reaches through an SSH host."""
     if change.via is not None and change.via.strip() != current.via:
         return True
-    if not current.via or change.endpoints is None:
+    if not current.via:
         return False
-    wanted = parse_endpoints(
-        change.endpoints, has_tls=_has_tls(_merge(current, change))
+    if change.endpoints is not None:
+        has_tls = _has_tls(_merge(current, change))
+        wanted = parse_endpoints(change.endpoints, has_tls=has_tls)
+        if set(wanted) != set(current.endpoints):
+            return True
+    else:
+        wanted = current.endpoints
+    return change.metrics_urls is not None and (
+        parse_metrics_urls(change.metrics_urls, wanted) != current.metrics_urls
     )
-    return set(wanted) != set(current.endpoints)
 
 
 def _has_tls(request: ConnectRequest) -> bool:
@@ -88,7 +102,7 @@ def _has_tls(request: ConnectRequest) -> bool:
 
 
 def _merge(current: ConnectionSettings, change: ConnectionChange) -> ConnectRequest:
-    request = replace(ConnectRequest(**asdict(current)), **change.given)
+    request = ConnectRequest(**asdict(current) | {"metrics_urls": ()} | change.given)
     if change.key is None and _replaces_key(change.certificate):
         request = replace(request, key="")
     if change.password is None and request.user.strip() != current.user:
@@ -111,12 +125,25 @@ def _has_new_recipient(current: ConnectionSettings, new: ConnectionSettings) -> 
 
 
 def _reused_secret_problems(
-    request: ConnectRequest, change: ConnectionChange
+    current: ConnectionSettings,
+    new: ConnectionSettings,
+    request: ConnectRequest,
+    change: ConnectionChange,
 ) -> Iterator[Problem]:
-    text = say(
-        "Give this again: stored credentials are not used with a new endpoint, SSH "
-        "host, server name or CA."
-    )
-    for name in ("key", "password"):
+    added = set(new.metrics_urls.values()) - set(current.metrics_urls.values())
+    if _has_new_recipient(current, new):
+        names = ["key", "password"]
+        text = say(
+            "Give this again: stored credentials are not used with a new endpoint, SSH "
+            "host, server name or CA."
+        )
+    elif any(url.startswith("https:") for url in added):
+        names = ["key"]  # a metrics URL never gets the password
+        text = say(
+            "Give this again: the stored key is not used with a new https metrics URL."
+        )
+    else:
+        return
+    for name in names:
         if getattr(request, name) and getattr(change, name) is None:
             yield Problem(field=name, code=CREDENTIALS_REQUIRED, text=text)

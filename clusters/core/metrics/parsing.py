@@ -109,8 +109,7 @@ class Reading(NamedTuple):
 def parse_page(page: str) -> Reading | None:
     """Return the page's values, or None if it is not that of an etcd member."""
     lines = _find_all(f"\n{page}")
-    ids = [_SERVER.search(labels) for labels, value in lines[_MEMBER_ID] if value == 1]
-    if len(ids) != 1 or ids[0] is None:
+    if (member_id := _member_id(lines[_MEMBER_ID])) is None:
         return None
     counters = {s: _single(lines[name]) for name, s in _COUNTERS.items()}
     counters[Series.REQUESTS] = _count_requests(lines[_REQUESTS])
@@ -122,7 +121,7 @@ def parse_page(page: str) -> Reading | None:
     active = _by_peer(lines[_ACTIVE_PEERS])
     granted, revoked = _single(lines[_GRANTED]), _single(lines[_REVOKED])
     return Reading(
-        member_id=int(ids[0][1], 16),
+        member_id=member_id,
         started_at=_single(lines[_STARTED_AT]),
         gauges={s: v for s, v in gauges.items() if v is not None},
         counters={s: v for s, v in counters.items() if v is not None},
@@ -138,6 +137,16 @@ def parse_page(page: str) -> Reading | None:
         if granted is None or revoked is None
         else int(granted - revoked),
     )
+
+
+def parse_member_id(page: str) -> int | None:
+    """Return the ID of the member whose page it is, if it is a member's."""
+    return _member_id(_find_lines(f"\n{page}", _MEMBER_ID, 0))
+
+
+def _member_id(lines: _Lines) -> int | None:
+    ids = [_SERVER.search(labels) for labels, value in lines if value == 1]
+    return int(ids[0][1], 16) if len(ids) == 1 and ids[0] else None
 
 
 def without_bump_entry(restored: Reading) -> Reading:

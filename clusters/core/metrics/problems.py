@@ -4,6 +4,11 @@ from enum import StrEnum
 
 from clusters.core.text import Text, say
 
+METRICS_URL_ADVICE = say(
+    "If etcd has a metrics port (--listen-metrics-urls; 2381 with k3s, RKE2 and "
+    "kubeadm), give it as the endpoint's metrics URL (--metrics-url)."
+)
+
 
 class ScrapeProblem(StrEnum):
     """The stable code of a failed scrape."""
@@ -15,12 +20,26 @@ class ScrapeProblem(StrEnum):
     NOT_SERVED = "not_served"
     NOT_A_MEMBER = "not_a_member"
     OTHER_MEMBER = "other_member"
+    URL_NO_RESPONSE = "metrics_url_no_response"
+    URL_NOT_A_MEMBER = "metrics_url_not_a_member"
+    URL_OTHER_MEMBER = "metrics_url_other_member"
 
     @property
     def text(self) -> Text:
-        return _TEXTS[self]
+        """Return the cause and the fix, for a member of an external cluster."""
+        return self.describe(is_managed=False)
+
+    def describe(self, *, is_managed: bool) -> Text:
+        if is_managed or self not in _CURED_BY_URL:
+            return _TEXTS[self]
+        return say("{first} {then}", first=_TEXTS[self], then=METRICS_URL_ADVICE)
 
 
+_CURED_BY_URL = {
+    ScrapeProblem.NO_RESPONSE,
+    ScrapeProblem.REFUSED,
+    ScrapeProblem.NOT_SERVED,
+}
 _TEXTS = {
     ScrapeProblem.MEMBER_DOWN: say("The member does not answer health checks."),
     ScrapeProblem.NO_ENDPOINT: say(
@@ -45,5 +64,18 @@ _TEXTS = {
     ScrapeProblem.OTHER_MEMBER: say(
         "Another member answered at the member's endpoint. Behind a load balancer, add "
         "an endpoint for each member."
+    ),
+    ScrapeProblem.URL_NO_RESPONSE: say(
+        "The metrics URL sends no usable response. Check its scheme, host and port "
+        "against --listen-metrics-urls, and for https the certificates. k3s and RKE2 "
+        "listen only on loopback unless they have --etcd-expose-metrics."
+    ),
+    ScrapeProblem.URL_NOT_A_MEMBER: say(
+        "The metrics URL answers /metrics with an error, a redirect or something other "
+        "than an etcd member's metrics. Use a URL from --listen-metrics-urls."
+    ),
+    ScrapeProblem.URL_OTHER_MEMBER: say(
+        "The metrics URL belongs to another member than its endpoint. Give each "
+        "endpoint its own member's URL, as ENDPOINT=URL."
     ),
 }

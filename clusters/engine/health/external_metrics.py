@@ -57,8 +57,11 @@ def read_if_due(
     is_urgent = is_one_silent or start.previous.get("broken_links")
     if not urls or not (is_urgent or (is_useful and not is_recent)):
         return Scraped(last, quotas)
+    ids = {key: int(key, 16) for key in urls}
     with ThreadPoolExecutor(max_workers=len(urls)) as threads:
-        found = threads.map(lambda url: etcd.metrics(url, PROBE_TIMEOUT), urls.values())
+        found = threads.map(
+            lambda key: etcd.scrape(urls[key], PROBE_TIMEOUT, ids[key]).text, urls
+        )
         pages = dict(zip(urls, found, strict=True))
     quotas |= {
         key: quota for key, page in pages.items() if (quota := parse_quota(page))
@@ -66,7 +69,6 @@ def read_if_due(
     parsed = {key: parse_active_peers(page) for key, page in pages.items()}
     active = {key: peers for key, peers in parsed.items() if peers is not None}
     connected = frozenset.intersection(*active.values()) if active else frozenset()
-    ids = {key: int(key, 16) for key in urls}
     # Behind a load balancer, a page that lists its own member came from another one.
     own = {key: peers for key, peers in active.items() if ids[key] not in peers}
     links = find_unconnected_pairs(ids, own)

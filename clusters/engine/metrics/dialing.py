@@ -58,7 +58,7 @@ def _request_at(
     missing, problem = list(targets), ScrapeProblem.OTHER_MEMBER
     deadline = now() + _MAX_SEARCH_SECONDS
     for _ in range(dials):
-        outcome = _request(etcd, targets[0].address, parse)
+        outcome = _request(etcd, targets[0], parse)
         if isinstance(outcome, ScrapeProblem):
             problem = outcome
         elif found := [t for t in missing if t.member_id in {0, outcome.member_id}]:
@@ -72,9 +72,11 @@ def _request_at(
         yield target.name, Attempt(now(), why, target.sizes)
 
 
-def _request(etcd: Connection, address: str, parse: _Parser) -> Reading | ScrapeProblem:
+def _request(
+    etcd: Connection, target: Target, parse: _Parser
+) -> Reading | ScrapeProblem:
     try:
-        page = etcd.scrape(address, TIMEOUT_SECONDS)
+        page = etcd.scrape(target.address, TIMEOUT_SECONDS, target.member_id)
     except BackendError:  # as when the endpoint was removed
         return ScrapeProblem.NO_RESPONSE
     return page.problem or parse(page.text) or ScrapeProblem.NOT_A_MEMBER

@@ -17,6 +17,7 @@ from clusters.etcd.external import clients
 from clusters.etcd.external.survey import DIALS_PER_MEMBER
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
+from clusters.etcd.metrics_page import MetricsPage
 from clusters.etcd.snapshots import Snapshots
 
 OTHER_CLUSTER = "another cluster answers"
@@ -63,6 +64,9 @@ class ExternalConnection(EtcdConnection):
             elif not member_id or answer.report.member_id in {0, member_id}:
                 return answer.report
         return failure
+
+    def scrape(self, member: str, seconds: float, member_id: int = 0) -> MetricsPage:
+        return super().scrape(member, seconds, member_id or self._member_id(member))
 
     def snapshots(self, member: str) -> Snapshots:
         return clients.VerifiedSnapshots(

@@ -7,7 +7,6 @@ request counters are local to a member, and stay above 0 after the keys are gone
 import re
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from http import HTTPStatus
 
 from clusters.core.discovery.compatibility import NO_V2_STORE
@@ -18,6 +17,7 @@ from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.external.survey import PROXY_ID, Survey
 from clusters.etcd.connection import client_arguments
 from clusters.etcd.http import PlainResponse, http_get
+from clusters.etcd.metrics_page import read_metrics
 
 # Without the last slash, the default permission of v2's guest role does not match.
 _ROOT = f"{V2_KEYS}/"
@@ -38,17 +38,17 @@ def read_v2_usage(
     if any(version and version >= NO_V2_STORE for version in versions):
         return V2Usage()  # such a member serves no v2 clients
     answered = survey.reports.keys() - {PROXY_ID}
-    urls = {member.endpoint for member in survey.members if member.id in answered}
+    urls = {m.endpoint: int(m.id, 16) for m in survey.members if m.id in answered}
 
-    def get(path: str, url: str) -> PlainResponse:
+    def get_root(url: str) -> PlainResponse:
         address, _, trust = client_arguments(accesses[url])
         try:
-            return http_get(address, path, seconds, trust, accepts_gzip=True)
+            return http_get(address, _ROOT, seconds, trust, accepts_gzip=True)
         except (OSError, ValueError):
             return _NO_RESPONSE
 
     with ThreadPoolExecutor(max(len(urls), 1)) as threads:
-        roots = dict(zip(urls, threads.map(partial(get, _ROOT), urls), strict=True))
+        roots = dict(zip(urls, threads.map(get_root, urls), strict=True))
         listed = {_has_keys(root) for root in roots.values()} - {None}
         disabled = sum(root.status == HTTPStatus.NOT_FOUND for root in roots.values())
         if listed == {False} or 0 < disabled == len(survey.members):
@@ -56,7 +56,9 @@ def read_v2_usage(
         # With v2's own authentication, only the counters are readable.
         serving = {HTTPStatus.OK, HTTPStatus.UNAUTHORIZED}
         enabled = [url for url, root in roots.items() if root.status in serving]
-        pages = threads.map(partial(get, "/metrics"), enabled)
+        pages = threads.map(
+            lambda url: read_metrics(accesses[url], seconds, urls[url]), enabled
+        )
         writes = sum(int(float(n)) for p in pages for n in _WRITES.findall(p.text))
     return V2Usage(is_found=True, writes=writes) if listed or writes else None
 

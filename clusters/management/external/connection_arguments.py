@@ -48,6 +48,13 @@ def add_connection_arguments(parser: CommandParser) -> None:
             parser.add_argument(spelling, help=SUPPRESS, **options)
     parser.add_argument(*_IGNORED_FLAGS, dest="ignored", help=SUPPRESS)
     parser.add_argument(*_IGNORED_SWITCHES, dest="ignored", nargs="?", help=SUPPRESS)
+    parser.add_argument(
+        "--metrics-url",
+        action="append",
+        dest="metrics_urls",
+        metavar="[ENDPOINT=]URL",
+        help=_("where a member serves /metrics, if not at its endpoint; repeatable"),
+    )
     parser.add_argument("--via", metavar="HOST", help=_("SSH host to tunnel through"))
     parser.add_argument(
         "--server-name",
@@ -77,6 +84,8 @@ def read_connection(args: Namespace, environment: Mapping[str, str]) -> dict[str
         raise SpecError(problems)
     for name in ("skip_verify", "discovery_srv"):
         given.pop(name, None)
+    if args.metrics_urls is not None:
+        given["metrics_urls"] = tuple(args.metrics_urls)
     if "endpoints" in given:
         given["endpoints"] = flags.split_endpoints(given["endpoints"])
     given |= {n: _read_pem(given[n], n) for n in flags.FILE_SETTINGS if given.get(n)}

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 from clusters.core.external.members import ExternalMember
 from clusters.core.observed import MemberReport
 from clusters.engine.health.external_metrics import QUOTA_SECONDS, read_if_due
+from clusters.etcd.metrics_page import MetricsPage
 
 MEMBERS = [ExternalMember(id=key, name=key, endpoint=key) for key in "abc"]
 REPORTS = {key: MemberReport(endpoint=key, reachable=True, quota=1) for key in "abc"}
@@ -14,12 +15,12 @@ NOW = 1000.0
 def links(peers, **previous):
     """Return the broken links if each endpoint's page lists these peers."""
 
-    def page(url, _timeout):
+    def page(url, _timeout, _member_id):
         lines = (f'etcd_network_active_peers{{Remote="{p}"}} 1' for p in peers[url])
-        return "\n".join(["", "etcd_server_has_leader 1", *lines])
+        return MetricsPage("\n".join(["", "etcd_server_has_leader 1", *lines]))
 
     start = SimpleNamespace(time=NOW, previous=previous)
-    etcd = SimpleNamespace(metrics=page)
+    etcd = SimpleNamespace(scrape=page)
     return read_if_due(etcd, MEMBERS, REPORTS, start).broken_links
 
 

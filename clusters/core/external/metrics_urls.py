@@ -1,0 +1,97 @@
+"""Validate metrics URLs, and assign each to an endpoint."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.access import Endpoint
+from clusters.core.external.endpoints import parse_url, split_list
+from clusters.core.external.request import MAX_ENDPOINTS
+from clusters.core.text import Text, say
+
+FIELD = "metrics_urls"
+INVALID = "metrics_url_invalid"
+# etcd has no default. kubeadm, k3s and RKE2 use this port, without TLS.
+_DEFAULT_PORT = 2381
+_SETTING = re.compile(r"(?<![\w-])[\w-]{0,20}metrics[_-]urls?=", re.IGNORECASE)
+_PATH = re.compile(r"(?<=[^/])/metrics/?$", re.IGNORECASE)
+
+
+def parse_metrics_urls(
+    written: Iterable[str], endpoints: Sequence[str]
+) -> dict[str, str]:
+    """Return the URLs by endpoint; SpecError if one is invalid or fits no endpoint.
+
+    An item is ENDPOINT=URL or a URL. The latter belongs to the only endpoint with its
+    host, or else to the one at its position if both lists are equally long.
+    """
+    items = _split(",".join(written))
+    found: dict[str, str] = {}
+    for position, item in enumerate(items):
+        is_pair = "=" in item.partition("?")[0]
+        named, given = item.split("=", 1) if is_pair else ("", item)
+        if named and not given:
+            continue
+        url = _parse(_PATH.sub("", given), default_port=_DEFAULT_PORT)
+        in_order = endpoints[position] if len(items) == len(endpoints) else ""
+        endpoint = (
+            _find(named, endpoints) if named else _match(url, endpoints, in_order)
+        )
+        if found.setdefault(endpoint, url) != url:
+            raise _error(say("Give only one metrics URL for {url}.", url=endpoint))
+    return {endpoint: found[endpoint] for endpoint in endpoints if endpoint in found}
+
+
+def format_metrics_urls(urls: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the items that `parse_metrics_urls` reads."""
+    return tuple(f"{endpoint}={url}" for endpoint, url in urls.items())
+
+
+def _split(text: str) -> list[str]:
+    if "@" in text:  # checked first, so that no message repeats part of a password
+        raise _error(say("A metrics URL must not contain a user name or a password."))
+    items = split_list(re.sub(" ?= ?", "=", _SETTING.sub("", text)))
+    if len(items) > MAX_ENDPOINTS:
+        raise _error(say("Give at most {most} metrics URLs.", most=MAX_ENDPOINTS))
+    return items
+
+
+def _parse(item: str, **defaults: int) -> str:
+    try:
+        return parse_url(item, "http", **defaults)
+    except SpecError as error:
+        raise _error(error.problems[0].text) from None
+
+
+def _find(named: str, endpoints: Sequence[str]) -> str:
+    """Return the endpoint with this host and port, whatever its scheme."""
+    address = Endpoint.from_url(_parse(named)).address
+    for endpoint in endpoints:
+        if Endpoint.from_url(endpoint).address == address:
+            return endpoint
+    raise _error(
+        say(
+            "{address} is not among the endpoints. Add it, or remove its metrics URL.",
+            address=address,
+        )
+    )
+
+
+def _match(url: str, endpoints: Sequence[str], in_order: str) -> str:
+    host = Endpoint.from_url(url).host
+    on_host = [one for one in endpoints if Endpoint.from_url(one).host == host]
+    if len(on_host) == 1:
+        return on_host[0]
+    if in_order:
+        return in_order
+    raise _error(
+        say(
+            "Name the endpoint that {url} belongs to, as in {endpoint}={url}.",
+            url=url,
+            endpoint=(on_host or endpoints)[0],
+        )
+    )
+
+
+def _error(text: Text) -> SpecError:
+    return SpecError([Problem(field=FIELD, code=INVALID, text=text)])
