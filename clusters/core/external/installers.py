@@ -32,10 +32,6 @@ AUTOBASE = InstallerFiles(
     "Autobase", "/etc/etcd/tls/", "ca.crt", "server.crt", "server.key"
 )
 _RANCHER_FILES = ("server-ca.crt", "client.crt", "client.key")
-INSTALLERS = (
-    KUBEADM,
-    InstallerFiles("k3s", "/var/lib/rancher/k3s/server/tls/etcd/", *_RANCHER_FILES),
-    InstallerFiles("RKE2", "/var/lib/rancher/rke2/server/tls/etcd/", *_RANCHER_FILES),
-    KUBESPRAY,
-    AUTOBASE,
-)
+K3S = InstallerFiles("k3s", "/var/lib/rancher/k3s/server/tls/etcd/", *_RANCHER_FILES)
+RKE2 = InstallerFiles("RKE2", "/var/lib/rancher/rke2/server/tls/etcd/", *_RANCHER_FILES)
+INSTALLERS = (KUBEADM, K3S, RKE2, KUBESPRAY, AUTOBASE)

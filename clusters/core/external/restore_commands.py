@@ -1,28 +1,40 @@
 """The steps with which an operator restores an external cluster in place."""
 
-import hashlib
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from shlex import quote
 
 from clusters.core.backups.manifest import Manifest
-from clusters.core.backups.revisions import FIRST_ETCDUTL, FIRST_WITH_BUMP, MARGIN
+from clusters.core.backups.revisions import FIRST_ETCDUTL, FIRST_WITH_BUMP
 from clusters.core.errors import ConflictError
 from clusters.core.etcd import ids
 from clusters.core.etcd.releases import Version
 from clusters.core.external import restore_scripts as scripts
+from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
+from clusters.core.external.manual_steps import (
+    FIRST_WITHOUT_V2,
+    KUBERNETES_NOTES,
+    LEARNERS_NOTE,
+    V2_NOTE,
+    ManualStep,
+    Script,
+    accept_step,
+    digest,
+    name_voters,
+    rounded_bump,
+)
 from clusters.core.external.members import ExternalMember
+from clusters.core.external.repair_machines import Machines
+from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import (
     INSTALLERS,
     NAME_PLACEHOLDER,
     RestoreTarget,
 )
-from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
+from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.text import Text, say
 
 _FIRST_WITH_V3_DEFAULT = Version(3, 4, 0)
-_FIRST_WITHOUT_V2 = Version(3, 6, 0)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,48 +57,36 @@ class RestoreSource:
     application: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class Script:
-    """Shell text for one member, or for the panel's machine if `member` is empty."""
-
-    member: str
-    text: str
-
-
-@dataclass(frozen=True, slots=True)
-class ManualStep:
-    """One step. It has no scripts if the panel does not know the commands."""
-
-    name: str
-    title: Text
-    description: Text
-    scripts: tuple[Script, ...] = ()
-
-
 class ManualRestore:
     """Builds the steps for one snapshot; raises ConflictError if it cannot.
 
     Equal inputs give equal commands, so members can be served by separate requests.
     Other inputs give another token, which keeps mismatched members from joining.
+    If members are `chosen`, only they are restored, and the others join afterwards.
     """
 
-    def __init__(self, source: RestoreSource, target: RestoreTarget) -> None:
+    def __init__(
+        self, source: RestoreSource, target: RestoreTarget, chosen: Sequence[str] = ()
+    ) -> None:
         self._source, self._target = source, target
         self._installer = INSTALLERS[target.installer]
         self._file = f"etcd-snapshot-{source.snapshot_id[:8]}.db"
         self._version = Version.parse(source.version) or FIRST_WITH_BUMP
-        self._voters = _name_voters(source.members)
+        self._voters = self._all_voters = name_voters(source.members)
         if not self._voters and not self._installer.reset_program:
             raise _members_unknown_error(source.manifest.cluster)
+        seen = RepairSource(members=source.members, version=source.version)
+        self._machines = Machines(seen, target)
+        self._chosen = self._machines.choose(chosen)
+        if self._chosen:
+            self._voters = {name: self._all_voters[name] for name in self._chosen}
         self._initial_cluster = ",".join(
             f"{name}={url}" for name, m in self._voters.items() for url in m.peer_urls
         )
-        # Rounded, so that further writes do not change the commands.
-        gap = max(source.highest_revision - source.manifest.revision, 0)
-        self._bump = (gap // MARGIN + 2) * MARGIN if self._raises_revision else 0
+        bump = rounded_bump(source.manifest.revision, source.highest_revision)
+        self._bump = bump if self._raises_revision else 0
         inputs = (source.snapshot_id, source.cluster_id, self._initial_cluster)
-        digest = hashlib.sha256(repr((*inputs, self._bump)).encode()).hexdigest()
-        self._token = f"restore-{digest[:8]}"
+        self._token = f"restore-{digest(*inputs, self._bump)}"
         self._new_id = ids.cluster_id(
             ids.member_id(member.peer_urls, self._token)
             for member in self._voters.values()
@@ -103,7 +103,9 @@ class ManualRestore:
 
     @property
     def _raises_revision(self) -> bool:
-        return self._version >= FIRST_WITH_BUMP or self._is_kubernetes
+        # Older tools also leave the members that were not chosen in the database.
+        needs_etcdutl = self._is_kubernetes or bool(self._chosen)
+        return self._version >= FIRST_WITH_BUMP or needs_etcdutl
 
     def notes(self) -> Iterator[Text]:
         """Yield what the operator must know before the first step."""
@@ -118,6 +120,8 @@ class ManualRestore:
             "Everything written after the snapshot is lost. Take a snapshot first if "
             "the cluster still answers."
         )
+        if len(self._voters) < len(self._all_voters):
+            yield KEEP_OFF_NOTE
         if self._installer.reset_program:
             return
         yield say(
@@ -130,16 +134,10 @@ class ManualRestore:
                 "The cluster is not connected, so these are its members at the time of "
                 "the snapshot. Check that they are still the same."
             )
-        if len(self._voters) < len(self._source.members):
-            yield say(
-                "Learners and members that never started are not restored. Stop them "
-                "too, and add them again afterwards."
-            )
-        if self._version < _FIRST_WITHOUT_V2 and not self._is_kubernetes:
-            yield say(
-                "A snapshot has only the keys of the v3 API. If clients use the v2 "
-                "API, their keys are missing after the restore."
-            )
+        if len(self._all_voters) < len(self._source.members):
+            yield LEARNERS_NOTE
+        if self._version < FIRST_WITHOUT_V2 and not self._is_kubernetes:
+            yield V2_NOTE
         if not self._raises_revision:
             yield say(
                 "The tools of etcd {version} cannot raise the revision. Restart all "
@@ -150,15 +148,7 @@ class ManualRestore:
 
     def _client_notes(self) -> Iterator[Text]:
         if self._is_kubernetes:
-            yield say(
-                "Kubernetes uses this cluster. Stop all of its API servers before you "
-                "stop etcd, and start them only after the restore: they would serve "
-                "stale objects from their caches."
-            )
-            yield say(
-                "Afterwards, restart kube-controller-manager, kube-scheduler and the "
-                "kubelets, so that they drop cached state."
-            )
+            yield from KUBERNETES_NOTES
         if self._installer.note:
             yield self._installer.note
 
@@ -167,10 +157,12 @@ class ManualRestore:
         if program := self._installer.reset_program:
             yield _reset_step(program, self._file)
             yield from self._accept()
+            yield from self._join()
             return
         yield self._prepare()
         yield from self._replace_data()
         yield from self._accept()
+        yield from self._join()
         yield ManualStep(
             "undo",
             say("Only to undo: go back to the old data"),
@@ -179,8 +171,15 @@ class ManualRestore:
                 "restored data is kept. Save these commands now: once you have "
                 "accepted the new cluster ID, the panel shows those of another restore."
             ),
-            self._each(lambda _, data: scripts.undo_script(data, self._token)),
+            self._each(
+                lambda _, data: scripts.undo_script(data, self._token), everywhere=True
+            ),
         )
+
+    def _join(self) -> Iterator[ManualStep]:
+        others = [name for name in self._all_voters if name not in self._voters]
+        connect = self._machines.connect(self._chosen, cluster_id=self.new_cluster_id)
+        return join_steps(self._machines, others, connect, self._token)
 
     def _download(self) -> ManualStep:
         source = self._source
@@ -250,7 +249,9 @@ class ManualRestore:
             "stop",
             say("Stop all members"),
             stop,
-            self._each(lambda _, data: scripts.stop_script(installer, data)),
+            self._each(
+                lambda _, data: scripts.stop_script(installer, data), everywhere=True
+            ),
         )
         yield ManualStep(
             "switch",
@@ -284,49 +285,19 @@ class ManualRestore:
         return scripts.verify_script(self._installer, url, self._new_id, v2=is_v2)
 
     def _accept(self) -> Iterator[ManualStep]:
-        if not self._source.is_connected:
-            return
-        words = ["etcdpanel", "cluster", "accept-id", self._source.manifest.cluster]
-        words += ["--cluster-id", self.new_cluster_id] if self.new_cluster_id else []
-        yield ManualStep(
-            "accept",
-            say("Accept the new cluster ID in the panel"),
-            say(
-                "Use this command or the cluster's page. Until then, the panel takes "
-                "no snapshots of the cluster."
-            ),
-            (Script("", " ".join(map(quote, words))),),
-        )
+        if self._source.is_connected:
+            yield accept_step(self._source.manifest.cluster, self.new_cluster_id)
 
-    def _each(self, build: Callable[[str, str], str]) -> tuple[Script, ...]:
-        """Build a script for each member from its name and data directory."""
+    def _each(
+        self, build: Callable[[str, str], str], *, everywhere: bool = False
+    ) -> tuple[Script, ...]:
+        """Build a script from the name and data directory of each restored member."""
         pattern = self._target.data_dir
         built = (
             Script(name, build(name, pattern.replace(NAME_PLACEHOLDER, name)))
-            for name in self._voters
+            for name in (self._all_voters if everywhere else self._voters)
         )
         return tuple(script for script in built if script.text)
-
-
-def _name_voters(members: Sequence[ExternalMember]) -> dict[str, ExternalMember]:
-    """Return the started voters by name; none if their peer URLs are unknown.
-
-    A name that --initial-cluster or a terminal cannot take is replaced by the ID. The
-    member publishes its real name when it starts.
-    """
-    voters = [member for member in members if member.name and not member.is_learner]
-    texts = [text for member in voters for text in (member.id, *member.peer_urls)]
-    is_usable = all(m.peer_urls for m in voters) and all(map(_fits_flag, texts))
-    if is_behind_proxy(members) or not is_usable:
-        return {}
-    taken = Counter(text for member in voters for text in {member.name, member.id})
-    return {
-        m.name if _fits_flag(m.name) and taken[m.name] == 1 else m.id: m for m in voters
-    }
-
-
-def _fits_flag(text: str) -> bool:
-    return bool(text) and text.isprintable() and not set(text) & set(",=")
 
 
 def _reset_step(program: str, file: str) -> ManualStep:

@@ -14,13 +14,13 @@ _STOP_SECONDS = 120
 _HEALTH_ATTEMPTS = 30
 _TLS_VARIABLES = ("ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY")
 # etcd locks its database for as long as it runs.
-_REQUIRE_STOPPED = (
+REQUIRE_STOPPED = (
     '[ ! -f "$data/member/snap/db" ] || flock -n "$data/member/snap/db" true ||',
     '  fail "etcd still uses $data. Stop it, then repeat this step."',
 )
 
 
-def _script(*lines: str) -> str:
+def subshell(*lines: str) -> str:
     helpers = [_FAIL] if any("fail " in line for line in lines) else []
     return "\n".join(["(", "set -eu", *helpers, *lines, ")"])
 
@@ -32,7 +32,7 @@ def _check_file(file: str, sha256: str) -> str:
 def download_script(file: str, sha256: str, panel_url: str, path: str) -> str:
     """Download the file unless it is there; the token stays out of the arguments."""
     origin = quote(panel_url) if panel_url else '"${ETCDPANEL_URL:?}"'
-    return _script(
+    return subshell(
         "umask 077",
         f"if [ ! -f {file} ]; then",
         "  printf 'Authorization: Bearer %s\\n' \"${ETCDPANEL_TOKEN:?}\" |",
@@ -50,8 +50,7 @@ def prepare_script(
 
     `command` is the restore program and its flags, as shell words.
     """
-    program, *flags = command
-    return _script(
+    return subshell(
         f"data={quote(data_dir)}",
         f'new="$data/{token}"',
         '[ -d "$data/member" ] || fail "$data/member is missing. Check the data '
@@ -60,6 +59,14 @@ def prepare_script(
         '  fail "$data/member has no WAL. These commands do not support --wal-dir."',
         '[ ! -e "$new" ] || fail "$new exists: this step is done."',
         _check_file(file, sha256),
+        *restore_lines(file, command),
+    )
+
+
+def restore_lines(file: str, command: Sequence[str]) -> tuple[str, ...]:
+    """Restore the file as $new, for the owner of $data/member."""
+    program, *flags = command
+    return (
         'work=$(mktemp -d "$new.incomplete.XXXXXX")',
         f'{program} snapshot restore {file} --data-dir="$work/data" \\',
         " \\\n".join(f"  {flag}" for flag in flags),
@@ -73,7 +80,7 @@ def stop_script(installer: Installer, data_dir: str) -> str:
     """Stop the member and wait until it has; empty if the installer is unknown."""
     if not installer.stop:
         return ""
-    return _script(
+    return subshell(
         f"db={quote(f'{data_dir}/member/snap/db')}",
         *installer.stop,
         f'[ ! -f "$db" ] || flock -w {_STOP_SECONDS} "$db" true ||',
@@ -91,12 +98,12 @@ def undo_script(data_dir: str, token: str) -> str:
 
 def _swap(data_dir: str, *, incoming: str, outgoing: str) -> str:
     """Rename both directories; a second run finishes one that ended in between."""
-    return _script(
+    return subshell(
         f"data={quote(data_dir)}",
         f'new="$data/{incoming}"',
         f'old="$data/{outgoing}"',
         '[ -d "$new" ] || fail "$new is missing: this step is done, or not due yet."',
-        *_REQUIRE_STOPPED,
+        *REQUIRE_STOPPED,
         'if [ -e "$data/member" ]; then',
         '  [ ! -e "$old" ] || fail "$old exists. Move it away, then repeat this step."',
         '  mv -T "$data/member" "$old"',
@@ -106,7 +113,13 @@ def _swap(data_dir: str, *, incoming: str, outgoing: str) -> str:
 
 
 def start_script(installer: Installer) -> str:
-    return _script(*installer.start) if installer.start else ""
+    return subshell(*installer.start) if installer.start else ""
+
+
+def certificate_lines(installer: Installer, url: str) -> list[str]:
+    files = installer.client_files if url.startswith("https:") else ()
+    defaults = zip(_TLS_VARIABLES, files, strict=False)
+    return [f'export {name}="${{{name}:-{file}}}"' for name, file in defaults]
 
 
 def verify_script(installer: Installer, url: str, cluster_id: int, *, v2: bool) -> str:
@@ -115,12 +128,10 @@ def verify_script(installer: Installer, url: str, cluster_id: int, *, v2: bool) 
     `v2` means that etcdctl defaults to the v2 API. The operator's own variables take
     precedence over the installer's certificates.
     """
-    files = installer.client_files if url.startswith("https:") else ()
-    defaults = zip(_TLS_VARIABLES, files, strict=False)
-    return _script(
+    return subshell(
         *(["export ETCDCTL_API=3"] if v2 else []),
         f"export ETCDCTL_ENDPOINTS={quote(url)}",
-        *(f'export {name}="${{{name}:-{file}}}"' for name, file in defaults),
+        *certificate_lines(installer, url),
         "tries=0",
         "until etcdctl endpoint health; do",
         "  tries=$((tries + 1))",

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.external.installers import AUTOBASE, KUBEADM, KUBESPRAY
+from clusters.core.external.installers import AUTOBASE, K3S, KUBEADM, KUBESPRAY, RKE2
 from clusters.core.text import NOTHING, Text, say
 
 OTHER = "other"
@@ -12,7 +12,7 @@ OTHER = "other"
 NAME_PLACEHOLDER = "{name}"
 MAX_PATH_LENGTH = 1000
 _MANIFESTS = "/etc/kubernetes/manifests"
-_SET_ASIDE = "/etc/kubernetes/stopped-manifests"
+SET_ASIDE = "/etc/kubernetes/stopped-manifests"
 _STOP_API_SERVER = f"mv {_MANIFESTS}/kube-apiserver.yaml /etc/kubernetes/"
 _START_API_SERVER = f"mv /etc/kubernetes/kube-apiserver.yaml {_MANIFESTS}/"
 _SYSTEMD_STOP = ("systemctl stop etcd",)
@@ -25,7 +25,9 @@ class Installer:
     """An installer's defaults. `stop` and `start` are shell lines; empty if unknown.
 
     `client_files` are the CA, certificate and key for etcdctl; the shell expands them.
-    `reset_program` is set if the installer restores snapshots itself.
+    `reset_program` is set if the installer restores snapshots itself. `config` has
+    etcd's settings: the environment file of the systemd `unit`, or else a static Pod.
+    `user` owns the data directory.
     """
 
     title: str
@@ -36,19 +38,27 @@ class Installer:
     is_kubernetes: bool = False
     reset_program: str = ""
     note: Text = NOTHING
+    unit: str = ""
+    config: str = ""
+    user: str = "root"
+
+    @property
+    def is_static_pod(self) -> bool:
+        return bool(self.config) and not self.unit
 
 
 INSTALLERS = {
     OTHER: Installer(title=""),
     "kubeadm": Installer(
         title="kubeadm",
+        config=f"{_MANIFESTS}/etcd.yaml",
         stop=(
-            f"mkdir -p {_SET_ASIDE}",
+            f"mkdir -p {SET_ASIDE}",
             f"for pod in {_MANIFESTS}/kube-apiserver.yaml {_MANIFESTS}/etcd.yaml; do",
-            f'  [ ! -f "$pod" ] || mv "$pod" {_SET_ASIDE}/',
+            f'  [ ! -f "$pod" ] || mv "$pod" {SET_ASIDE}/',
             "done",
         ),
-        start=(f"mv {_SET_ASIDE}/*.yaml {_MANIFESTS}/",),
+        start=(f"mv {SET_ASIDE}/*.yaml {_MANIFESTS}/",),
         client_files=KUBEADM.paths,
         is_kubernetes=True,
         note=say(
@@ -61,6 +71,8 @@ INSTALLERS = {
     ),
     "kubespray": Installer(
         title="kubespray",
+        unit="etcd",
+        config="/etc/etcd.env",
         stop=_SYSTEMD_STOP,
         start=_SYSTEMD_START,
         client_files=tuple(p.replace("HOST", "$(hostname)") for p in KUBESPRAY.paths),
@@ -74,6 +86,9 @@ INSTALLERS = {
     ),
     "autobase": Installer(
         title="Autobase",
+        unit="etcd",
+        config="/etc/etcd/etcd.conf",
+        user="etcd",
         stop=_SYSTEMD_STOP,
         start=_SYSTEMD_START,
         client_files=AUTOBASE.paths,
@@ -87,12 +102,32 @@ INSTALLERS = {
     ),
     "debian": Installer(
         title="Debian, Ubuntu",
+        unit="etcd",
+        config="/etc/default/etcd",
+        user="etcd",
         data_dir="/var/lib/etcd/default",
         stop=_SYSTEMD_STOP,
         start=_SYSTEMD_START,
     ),
-    "k3s": Installer(title="k3s", data_dir="", reset_program="k3s"),
-    "rke2": Installer(title="RKE2", data_dir="", reset_program="rke2"),
+    "k3s": Installer(
+        title="k3s",
+        data_dir="",
+        reset_program="k3s",
+        unit="k3s",
+        stop=("systemctl stop k3s",),
+        start=("systemctl start --no-block k3s",),
+        client_files=K3S.paths,
+    ),
+    "rke2": Installer(
+        title="RKE2",
+        data_dir="",
+        reset_program="rke2",
+        unit="rke2-server",
+        # Its etcd is a static Pod, which outlives the unit.
+        stop=("systemctl stop rke2-server", "rke2-killall.sh"),
+        start=("systemctl start --no-block rke2-server",),
+        client_files=RKE2.paths,
+    ),
 }
 
 

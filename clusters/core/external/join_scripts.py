@@ -1,0 +1,128 @@
+"""Shell scripts that add a member to a running cluster.
+
+The member list shows how far an earlier run got. Data is moved only while the machine
+is not a member.
+"""
+
+from collections.abc import Sequence
+from shlex import quote
+
+from clusters.core.external.client_scripts import RETRY, indent
+from clusters.core.external.machine_scripts import Machine
+from clusters.core.external.restore_scripts import subshell
+
+# Columns are counted from the end, since a name may contain the separator.
+_FIND_ROW = (
+    "find_row() {",
+    "  list=$(etcdctl member list -w simple) || exit",
+    """  row=$(printf '%s\\n' "$list" | awk -F', ' -v url=",${peers%%,*}," \\""",
+    """    'NF > 5 && index("," $(NF-2) ",", url) { print $1, $2, $NF }')""",
+    '  id="${row%% *}"',
+    "}",
+    "find_row",
+)
+# etcd matches the other members by their peer URLs, so an ID can replace a name.
+_INITIAL_CLUSTER = (
+    r"""cluster=$(printf '%s\n' "$list" | id="$id" name="$name" awk -F', ' 'NF > 5 {""",
+    (
+        '  n = ($3 ~ /^[A-Za-z0-9._-]+$/ && $3 != ENVIRON["name"] && !seen[$3]++) ? $3 : '
+        "$1"
+    ),
+    '  if ($1 "" == ENVIRON["id"]) n = ENVIRON["name"]',
+    '  count = split($(NF-2), urls, ",")',
+    """  for (i = 1; i <= count; i++) print n "=" urls[i] }' | paste -sd, -)""",
+)
+
+
+def _require_plain(text: str) -> list[str]:
+    return [
+        f'case "{text}" in *[!]A-Za-z0-9._:/,=@[-]*)',
+        '  fail "A name or URL has special characters. Choose the installer other." ;;',
+        "esac",
+    ]
+
+
+def opening_lines(machine: Machine, connect: Sequence[str]) -> list[str]:
+    return [*machine.locate(), *machine.identify(), *connect, *RETRY, *_FIND_ROW]
+
+
+def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
+    """Add the member; configure and start it, or else print its settings."""
+    learner = " --learner" if as_learner else ""
+    check: list[str] = []
+    configure = [
+        (
+            r"printf '%s\n' "
+            '"--initial-cluster=$cluster" --initial-cluster-state=existing'
+        )
+    ]
+    if machine.installer.config:
+        check = _require_plain("$name$peers")
+        configure = [*_require_plain("$cluster"), "stop", *machine.configure()]
+    return [
+        (
+            f'[ "$id" != {quote(machine.member.id or "none")} ] || fail "Remove the old '
+            f'member first."'
+        ),
+        *check,
+        "stop() {",
+        *indent(machine.stop()),
+        "}",
+        'if [ -z "$row" ]; then',
+        "  stop",
+        f'  old="$data/before-{token}"',
+        '  [ ! -e "$old" ] || old="$old.$(date +%s)"',
+        '  [ ! -e "$data/member" ] || mv -T "$data/member" "$old"',
+        f'  retry 60 etcdctl member add{learner} --peer-urls="$peers" -- "$name"',
+        "  find_row",
+        "fi",
+        'case "$row" in *unstarted*)',
+        *indent([*_INITIAL_CLUSTER, *configure]),
+        "esac",
+        *machine.start(),
+    ]
+
+
+def finish_lines(*, promote: bool) -> list[str]:
+    """Wait until the member has started, and promote it once it has caught up."""
+    return [
+        '[ -n "$row" ] || fail "Add the member first."',
+        "joined() {",
+        "  find_row",
+        '  case "$row" in',
+        *(['    *" started true") etcdctl member promote "$id" ;;'] if promote else []),
+        '    *" started "*) ;;',
+        (
+            '    *) fail "The member has not started. Read its log, then repeat this '
+            'step." ;;'
+        ),
+        "  esac",
+        "}",
+        'echo "Waiting up to 5 minutes for the member to catch up."',
+        "retry 300 joined",
+        "etcdctl member list -w table",
+    ]
+
+
+def rejoin_server_script(machine: Machine, connect: Sequence[str], token: str) -> str:
+    """Let k3s or RKE2 add and promote the member, which it does without etcd data."""
+    program, unit = machine.installer.reset_program, machine.installer.unit
+    return subshell(
+        *machine.locate(),
+        *connect,
+        f'old="$data.before-{token}"',
+        'if [ ! -e "$old" ]; then',
+        "  list=$(etcdctl member list -w simple)",
+        '  name=$(cat "$data/name" 2>/dev/null || echo /)',
+        '  case "$list" in *", $name, "*) fail "This server is still a member." ;; '
+        "esac",
+        f"  grep -Eqs '^server:|^{program.upper()}_URL=|--server' \\",
+        f"    /etc/rancher/{program}/config.yaml "
+        f"/etc/rancher/{program}/config.yaml.d/*.yaml \\",
+        f"    /etc/systemd/system/{unit}.service* /etc/default/{unit} ||",
+        '    fail "Set server: and token: first, or this server starts a new cluster."',
+        *indent(machine.stop()),
+        '  if [ -e "$data" ]; then mv -T "$data" "$old"; else mkdir -p "$old"; fi',
+        "fi",
+        *machine.start(),
+    )

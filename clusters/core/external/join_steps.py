@@ -1,0 +1,92 @@
+"""The steps that add members to a running external cluster, one at a time."""
+
+from collections.abc import Iterator, Sequence
+
+from clusters.core.etcd.releases import Version
+from clusters.core.external import join_scripts as scripts
+from clusters.core.external.machine_scripts import Machine
+from clusters.core.external.manual_steps import ManualStep
+from clusters.core.external.repair_machines import Machines
+from clusters.core.external.restore_scripts import subshell
+from clusters.core.external.restore_targets import Installer
+from clusters.core.text import Text, say
+
+_FIRST_WITH_LEARNERS = Version(3, 4, 0)
+KEEP_OFF_NOTE = say(
+    "After a restore, keep etcd off on the other machines until you add them again, "
+    "also if they come back later. Old members could form a second cluster and accept "
+    "writes."
+)
+
+
+def join_steps(
+    machines: Machines, names: Sequence[str], connect: Sequence[str], token: str
+) -> Iterator[ManualStep]:
+    """Yield the steps for the named members; `connect` finds the running cluster."""
+    installer = machines.installer
+    version = Version.parse(machines.source.version) or _FIRST_WITH_LEARNERS
+
+    def build(machine: Machine, *, add: bool = True, finish: bool = True) -> str:
+        if installer.reset_program:
+            return scripts.rejoin_server_script(machine, connect, token)
+        lines = scripts.opening_lines(machine, connect)
+        if add:
+            as_learner = version >= _FIRST_WITH_LEARNERS
+            lines += scripts.add_lines(machine, token, as_learner=as_learner)
+        if finish:
+            stays_learner = machine.member.is_learner and machine.member.client_urls
+            lines += scripts.finish_lines(promote=not stays_learner)
+        return subshell(*lines)
+
+    if names and installer.start:
+        title = say("Add each missing member again")
+        description = _describe(installer, f"before-{token}")
+        yield ManualStep("join", title, description, machines.each(names, build))
+        return
+    for number, name in enumerate(names, 1):
+        yield ManualStep(
+            f"add-{number}",
+            say("Add {name} again", name=name),
+            say(
+                "Stop its etcd first, and move its --wal-dir aside if it has one. "
+                "This keeps its old data as {folder}, adds it as a learner and prints "
+                "two flags. Start etcd with them in place of its initial cluster or "
+                "discovery settings. If its address has changed, set PEER_URLS first.",
+                folder=f"before-{token}",
+            ),
+            machines.each([name], lambda machine: build(machine, finish=False)),
+        )
+        yield ManualStep(
+            f"promote-{number}",
+            say("Wait until {name} has joined", name=name),
+            say("A former voter is promoted as soon as it has caught up."),
+            machines.each([name], lambda machine: build(machine, add=False)),
+        )
+
+
+def _describe(installer: Installer, folder: str) -> Text:
+    if program := installer.reset_program:
+        return say(
+            "In {config}, set server: to a running server and token: to its token, "
+            "and remove cluster-init. This moves the old etcd data aside; {program} "
+            "then adds and promotes the member. Wait until the node is ready before "
+            "you add the next.",
+            config=f"/etc/rancher/{program}/config.yaml",
+            program=program,
+        )
+    first = say(
+        "Finish one member before the next. This keeps its old data as {folder}, adds "
+        "it as a learner, sets its initial cluster in {config}, starts it, and "
+        "promotes it if it was a voter.",
+        folder=folder,
+        config=installer.config,
+    )
+    then = (
+        say("On a new machine, run kubeadm join --control-plane instead.")
+        if installer.is_static_pod
+        else say(
+            "On a new machine, first install etcd with its settings and certificates, "
+            "but do not start it."
+        )
+    )
+    return say("{first} {then}", first=first, then=then)

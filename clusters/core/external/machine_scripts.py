@@ -1,0 +1,175 @@
+"""Shell lines that inspect, stop, configure and start etcd on a member's machine."""
+
+from dataclasses import dataclass
+from shlex import quote
+
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.restore_scripts import (
+    REQUIRE_STOPPED,
+    subshell,
+)
+from clusters.core.external.restore_targets import (
+    NAME_PLACEHOLDER,
+    SET_ASIDE,
+    Installer,
+)
+
+_STOPPED_POD = f"{SET_ASIDE}/etcd.yaml"
+# The kubelet's default fileCheckFrequency.
+_KUBELET_SECONDS = 20
+_ASK_NAME = '"${MEMBER_NAME:?Set it to the --name of this member.}"'
+_ASK_PEERS = '"${PEER_URLS:?Set it to the peer URLs that this member advertises.}"'
+# Without its data, a member may start an empty cluster that looks healthy.
+SKIP_WITHOUT_DATA = (
+    '[ -d "$data/member/wal" ] ||',
+    (
+        '  { echo "$data has no WAL. Unless the data is elsewhere, keep etcd off."; exit '
+        "0; }"
+    ),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Machine:
+    """A member's machine. All other lines need those of `locate` first."""
+
+    label: str
+    member: ExternalMember
+    installer: Installer
+    data_dir: str
+
+    @property
+    def _name(self) -> str:
+        name = self.member.name
+        return quote(name) if name and name.isprintable() else _ASK_NAME
+
+    def locate(self) -> list[str]:
+        """Set $data. A name that the cluster reports must not lead out of it."""
+        is_path = "/" in self.member.name or self.member.name in {".", ".."}
+        parts = (part and quote(part) for part in self.data_dir.split(NAME_PLACEHOLDER))
+        return [f"data={(_ASK_NAME if is_path else self._name).join(parts)}"]
+
+    def identify(self) -> list[str]:
+        """Set $name and $peers, and make sure of the data directory.
+
+        The machine's own settings count, since a replacement may have a new address.
+        """
+        installer = self.installer
+        if not installer.config:
+            peers = ",".join(self.member.peer_urls)
+            known = quote(peers) if peers and peers.isprintable() else _ASK_PEERS
+            return [
+                f"name={_overridable('MEMBER_NAME', self._name)}",
+                f"peers={_overridable('PEER_URLS', known)}",
+                '[ -d "$data" ] || fail "$data is missing. Create it for etcd."',
+            ]
+        is_pod, key = installer.is_static_pod, self._key
+        return [
+            f"config={installer.config}",
+            *([f'[ -f "$config" ] || config={_STOPPED_POD}'] if is_pod else []),
+            '[ -f "$config" ] || fail "$config is missing. Install etcd first."',
+            (
+                r"""setting() { sed -n "s/^[ -]*$1=//p" "$config" | tail -n 1 | """
+                r"""tr -d "\"'\r"; }"""
+            ),
+            f"name=$(setting {key('name')}); name=${{name:-$(hostname)}}",
+            f"peers=$(setting {key('initial-advertise-peer-urls')})",
+            '[ -n "$peers" ] || fail "$config has no peer URL. Check the installer."',
+            f"dir=$(setting {key('data-dir')})",
+            '[ "$(realpath -m "${dir:-$data}")" = "$(realpath -m "$data")" ] ||',
+            '  fail "The data directory is $dir, not $data."',
+            (
+                f'[ -z "$(setting {key("wal-dir")})" ] || fail "These commands do not '
+                f'support --wal-dir."'
+            ),
+            f'[ -d "$data" ] || install -d -m 700 -o {installer.user} "$data"',
+        ]
+
+    def _key(self, flag: str) -> str:
+        variable = f"ETCD_{flag.upper().replace('-', '_')}"
+        return flag if self.installer.is_static_pod else variable
+
+    def stop(self) -> list[str]:
+        """Stop etcd if the installer is known; fail unless it has stopped."""
+        installer = self.installer
+        if not installer.stop:
+            return [*REQUIRE_STOPPED]
+        lines = [*installer.stop]
+        if installer.is_static_pod:
+            # A crashing Pod holds no lock, but the kubelet may still start it again.
+            pause = f"pause=0; [ ! -f {installer.config} ] || pause={_KUBELET_SECONDS}"
+            lines = [pause, *lines, 'sleep "$pause"']
+        return [
+            *lines,
+            'db="$data/member/snap/db"',
+            '[ ! -f "$db" ] || flock -w 120 "$db" true || fail "etcd still runs."',
+        ]
+
+    def start(self) -> list[str]:
+        installer = self.installer
+        if installer.is_static_pod:
+            return [f"[ ! -f {_STOPPED_POD} ] || {line}" for line in installer.start]
+        if not installer.unit:
+            return ['echo "Start etcd on this machine now, unless it runs."']
+        reset = f"systemctl reset-failed {installer.unit} 2>/dev/null || true"
+        return [reset, *installer.start]
+
+    def configure(self) -> list[str]:
+        """Make the stopped member join $cluster, and keep a copy of its settings."""
+        if self.installer.is_static_pod:
+            return [
+                "sed -E -i.before-join \\",
+                "  -e '/^ *- --(initial-cluster(-state)?=|force-new-cluster)/d' \\",
+                (
+                    r'  -e "s|^( *- --)initial-advertise-peer-urls=.*|&\n'
+                    r'\1initial-cluster=$cluster\n\1initial-cluster-state=existing|" '
+                    "\\"
+                ),
+                f"  {_STOPPED_POD}",
+            ]
+        return [
+            "sed -E -i.before-join --follow-symlinks \\",
+            # A value may continue on further lines.
+            (
+                r"  -e ':more' -e '/^ *ETCD_INITIAL_CLUSTER=(.*\\|"
+                '"[^"]*)$/{N;b more'
+                "' -e '}' \\"
+            ),
+            (
+                "  -e '/^ "
+                "*ETCD_(INITIAL_CLUSTER(_STATE)?|DISCOVERY\\w*|FORCE_NEW_CLUSTER)=/d' \\"
+            ),
+            (
+                r'  -e "s|^ '
+                r"*ETCD_INITIAL_ADVERTISE_PEER_URLS=|ETCD_INITIAL_CLUSTER=$cluster\n"
+                r'ETCD_INITIAL_CLUSTER_STATE=existing\n&|" '
+                "\\"
+            ),
+            '  "$config"',
+        ]
+
+
+def _overridable(variable: str, word: str) -> str:
+    return word if word in {_ASK_NAME, _ASK_PEERS} else f"${{{variable}:-{word}}}"
+
+
+def look_script(machine: Machine) -> str:
+    """Show the service, its log and its data, each even if another is missing."""
+    lines = []
+    if unit := machine.installer.unit:
+        lines = [
+            f"systemctl status --no-pager --lines=0 {unit}",
+            f"journalctl --no-pager --lines=40 --unit={unit}",
+        ]
+    elif machine.installer.is_static_pod:
+        lines = [
+            "crictl ps --all --name='^etcd$'",
+            "tail -n 40 /var/log/pods/kube-system_etcd-*/etcd/*.log",
+        ]
+    lines += ['df -h "$data"', 'ls -l "$data/member/snap" "$data/member/wal"']
+    return subshell(*machine.locate(), *(f"{line} || true" for line in lines))
+
+
+def start_script(machine: Machine, *, restart: bool = False) -> str:
+    stop = machine.stop() if restart else []
+    return subshell(*machine.locate(), *SKIP_WITHOUT_DATA, *stop, *machine.start())

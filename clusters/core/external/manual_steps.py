@@ -1,0 +1,116 @@
+"""Steps that an operator runs by hand, and what restores and repairs share."""
+
+import hashlib
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from shlex import quote
+
+from clusters.core.backups.revisions import MARGIN
+from clusters.core.etcd.releases import Version
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.snapshots import is_behind_proxy
+from clusters.core.text import Text, say
+
+FIRST_WITHOUT_V2 = Version(3, 6, 0)
+V2_NOTE = say(
+    "A snapshot has only the keys of the v3 API. If clients use the v2 "
+    "API, their keys are missing after the restore."
+)
+LEARNERS_NOTE = say(
+    "Learners and members that never started are not restored. Stop them "
+    "too, and add them again afterwards."
+)
+KUBERNETES_NOTES = (
+    say(
+        "Kubernetes uses this cluster. Stop all of its API servers before you "
+        "stop etcd, and start them only after the restore: they would serve "
+        "stale objects from their caches."
+    ),
+    say(
+        "Afterwards, restart kube-controller-manager, kube-scheduler and the "
+        "kubelets, so that they drop cached state."
+    ),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Script:
+    """Shell text for one member, or for the panel's machine if `member` is empty."""
+
+    member: str
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class ManualStep:
+    """One step. It has no scripts if the panel does not know the commands."""
+
+    name: str
+    title: Text
+    description: Text
+    scripts: tuple[Script, ...] = ()
+
+
+def digest(*inputs: object) -> str:
+    return hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
+
+
+def rounded_bump(revision: int, highest_served: int) -> int:
+    """Round the bump up, so that further writes do not change the commands."""
+    return (max(highest_served - revision, 0) // MARGIN + 2) * MARGIN
+
+
+def accept_step(cluster: str, new_id: str = "") -> ManualStep:
+    words = ["etcdpanel", "cluster", "accept-id", cluster]
+    words += ["--cluster-id", new_id] if new_id else []
+    return ManualStep(
+        "accept",
+        say("Accept the new cluster ID in the panel"),
+        say(
+            "Use this command or the cluster's page. Until then, the panel takes "
+            "no snapshots of the cluster."
+        ),
+        (Script("", " ".join(map(quote, words))),),
+    )
+
+
+def name_voters(members: Sequence[ExternalMember]) -> dict[str, ExternalMember]:
+    """Return the started voters by name; none if their peer URLs are unknown.
+
+    A name that --initial-cluster or a terminal cannot take is replaced by the ID. The
+    member publishes its real name when it starts.
+    """
+    voters = [member for member in members if member.name and not member.is_learner]
+    texts = [text for member in voters for text in (member.id, *member.peer_urls)]
+    is_usable = all(m.peer_urls for m in voters) and all(map(_fits_flag, texts))
+    if is_behind_proxy(members) or not is_usable:
+        return {}
+    taken = Counter(text for member in voters for text in {member.name, member.id})
+    return {
+        m.name if _fits_flag(m.name) and taken[m.name] == 1 else m.id: m for m in voters
+    }
+
+
+def _fits_flag(text: str) -> bool:
+    return bool(text) and text.isprintable() and not set(text) & set(",=")
+
+
+REPAIR_NOTE = say(
+    "Save these steps now, and run each script as root on the machine that it names, "
+    "always in the same directory. The scripts stop at the first error, can be "
+    "repeated and delete no data. They need etcdctl 3.4 or later. Set ETCDCTL_CACERT, "
+    "ETCDCTL_CERT and ETCDCTL_KEY for other certificates than the installer's, and "
+    "ETCDCTL_USER and ETCDCTL_PASSWORD for a user with the root role. If the machines "
+    "cannot reach the client URLs in a script, set MEMBER_URLS to others, separated by "
+    "spaces."
+)
+OPENSHIFT_STEP = ManualStep(
+    "openshift",
+    say("Follow OpenShift's own procedure"),
+    say(
+        "OpenShift's etcd operator manages these members, so do not change them with "
+        "etcdctl. In OpenShift's guide “Backup and restore”, see “Replacing an "
+        "unhealthy etcd member”, or “Disaster recovery” for a lost quorum."
+    ),
+)

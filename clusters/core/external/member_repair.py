@@ -1,0 +1,109 @@
+"""The steps for a member of an external cluster that is down, lost or damaged."""
+
+from collections.abc import Iterator
+
+from clusters.core.external.client_scripts import (
+    disarm_script,
+    promote_script,
+    remove_script,
+)
+from clusters.core.external.join_steps import join_steps
+from clusters.core.external.machine_scripts import look_script, start_script
+from clusters.core.external.manual_steps import (
+    OPENSHIFT_STEP,
+    REPAIR_NOTE,
+    ManualStep,
+    Script,
+    digest,
+)
+from clusters.core.external.repair_machines import Machines
+from clusters.core.external.repair_source import RepairSource
+from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.external.snapshots import OPENSHIFT
+from clusters.core.text import Text, say
+
+
+class MemberRepair:
+    """Builds the steps for a member, by name or ID; raises SpecError if unknown."""
+
+    def __init__(
+        self, source: RepairSource, target: RestoreTarget, member: str
+    ) -> None:
+        self._source, self._machines = source, Machines(source, target)
+        listed = (name for name, m in self._machines.members.items() if m.id)
+        self._name = self._machines.find(member, listed)
+
+    def notes(self) -> Iterator[Text]:
+        """Yield what the operator must know before the first step."""
+        if self._source.application != OPENSHIFT:
+            yield REPAIR_NOTE
+
+    def steps(self) -> Iterator[ManualStep]:
+        if self._source.application == OPENSHIFT:
+            yield OPENSHIFT_STEP
+            return
+        machines, name = self._machines, self._name
+        member = machines.members[name]
+        if member.is_learner and member.id in self._source.answering:
+            connect = machines.connect(
+                machines.ranked(), cluster_id=self._source.cluster_id
+            )
+            yield ManualStep(
+                "promote",
+                say("Promote {name}", name=name),
+                say("It runs as a learner. Skip this if it is meant to remain one."),
+                (Script(name, promote_script(connect, member.id)),),
+            )
+            return
+        yield ManualStep(
+            "look",
+            say("Look at {name}", name=name),
+            say(
+                "Read etcd's log. A full disk, an expired certificate or a blocked "
+                "port needs no new member: correct that instead."
+            ),
+            machines.each([name], look_script),
+        )
+        can_stop = bool(machines.installer.stop)
+        yield ManualStep(
+            "restart",
+            say("Restart it if it has its data"),
+            say(
+                "If it is healthy afterwards, you are done. Continue only if its "
+                "machine or data is lost, or its data is damaged."
+            ),
+            machines.each(
+                [name] if can_stop else [], lambda m: start_script(m, restart=True)
+            ),
+        )
+        yield from self._replace()
+
+    def _replace(self) -> Iterator[ManualStep]:
+        machines, name = self._machines, self._name
+        member_id = machines.members[name].id
+        others = [other for other in machines.ranked() if other != name]
+        if not others:
+            yield ManualStep(
+                "restore",
+                say("Otherwise, restore a snapshot"),
+                say("It is the only voter, so no other member can replace its data."),
+            )
+            return
+        connect = machines.connect(others, cluster_id=self._source.cluster_id)
+        yield ManualStep(
+            "remove",
+            say("Otherwise, remove {name} from the cluster", name=name),
+            say(
+                "The script first checks that the remaining voters keep a quorum, so "
+                "no acknowledged write is lost. Keep the old member off afterwards. If "
+                "several members are lost, remove them all before you add one."
+            ),
+            (Script(others[0], remove_script(connect, member_id)),),
+        )
+        yield from join_steps(machines, [name], connect, f"rejoin-{digest(member_id)}")
+        yield ManualStep(
+            "disarm",
+            say("Disarm a CORRUPT alarm, if there is one"),
+            say("The alarm outlasts its member. First replace every damaged member."),
+            (Script(others[0], disarm_script(connect)),),
+        )

@@ -1,0 +1,47 @@
+"""What is known about an external cluster that needs a repair."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Self
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.survey import Survey
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RepairSource:
+    """A cluster's members; none if listing them needs a login, which needs a quorum.
+
+    `answering` has the revision of each member that answers, or 0, by hexadecimal ID.
+    `endpoints` that answer come first. `cluster` and the backup are those of a panel.
+    """
+
+    members: Sequence[ExternalMember]
+    answering: Mapping[str, int] = field(default_factory=dict)
+    endpoints: Sequence[str] = ()
+    cluster_id: str = ""
+    version: str = ""
+    highest_revision: int = 0
+    application: str = ""
+    cluster: str = ""
+    backup_id: str = ""
+    backup_revision: int = 0
+
+    @classmethod
+    def from_survey(cls, survey: Survey, application: str = "") -> Self:
+        revisions = {key: report.revision for key, report in survey.reports.items()}
+        versions = (report.version for report in survey.reports.values())
+        own = (
+            a for a in survey.answers if a.report.cluster_id in {0, survey.cluster_id}
+        )
+        answers = sorted(own, key=lambda answer: not answer.report.reachable)
+        return cls(
+            members=survey.members,
+            answering=revisions,
+            endpoints=[answer.url for answer in answers],
+            cluster_id=as_hex(survey.cluster_id) if survey.cluster_id else "",
+            version=next(filter(None, versions), ""),
+            highest_revision=max(revisions.values(), default=0),
+            application=application,
+        )
