@@ -1,4 +1,4 @@
-"""Run the commands that bypass both Django's command line and a remote panel."""
+"""Run the commands that bypass both the panel's settings and a remote panel."""
 
 from etcdpanel.installation import SERVER_COMMANDS
 from etcdpanel.remote.selection import split_url_option
@@ -12,12 +12,16 @@ def run_standalone(args: list[str]) -> int | None:  # noqa: PLR0911 (one for eac
         return print_candidates(args[1:])
     url, rest = split_url_option(args)
     match rest:
-        case ["help", "completion" | "etcdctl" as command]:
+        case ["help", "completion" | "diagnose" | "etcdctl" as command]:
             return run_standalone([command, "--help"])
         case ["completion", *arguments]:
             from etcdpanel.completion.main import print_script
 
             return print_script(arguments)
+        case ["diagnose", *arguments]:
+            from etcdpanel import diagnose
+
+            return diagnose.main([*arguments, *(["--url"] if url is not None else [])])
         case ["etcdctl", *arguments]:
             from etcdpanel.etcdctl.main import main
 

@@ -8,13 +8,15 @@ from clusters.core.advice.space_remedies import AFTER_DELETES
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.quantities import describe_duration, format_rate
-from clusters.core.text import say, say_count
+from clusters.core.text import NOTHING, say, say_count
 
 MANY_LEASES, LEASES_GROWING = "many_leases", "leases_growing"
 MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"
 
 _MANY_WATCHERS, _MANY_SLOW_WATCHERS = 300, 5
 _MANY_LEASES, _MANY_LONG_LEASES, _LONG_LEASE = 1000, 100, 7 * 86_400
+# A shorter lease without keys is more likely an idle session, and soon expires if not.
+_MIN_LEAKED_TTL = 300
 # Each kube-apiserver watches every resource, and grants leases for events.
 _KUBERNETES_FACTOR = 10
 _REVOKE = say(
@@ -29,6 +31,23 @@ _READ_FASTER = say("Slow clients must read their events faster, or watch fewer k
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class LeaseSample:
+    """Of `size` leases, the `unused` hold no key, and most of them have `unused_ttl`.
+
+    `example` is the ID of one that holds a key.
+    """
+
+    size: int = 0
+    unused: int = 0
+    unused_ttl: int = 0
+    example: str = ""
+
+    @property
+    def is_mostly_unused(self) -> bool:
+        return self.unused > self.size / 2 and self.unused_ttl >= _MIN_LEAKED_TTL
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class LoadFacts:
     """A cluster's counts; None is unknown. `stored` is from an analysis.
 
@@ -40,6 +59,7 @@ class LoadFacts:
     lease_gain: int = 0
     lease_rate: float = 0
     stored: LeaseEvidence = field(default_factory=LeaseEvidence)
+    sample: LeaseSample = field(default_factory=LeaseSample)
     watchers: int | None = None
     slow_watchers: int | None = None
     watcher_limit: float | None = None
@@ -82,8 +102,19 @@ def _judge_leases(facts: LoadFacts, limit: int) -> Finding | None:
             leases=leases,
             duration=describe_duration(longest),
         )
+    severity, cause = Severity.INFO, NOTHING
+    if facts.sample.is_mostly_unused:
+        severity = Severity.WARNING
+        cause = say(
+            "A client may be leaking leases: {count} of {size} sampled ones hold no "
+            "key.",
+            count=facts.sample.unused,
+            size=facts.sample.size,
+        )
+    elif facts.sample.size:
+        cause = say("Unless your clients need that many, one is leaking leases.")
     return Finding(
-        code=MANY_LEASES, severity=Severity.INFO, text=text, remedies=remedies
+        code=MANY_LEASES, severity=severity, text=text, cause=cause, remedies=remedies
     )
 
 

@@ -113,7 +113,7 @@ def build_examination(
             snapshots=admission.is_root,
             maintenance=admission.is_root and not survey.is_proxied,
         ),
-        unconfirmed_urls=tuple(dict.fromkeys(_unconfirmed_urls(settings, survey))),
+        unconfirmed_urls=tuple(dict.fromkeys(unconfirmed_urls(settings, survey))),
     )
     has_quorum = any(report.serves for report in reports)
     warnings = find_warnings(settings, found, admission.user, v2, has_quorum=has_quorum)
@@ -130,14 +130,14 @@ def _examined_endpoint(answer: EndpointAnswer) -> ExaminedEndpoint:
     )
 
 
-def _unconfirmed_urls(settings: ConnectionSettings, survey: Survey) -> Iterator[str]:
+def unconfirmed_urls(settings: ConnectionSettings, survey: Survey) -> Iterator[str]:
     for member in survey.members:
         for url in () if member.endpoint else member.client_urls:
-            if url not in settings.endpoints and _can_be_endpoint(url):
+            if url not in settings.endpoints and can_be_endpoint(url):
                 yield url
 
 
-def _can_be_endpoint(url: str) -> bool:
+def can_be_endpoint(url: str) -> bool:
     """Return whether an advertised URL names a host, unlike 0.0.0.0 or a socket."""
     try:
         parts = urlsplit(url)

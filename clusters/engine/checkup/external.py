@@ -13,7 +13,9 @@ from clusters.core.advice.evidence import (
 from clusters.core.clock import DAY
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.tls_failure import TlsFailure
+from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.survey import Survey
 from clusters.core.quantities import parse_integer
 from clusters.engine import wiring
 from clusters.engine.checkup.history import CALL_SECONDS, read_history
@@ -27,19 +29,30 @@ from clusters.models import Cluster
 
 # A member logs each client that it rejects, so this is probed rarely.
 ANONYMOUS_PROBE_INTERVAL = DAY
+_TIMED_OUT = {"endpoint_silent", "endpoint_unreachable"}
 
 
 def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Evidence:
-    """Return fresh evidence; if no member serves, only the certificates are new."""
     settings, members = cluster.external.to_settings(), cluster.external.members
     survey = survey_cluster(
         settings, CALL_SECONDS, int(cluster.etcd_id or "0", 16), members
     )
     access_at = wiring.external_access(settings)
     accesses = {url: access_at(url) for url in settings.endpoints}
+    survey = replace(survey, members=survey.members or members)
+    return read_evidence(settings, accesses, survey, before, now)
+
+
+def read_evidence(
+    settings: ConnectionSettings,
+    accesses: Mapping[str, MemberAccess],
+    survey: Survey,
+    before: Evidence,
+    now: float,
+) -> Evidence:
+    """Return fresh evidence; if no member serves, only the certificates are new."""
     etcd = EtcdConnection(accesses.__getitem__)
-    names = {m.external_url: m.name for m in cluster.to_spec().members}
-    evidence = _with_certificates(before, etcd, settings, names)
+    evidence = _with_certificates(before, etcd, settings, survey)
     serving = [
         answer
         for answer in survey.answers
@@ -84,13 +97,17 @@ def _with_certificates(
     evidence: Evidence,
     etcd: Connection,
     settings: ConnectionSettings,
-    names: Mapping[str, str],
+    survey: Survey,
 ) -> Evidence:
     from clusters.pki.chains import find_issuers, split_certificates
 
     urls = [url for url in settings.endpoints if url.startswith("https:")]
+    names = {m.external_url: m.name for m in member_specs(survey.members)}
+    problems = {a.url: a.problem.code for a in survey.answers if a.problem}
 
     def read(url: str) -> str:
+        if problems.get(url) in _TIMED_OUT:
+            return ""
         return etcd.served_certificate(url, "client", CALL_SECONDS)
 
     with ThreadPoolExecutor(max(len(urls), 1)) as threads:

@@ -38,7 +38,7 @@ def list_leases(
     if query.needs_details:
         return _scan(session, ids, cursor, query, total=len(listed))
     later = ids[bisect_left(ids, cursor, key=lease_to_text) :]
-    leases, done = _read_leases(session, later[:LEASE_PAGE_SIZE], b"", PAGE_SECONDS)
+    leases, done = read_leases(session, later[:LEASE_PAGE_SIZE], b"", PAGE_SECONDS)
     return LeasePage(
         total=len(listed),
         matched=len(ids),
@@ -51,7 +51,7 @@ def _scan(
     session: KeySession, ids: Sequence[int], cursor: str, query: LeaseQuery, total: int
 ) -> LeasePage:
     prefix, scanned = key_from_text(query.key_prefix), ids[:MAX_SCANNED_LEASES]
-    leases, done = _read_leases(session, scanned, prefix, LEASE_SCAN_SECONDS)
+    leases, done = read_leases(session, scanned, prefix, LEASE_SCAN_SECONDS)
     matches = query.select(leases)
     cursors = [
         lease.id if query.sort == "id" else f"{position:016x}"
@@ -68,7 +68,7 @@ def _scan(
     )
 
 
-def _read_leases(
+def read_leases(
     session: KeySession, ids: Sequence[int], prefix: bytes, seconds: float
 ) -> tuple[list[Lease], int]:
     """Return the leases that still exist, and how many IDs were read in time."""

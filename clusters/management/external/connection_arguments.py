@@ -25,6 +25,17 @@ _IGNORED_SWITCHES = ("--insecure-transport", "--insecure-discovery", "--debug")
 
 def add_connection_arguments(parser: CommandParser) -> None:
     parser.add_argument("name", help=_("name of the cluster"))
+    add_etcdctl_arguments(parser)
+    parser.add_argument("--via", metavar="HOST", help=_("SSH host to tunnel through"))
+    add_accept(parser)
+    parser.add_argument(
+        "--dry-run",
+        action="store_true",
+        help=_("print what the panel finds and save nothing"),
+    )
+
+
+def add_etcdctl_arguments(parser: CommandParser) -> None:
     documented = {
         "endpoints": ("URLS", _("client URLs, separated by commas")),
         "ca": ("FILE", _("CA certificate that signed the members' certificates")),
@@ -55,17 +66,10 @@ def add_connection_arguments(parser: CommandParser) -> None:
         metavar="[ENDPOINT=]URL",
         help=_("where a member serves /metrics, if not at its endpoint; repeatable"),
     )
-    parser.add_argument("--via", metavar="HOST", help=_("SSH host to tunnel through"))
     parser.add_argument(
         "--server-name",
         metavar="NAME",
         help=_("name in the members' certificates, if not the endpoints' address"),
-    )
-    add_accept(parser)
-    parser.add_argument(
-        "--dry-run",
-        action="store_true",
-        help=_("print what the panel finds and save nothing"),
     )
 
 

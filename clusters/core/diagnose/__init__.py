@@ -1,0 +1,1 @@
+"""Judge a cluster from one observation, for `etcdpanel diagnose`."""

@@ -1,0 +1,144 @@
+"""Make the commands of a report work in the user's shell, without a panel."""
+
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from clusters.core.advice.space import SHORTAGE_LABELS
+from clusters.core.checkup.results import ItemCode
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
+from clusters.core.diagnose.observation import Observation
+from clusters.core.diagnose.report import Report
+from clusters.core.external.etcdctl_flags import FLAGS, variable_name
+from clusters.core.external.examination_rules import can_be_endpoint
+from clusters.core.text import Text, say
+
+_ABOUT_SPACE = {
+    *SHORTAGE_LABELS,
+    *(ItemCode.QUOTA, ItemCode.FRAGMENTATION, ItemCode.NO_COMPACTION),
+}
+_SAME_CURE = Remedy(text=say("The cure above resolves this too."))
+
+
+@dataclass(frozen=True, slots=True)
+class Cures:
+    """`paths` are the user's TLS files by setting, and `variables` are etcdctl's."""
+
+    seen: Observation
+    paths: Mapping[str, str]
+    variables: Mapping[str, str]
+
+    def complete(self, report: Report) -> Report:
+        """Add the connection flags, and list each cure for space only once."""
+        findings: list[Finding] = []
+        for finding in report.findings:
+            remedies = list(self._adapt(finding, is_analyzed=bool(report.analysis)))
+            if finding.code in _ABOUT_SPACE:
+                listed = [remedy for one in findings for remedy in one.remedies]
+                remedies = [r for r in remedies if r not in listed] or [_SAME_CURE]
+            findings.append(replace(finding, remedies=tuple(remedies)))
+        has_commands = any(r.commands for one in findings for r in one.remedies)
+        notes = tuple(self._notes()) if has_commands else ()
+        return replace(report, findings=tuple(findings), notes=notes)
+
+    def _adapt(self, finding: Finding, *, is_analyzed: bool) -> Iterator[Remedy]:
+        for remedy in finding.remedies:
+            if remedy.kind == RemedyKind.LIST_LEASES:
+                yield remedy
+                yield from self._lease_remedies()
+            elif remedy.kind != RemedyKind.ANALYZE_CLUSTER:
+                commands = remedy.commands
+                if remedy.options and finding.code == "no_space":
+                    commands = ("etcdctl alarm disarm",)
+                yield replace(remedy, commands=tuple(map(self._connect, commands)))
+        if finding.code in _ABOUT_SPACE and not is_analyzed:
+            yield Remedy(
+                kind=RemedyKind.ANALYZE_CLUSTER,
+                text=say(
+                    "To find the keys that fill the database, run diagnose again with "
+                    "--analyze, before you compact."
+                ),
+            )
+
+    def _lease_remedies(self) -> Iterator[Remedy]:
+        sample, etcdctl = self.seen.load.sample, self._connect("etcdctl")
+        if sample.example:
+            yield Remedy(
+                text=say("The keys of a lease show which client granted it."),
+                commands=(f"{etcdctl} lease timetolive --keys {sample.example}",),
+            )
+        if sample.is_mostly_unused:
+            pattern = rf"^[^[]* TTL({sample.unused_ttl}s),[^[]* keys(\[\])$"
+            loop = (
+                f"for id in $({etcdctl} lease list | tail -n +2); do\n"
+                f'  if {etcdctl} lease timetolive --keys -- "$id" |\n'
+                f"    grep -q '{pattern}'\n"
+                f'  then {etcdctl} lease revoke -- "$id"; fi\n'
+                "done"
+            )
+            text = say(
+                "Once that client is stopped, revoke the leases of {ttl} seconds that "
+                "hold no key. A client that still uses one must grant a new one.",
+                ttl=sample.unused_ttl,
+            )
+            yield Remedy(text=text, commands=(loop,))
+
+    def _connect(self, command: str) -> str:
+        program, _, rest = command.partition(" ")
+        if program != "etcdctl":
+            return command
+        flags, settings = self._list_flags(), self.seen.settings
+        # etcdctl refuses a flag whose variable is set too.
+        names = ("--endpoints", "--command-timeout", "--write-out", *flags)
+        unset = [name for name in map(variable_name, names) if name in self.variables]
+        for name, wanted in (("API", "3"), ("PASSWORD", settings.password)):
+            if self.variables.get(f"ETCDCTL_{name}", wanted) != wanted:
+                unset.append(f"ETCDCTL_{name}")
+        if "--endpoints=" not in rest:
+            flags = {"--endpoints": ",".join(self._list_endpoints())} | flags
+        words = ["env", *(f"-u {name}" for name in unset)] if unset else []
+        words += [program, *(f"{f}={shlex.quote(v)}" for f, v in flags.items()), rest]
+        return " ".join(words).rstrip()
+
+    def _list_flags(self) -> dict[str, str]:
+        flags = {FLAGS[name][0]: path for name, path in self.paths.items()}
+        if "--cert" in flags:
+            flags.setdefault("--key", flags["--cert"])
+        if self.seen.settings.user and not self._has_login_variable():
+            flags["--user"] = self.seen.settings.user
+        return flags
+
+    def _has_login_variable(self) -> bool:
+        login = f"{self.seen.settings.user}:{self.seen.settings.password}"
+        return self.variables.get("ETCDCTL_USER") == login
+
+    def _list_endpoints(self) -> list[str]:
+        """Return one for each voter that may serve, the leader's last."""
+        seen, urls = self.seen, []
+        advertised = {member.id: member.client_urls for member in seen.survey.members}
+        leaders = {report.leader_id for report in seen.serving.values()}
+        for one in sorted(seen.health.voters, key=lambda m: int(m.id, 16) in leaders):
+            is_balanced = sum(m.url == one.url for m in seen.health.members) > 1
+            if one.serves and not is_balanced:
+                urls.append(one.url)
+            elif one.serves or (one.is_unchecked and not seen.is_disconnected(one)):
+                urls += [*filter(can_be_endpoint, advertised[one.id])][-1:]
+        urls = urls or [a.url for a in seen.survey.answers if not a.problem]
+        secure = [url for url in urls if url.startswith("https:")]  # it cannot mix
+        return list(dict.fromkeys(secure or urls or seen.settings.endpoints))
+
+    def _notes(self) -> Iterator[Text]:
+        settings = self.seen.settings
+        if self._has_login_variable():
+            yield say("The commands take the user and password from ETCDCTL_USER.")
+        elif settings.user:
+            yield say("Export the password as ETCDCTL_PASSWORD to run the commands.")
+        if self.seen.evidence.has_authentication:
+            yield say("The commands need a user with the root role.")
+        if settings.server_name:
+            yield say(
+                "etcdctl has no --server-name. In its endpoints, use names that are in "
+                "the members' certificates."
+            )
+        if self.seen.survey.is_proxied:
+            yield say("Run the commands with the members' endpoints, not the proxy's.")

@@ -1,0 +1,68 @@
+"""Apply the panel's health summary and check-up to an observation."""
+
+from collections.abc import Iterator
+
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import BEHIND_PROXY, NO_ANSWER, ItemCode
+from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.diagnose.health import judge_health
+from clusters.core.diagnose.observation import Observation
+from clusters.core.diagnose.report import NotChecked, Report
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.summary import summarize_external
+from clusters.core.health.status import ClusterState
+from clusters.core.text import say
+
+_ABOUT_THE_PANEL = {ItemCode.BACKUP_PROBLEM, ItemCode.NO_OFFSITE_BACKUP}
+_NEEDS_HISTORY = NotChecked(
+    "trends",
+    say("Disk and peer latency, elections, growth and backups"),
+    say("They show only over time."),
+)
+
+
+def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
+    """Return the report, whose commands still lack their connection flags."""
+    summary = summarize_external(seen.health, ())
+    findings = list(judge_health(seen, summary))
+    if not facts.version and summary.state != ClusterState.NO_QUORUM:
+        return Report(
+            summary=say("Nothing could be read, so the cluster's state is unknown."),
+            is_read=False,
+            findings=(*findings, *facts.certificates),
+        )
+    checkup = run_checkup(facts)
+    findings += (f for code, f in checkup.items.items() if code not in _ABOUT_THE_PANEL)
+    unchecked = (
+        NotChecked(code.value, RULES[code].topic, reason)
+        for code, reason in checkup.unchecked.items()
+        if code not in _ABOUT_THE_PANEL
+    )
+    gaps = (*_unseen_members(seen), *unchecked, *seen.not_checked, _NEEDS_HISTORY)
+    skipped = _ABOUT_THE_PANEL | {gap.code for gap in gaps}
+    what = summary.what
+    if seen.serving and (seen.health.foreign or not seen.survey.members):
+        what = say("The cluster has a quorum.")
+    return Report(
+        summary=what,
+        cluster_id=as_hex(seen.survey.cluster_id),
+        members=tuple(seen.health.members),
+        findings=tuple(sorted(findings, key=lambda one: -one.severity.rank)),
+        not_checked=gaps,
+        passed=tuple(RULES[c].topic for c in checkup.passed if c not in skipped),
+    )
+
+
+def _unseen_members(seen: Observation) -> Iterator[NotChecked]:
+    topic = say("Members")
+    if seen.survey.is_proxied:
+        yield NotChecked("members", topic, BEHIND_PROXY)
+    elif not seen.survey.members:
+        yield NotChecked("members", topic, NO_ANSWER)
+    elif names := [m.name for m in seen.health.members if m.is_unchecked]:
+        reason = say(
+            "No endpoint leads to {names}. Give an endpoint for each member, or use "
+            "--cluster if their advertised URLs can be reached from here.",
+            names=", ".join(names),
+        )
+        yield NotChecked("members", topic, reason)

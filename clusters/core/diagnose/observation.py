@@ -1,0 +1,138 @@
+"""What one run has read from a cluster, and the facts that follow for the rules."""
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, replace
+from functools import cached_property
+
+from clusters.core.advice.backups import BackupFacts
+from clusters.core.advice.certificates import CertificateFacts, judge_certificates
+from clusters.core.advice.evidence import Evidence
+from clusters.core.advice.load import LoadFacts
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.checkup.facts import ClusterFacts, MemberFacts
+from clusters.core.diagnose.report import NotChecked
+from clusters.core.etcd.defragmentation import describe_risk
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.member_health import CheckedMember, check_members
+from clusters.core.external.members import member_specs
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.summary import Findings
+from clusters.core.external.survey import Survey
+from clusters.core.health.partitions import ActivePeers
+from clusters.core.health.space import NEARLY_FULL, SpaceUsage, get_space_usage
+from clusters.core.migration.options import read_options
+from clusters.core.observed import MemberReport
+from clusters.core.spec import ClusterSpec, HostKind
+
+
+@dataclass(frozen=True, kw_only=True)
+class Observation:
+    """The `settings` include the `advertised` endpoints, which the user did not give.
+
+    `peers` has, by member ID, the connections that the member's metrics list.
+    """
+
+    settings: ConnectionSettings
+    survey: Survey
+    now: float
+    advertised: tuple[str, ...] = ()
+    evidence: Evidence = field(default_factory=Evidence)
+    load: LoadFacts = field(default_factory=LoadFacts)
+    peers: ActivePeers = field(default_factory=dict)
+    not_checked: tuple[NotChecked, ...] = ()
+
+    @cached_property
+    def health(self) -> Findings:
+        survey, lists = self.survey, list(self.peers.values())
+        connected = set(map(as_hex, frozenset.intersection(*lists))) if lists else ()
+        return Findings(
+            known_id=survey.cluster_id,
+            via="",
+            answers=survey.answers,
+            members=check_members(survey, survey.members, survey.reports, connected),
+            reports=survey.reports,
+        )
+
+    @property
+    def serving(self) -> Mapping[str, MemberReport]:
+        """The members that serve reads and have reported their status, by ID."""
+        return {k: r for k, r in self.survey.reports.items() if r.serves and r.version}
+
+    @property
+    def spec(self) -> ClusterSpec:
+        return ClusterSpec(
+            name="",
+            size=len(self.health.voters),
+            version="",
+            token="",
+            host_kind=HostKind.EXTERNAL,
+            members=member_specs(self.survey.members),
+        )
+
+    def is_disconnected(self, member: CheckedMember) -> bool:
+        """Return whether it was not dialed, and no member lists it as a peer."""
+        is_listed = any(int(member.id, 16) in ids for ids in self.peers.values())
+        return member.is_unchecked and bool(self.peers) and not is_listed
+
+
+def build_facts(seen: Observation) -> ClusterFacts:
+    """Return the input of the check-up's rules."""
+    survey, now = seen.survey, seen.now
+    quota = next((r.quota for r in seen.serving.values() if r.quota), None)
+    certificates = CertificateFacts(name="", now=now, evidence=seen.evidence)
+    return ClusterFacts(
+        name="",
+        now=now,
+        backups=BackupFacts(name="", now=now, created_at=now),
+        size=len(seen.health.voters),
+        version=next((r.version for r in survey.reports.values() if r.version), ""),
+        space=_build_space(seen),
+        is_managed=False,
+        is_behind_proxy=survey.is_proxied,
+        members=tuple(map(_build_member, seen.health.members)),
+        endpoints=tuple(m.endpoint for m in survey.members if m.endpoint)
+        or seen.settings.endpoints,
+        client_urls=tuple(url for m in survey.members for url in m.client_urls),
+        peer_urls=tuple(url for m in survey.members for url in m.peer_urls),
+        certificates=tuple(judge_certificates(certificates)),
+        load=seen.load,
+        evidence=replace(seen.evidence, quota=quota),
+    )
+
+
+def _build_member(member: CheckedMember) -> MemberFacts:
+    facts = member.as_facts()
+    return MemberFacts(
+        name=member.name,
+        version=facts.get("version") or "",
+        db_size=facts.get("db_size") or 0,
+        db_size_in_use=facts.get("db_size_in_use") or 0,
+        endpoint=member.url if member.serves else "",
+        is_leader=bool(facts.get("is_leader")),
+    )
+
+
+def _build_space(seen: Observation) -> SpaceFacts:
+    reports, history = seen.serving.values(), seen.evidence.history
+    usage = get_space_usage(seen.spec, seen.serving)
+    usage = usage or SpaceUsage(size=0, in_use=0, quota=None)
+    revision = max((report.revision for report in reports), default=0)
+    has_history = history is None or history.oldest < revision
+    facts = SpaceFacts(
+        **asdict(usage),
+        name="",
+        now=seen.now,
+        has_alarm=any("NOSPACE" in report.alarms for report in reports),
+        options=read_options(seen.evidence.flags),
+        voters=len(seen.health.voters) or 1,
+        is_managed=False,
+        may_maintain=False,
+        is_kubernetes=bool(seen.evidence.has_kubernetes),
+        is_compacted=not has_history and usage.in_use >= NEARLY_FULL * usage.size,
+        risk=describe_risk((r.version for r in reports), len(seen.survey.members)),
+    )
+    # Without --physical, a defragmentation that follows at once frees only a part.
+    slow = [f"compact --physical {revision}"] * has_history + ["defrag"]
+    steps = [] if facts.has_only_alarm else [f"--command-timeout=60s {s}" for s in slow]
+    steps += ["alarm disarm"] * facts.has_alarm
+    return replace(facts, etcdctl=tuple(f"etcdctl {step}" for step in steps))

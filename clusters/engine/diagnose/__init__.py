@@ -1,0 +1,1 @@
+"""Observe a cluster once, without the database, for `etcdpanel diagnose`."""

@@ -1,0 +1,86 @@
+"""Survey the endpoints, keeping every problem instead of stopping at the first."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+
+from clusters.core.errors import SpecError
+from clusters.core.external import endpoint_errors as errors
+from clusters.core.external import examination_rules as rules
+from clusters.core.external.endpoints import parse_endpoints
+from clusters.core.external.request import MAX_ENDPOINTS
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.survey import EndpointAnswer, Survey, build_survey
+from clusters.core.observed import MemberReport
+from clusters.engine.endpoint_access import endpoint_access
+from clusters.etcd.external.diagnosis import serves_peers
+from clusters.etcd.external.examination import find_routes, probe_without_password
+from clusters.etcd.external.survey import probe_endpoints
+
+
+def survey_endpoints(
+    settings: ConnectionSettings, seconds: float, *, with_advertised: bool
+) -> tuple[ConnectionSettings, Survey]:
+    """Return the settings with all dialed endpoints, and their survey."""
+    survey = build_survey(*_probe(settings, settings.endpoints, seconds))
+    if with_advertised:
+        room = MAX_ENDPOINTS - len(settings.endpoints)
+        added = list(dict.fromkeys(_list_advertised(settings, survey)))[:room]
+        settings = replace(settings, endpoints=(*settings.endpoints, *added))
+        answers, _ = _probe(settings, added, seconds, survey.cluster_id)
+        survey = build_survey((*survey.answers, *answers), survey.cluster_id)
+    usable = tuple(a for a in survey.answers if a.report.serves and not a.problem)
+    if usable and len(survey.answers) < len(survey.members):  # maybe a load balancer
+        accesses = {a.url: endpoint_access(settings, None, a.url) for a in usable}
+        routed = {a.url: a for a in find_routes(accesses, usable, seconds)}
+        rules.check_one_cluster(list(routed.values()))
+        answers = [routed.get(answer.url, answer) for answer in survey.answers]
+        survey = build_survey(answers, survey.cluster_id)
+    return settings, survey
+
+
+def _probe(
+    settings: ConnectionSettings,
+    urls: Sequence[str],
+    seconds: float,
+    cluster_id: int = 0,
+) -> tuple[list[EndpointAnswer], int]:
+    """Choose the cluster with the most endpoints; only it gets the password."""
+    accesses = {url: endpoint_access(settings, None, url) for url in urls}
+
+    def refuse_peer_port(answer: EndpointAnswer) -> EndpointAnswer:
+        if answer.report.reachable and serves_peers(accesses[answer.url], seconds):
+            report = MemberReport(endpoint=answer.report.endpoint, reachable=False)
+            problem = errors.peer_port_error(answer.url)
+            return replace(answer, report=report, problem=problem)
+        return answer
+
+    with ThreadPoolExecutor(MAX_ENDPOINTS) as threads:
+        anonymous = probe_without_password(accesses, seconds, cluster_id)
+        answers = {a.url: a for a in threads.map(refuse_peer_port, anonymous)}
+    ids = Counter(filter(None, (a.report.cluster_id for a in answers.values())))
+    cluster_id = cluster_id or max(ids, key=ids.__getitem__, default=0)
+    own = {}
+    for url, answer in answers.items():
+        if (found := answer.report.cluster_id) not in {0, cluster_id}:
+            problem = errors.other_cluster_error(url, found, cluster_id)
+            answers[url] = replace(answer, problem=problem)
+        elif answer.report.reachable:
+            own[url] = accesses[url]
+    if settings.user:
+        answers |= {a.url: a for a in probe_endpoints(own, seconds, cluster_id)}
+    rules.check_one_cluster([answers[url] for url in own])
+    return list(answers.values()), cluster_id
+
+
+def _list_advertised(settings: ConnectionSettings, survey: Survey) -> Iterator[str]:
+    """Apply the rules for typed endpoints, and never fall back from TLS."""
+    has_tls = all(url.startswith("https:") for url in settings.endpoints)
+    for advertised in rules.unconfirmed_urls(settings, survey):
+        with suppress(SpecError):
+            url = parse_endpoints((advertised,), has_tls=False)[0]
+            is_safe = url.startswith("https:") or not has_tls
+            if is_safe and url not in settings.endpoints:
+                yield url

@@ -1,0 +1,109 @@
+"""Diagnose a cluster without a panel."""
+
+from argparse import SUPPRESS, Namespace
+from dataclasses import replace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.core.diagnose.cures import Cures
+from clusters.core.diagnose.judgment import judge_cluster
+from clusters.core.diagnose.observation import build_facts
+from clusters.core.diagnose.redaction import Redactor, hide_input
+from clusters.core.diagnose.report import Report
+from clusters.core.errors import PanelError, SpecError, field_error
+from clusters.core.external import etcdctl_flags as flags
+from clusters.core.external.request import ConnectRequest
+from clusters.core.external.validation import build_settings
+from clusters.core.text import Text, say
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.diagnose.document import DocumentBuilder
+from clusters.management.diagnose.lines import report_lines
+from clusters.management.external.connection_arguments import (
+    add_etcdctl_arguments,
+    read_connection,
+)
+
+
+class Command(PanelCommand):
+    """Dials the cluster itself. It declares no access, so a panel refuses it."""
+
+    help = gettext_noop("Find what is wrong with any etcd cluster. Needs no panel.")
+    examples = (
+        "--endpoints 10.0.0.1:2379 --cluster",
+        "--cacert ca.crt --cert c.crt --key c.key",
+        "--user root --json --redact",
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        rule = _("etcdctl's environment variables fill in for missing flags.")
+        codes = _("Exit code: 5 for a warning or worse, 1 if nothing could be read.")
+        parser.description = f"{parser.description}\n{rule}\n{codes}"
+        add_etcdctl_arguments(parser)
+        parser.set_defaults(via=None)
+        parser.add_argument("--url", action="store_true", help=SUPPRESS)
+        parser.add_argument(
+            "--cluster",
+            action="store_true",
+            help=_("also dial the endpoints that the members advertise"),
+        )
+        parser.add_argument(
+            "--redact",
+            action="store_true",
+            help=_("hide key names and addresses, for a bug report"),
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        redactor = Redactor()
+        builder = DocumentBuilder(redactor if args.redact else None)
+        if args.url:
+            text = say("diagnose uses no panel. Give etcd's URLs with --endpoints.")
+            return self.report_error(args, field_error("url", "local_only", text))
+        try:
+            report = self._diagnose_endpoints(args, redactor)
+        except PanelError as error:
+            return self._fail(args, error, builder)
+        document = builder.build(report)
+        if args.json:
+            self.print_json(document)
+        else:
+            self.print_line("\n".join(report_lines(document)))
+        if not report.is_read:
+            return ExitCode.FAILED
+        return ExitCode.UNHEALTHY if report.has_warning else ExitCode.DONE
+
+    def _diagnose_endpoints(self, args: Namespace, redactor: Redactor) -> Report:
+        from clusters.engine.diagnose import collector  # it loads gRPC
+
+        variables = self.terminal.etcdctl_variables()
+        paths = _find_tls_files(args, variables)
+        redactor.add("file", paths.values())
+        given = read_connection(args, variables)
+        given.setdefault("endpoints", (flags.DEFAULT_ENDPOINT,))
+        settings = build_settings(ConnectRequest(**given))
+        seen = collector.observe_cluster(settings, 2, with_advertised=args.cluster)
+        redactor.add_cluster(seen)
+        facts = build_facts(seen)
+        report = judge_cluster(seen, facts)
+        return Cures(seen, paths, variables).complete(report)
+
+    def _fail(
+        self, args: Namespace, error: PanelError, builder: DocumentBuilder
+    ) -> ExitCode:
+        def show(text: Text) -> Text:
+            return text and Text("{message}", {"message": builder.text(text)})
+
+        if isinstance(error, SpecError):
+            problems = (hide_input(error) if args.redact else error).problems
+            shown = SpecError(replace(p, text=show(p.text)) for p in problems)
+            return self.report_error(args, shown)
+        text, advice = show(error.text), show(error.advice)
+        self.report_error(args, PanelError(text, code=error.code, advice=advice))
+        return ExitCode.FAILED
+
+
+def _find_tls_files(args: Namespace, variables: dict[str, str]) -> dict[str, str]:
+    typed = {name: value for name, value in vars(args).items() if value is not None}
+    given = flags.read_variables(variables) | typed
+    return {name: given[name] for name in flags.FILE_SETTINGS if given.get(name)}

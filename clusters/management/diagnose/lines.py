@@ -1,0 +1,106 @@
+"""Print the document of a report as text. Commands are never wrapped."""
+
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from clusters.core.quantities import format_bytes
+from clusters.management.tables import format_table
+from clusters.queries.codes import translate_code
+
+Document = Mapping[str, Any]
+_WIDTH = 80
+
+
+def report_lines(document: Document) -> Iterator[str]:
+    """Yield the lines, without the control characters that a cluster may report."""
+    for line in (*_results(document), *_coverage(document)):
+        yield "".join(char if char.isprintable() else " " for char in line)
+
+
+def _results(document: Document) -> Iterator[str]:
+    if document["cluster_id"]:
+        yield _("Cluster %s") % document["cluster_id"]
+    if document["members"]:
+        yield from _member_table(document["members"])
+    yield from _wrap(document["summary"])
+    for finding in document["findings"]:
+        yield from ("", *_finding_lines(finding))
+    if not document["findings"]:
+        yield from ("", _("No problems found."))
+    if document["notes"]:
+        yield from ("", *_wrap(" ".join(document["notes"])))
+    for repair in document["repairs"]:
+        yield from ("", *_repair_lines(repair))
+
+
+def _coverage(document: Document) -> Iterator[str]:
+    if document["not_checked"]:
+        yield from ("", _("Not checked:"), *_gap_lines(document["not_checked"]))
+    if document["passed"]:
+        yield from ("", *_wrap(_("Passed: %s") % _(", ").join(document["passed"])))
+
+
+def _member_table(members: Sequence[Document]) -> list[str]:
+    headings = (
+        *(_("NAME"), _("ID"), _("ENDPOINT"), _("STATUS"), _("ROLE"), _("VERSION")),
+        *(_("DB SIZE"), _("IN USE"), _("REVISION")),
+    )
+    return format_table([headings, *map(_member_row, members)])
+
+
+def _member_row(member: Document) -> list[str]:
+    sizes = (member["db_size"], member["db_size_in_use"])
+    cells = (
+        *(member["name"], member["id"], member["endpoint"]),
+        translate_code(member["status"]),
+        _("leader") if member["is_leader"] else translate_code(member["role"]),
+        member["version"],
+        *(size and format_bytes(size) for size in sizes),
+        member["revision"],
+    )
+    return [str(cell or "-") for cell in cells]
+
+
+def _finding_lines(finding: Document) -> Iterator[str]:
+    labels = {"info": _("Info"), "warning": _("Warning"), "critical": _("Critical")}
+    title = f"[{labels[finding['severity']]}] {finding['message']} ({finding['code']})"
+    yield from _wrap(title, "", "  ")
+    for line in (finding["cause"], *finding["evidence"]):
+        yield from _wrap(line, "  ", "  ")
+    for remedy in finding["remedies"]:
+        yield from _wrap(remedy["text"], "  - ", "    ")
+        for command in remedy["commands"]:
+            yield from (f"      {line}" for line in command.split("\n"))
+
+
+def _repair_lines(repair: Document) -> Iterator[str]:
+    yield repair["title"]
+    for note in repair["notes"]:
+        yield from _wrap(note)
+    for number, step in enumerate(repair["steps"], 1):
+        yield from ("", f"{number}. {step['title']}", *_wrap(step["description"]))
+        for script in step["scripts"]:
+            yield ""
+            if script["member"]:
+                yield _("On %(members)s:") % {"members": script["member"]}
+            yield from script["text"].split("\n")
+
+
+def _gap_lines(gaps: Sequence[Document]) -> Iterator[str]:
+    for reason in dict.fromkeys(gap["reason"] for gap in gaps):
+        topics = _(", ").join(gap["topic"] for gap in gaps if gap["reason"] == reason)
+        yield from _wrap(f"{topics}: {reason}", "  - ", "    ")
+
+
+def _wrap(text: str, first: str = "", later: str = "") -> list[str]:
+    return textwrap.wrap(
+        text,
+        _WIDTH,
+        initial_indent=first,
+        subsequent_indent=later,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )

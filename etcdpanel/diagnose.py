@@ -1,0 +1,23 @@
+"""Run `diagnose` with fixed settings: no home, database, broker or secret key."""
+
+from django.conf import settings  # noqa: TID251 (it defines them)
+
+from etcdpanel.management_utility import execute
+
+
+def main(arguments: list[str]) -> int:
+    settings.configure(
+        # The commands' base class imports the models. Any query would fail.
+        INSTALLED_APPS=[
+            "django.contrib.auth",
+            "django.contrib.contenttypes",
+            "knox",
+            "clusters",
+        ],
+        KNOX_TOKEN_MODEL="clusters.ApiToken",  # noqa: S106 (a model, not a password)
+        LANGUAGE_CODE="en",
+        LANGUAGES=[("en", "English"), ("zh-hans", "Simplified Chinese")],
+        LOGGING_CONFIG=None,
+        TIME_ZONE="UTC",
+    )
+    return execute(["etcdpanel", "diagnose", *arguments])
