@@ -30,6 +30,7 @@ class EtcdProcess:
     flags: list[str]
     process: subprocess.Popen[bytes] | None = None
     variables: Mapping[str, str] = field(default_factory=dict)
+    metrics_url: str = ""
 
     def start(self) -> None:
         with (self.folder / "etcd.log").open("ab") as log:
@@ -56,6 +57,10 @@ class ExternalEtcd:
     @property
     def urls(self) -> list[str]:
         return [member.url for member in self.members]
+
+    @property
+    def metrics_urls(self) -> dict[str, str]:
+        return {member.url: member.metrics_url for member in self.members}
 
     @property
     def body(self) -> dict[str, Any]:
@@ -101,8 +106,12 @@ def running_etcd(  # noqa: PLR0913 (all but the folder are optional)
     names: Sequence[str] = (),
     flags: Sequence[str] = (),
     variables: Mapping[str, str] | None = None,
+    metrics: str = "",
 ) -> Iterator[ExternalEtcd]:
-    """Run a cluster on loopback; `flags` override the defaults of every member."""
+    """Run a cluster on loopback; `flags` override the defaults of every member.
+
+    `metrics` is the scheme of a metrics port. The client port then serves only gRPC.
+    """
     files = write_certificates(folder / "pki") if tls else None
     members = [
         _build_member(folder / f"member{number}", name, line, files)
@@ -112,6 +121,8 @@ def running_etcd(  # noqa: PLR0913 (all but the folder are optional)
     try:
         for member in members:
             member.flags += [f"--initial-cluster={peers}", *flags]
+            if metrics:
+                _listen_like_k3s(member, metrics)
             member.variables = variables or {}
             member.start()
         cluster = ExternalEtcd(line, members, files)
@@ -120,6 +131,15 @@ def running_etcd(  # noqa: PLR0913 (all but the folder are optional)
     finally:
         for member in members:
             member.kill()
+
+
+def _listen_like_k3s(member: EtcdProcess, scheme: str) -> None:
+    http_port, metrics_port = free_ports(2)
+    member.metrics_url = f"{scheme}://127.0.0.1:{metrics_port}"
+    member.flags += [
+        f"--listen-client-http-urls={member.url.rpartition(':')[0]}:{http_port}",
+        f"--listen-metrics-urls={member.metrics_url}",
+    ]
 
 
 def _build_member(

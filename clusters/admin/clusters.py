@@ -29,6 +29,7 @@ from clusters.admin.links import row_link
 from clusters.admin.readonly import StatusFilter, ValuesFilter, format_json
 from clusters.admin.redirects import action_links, cluster_page_action
 from clusters.core.errors import NotFoundError
+from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.provisioning.fields import CA_FIELDS, DISCOVERY_FIELDS
@@ -107,6 +108,7 @@ _EXTERNAL_FIELDS = (
     "size",
     "version",
     "endpoints",
+    "metrics_urls",
     "connections",
     "maintenance",
     "key_writes",
@@ -183,6 +185,10 @@ class ClusterAdmin(ActionModelAdmin):
     @admin.display(description=_("endpoints"))
     def endpoints(self, cluster: Cluster) -> str:
         return ", ".join(cluster.external.endpoints)
+
+    @admin.display(description=_("metrics URLs"))
+    def metrics_urls(self, cluster: Cluster) -> str:
+        return ", ".join(format_metrics_urls(cluster.external.metrics_urls)) or "-"
 
     @admin.display(description=_("maintenance allowed"), boolean=True)
     def maintenance(self, cluster: Cluster) -> bool:

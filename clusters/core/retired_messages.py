@@ -4,6 +4,10 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "Only an admin can set the SSH host of a cluster, or change the endpoints "
+        "behind it."
+    ),
+    say(
         "The history of all keys ends. Earlier values and deleted keys can be "
         "restored from the safety snapshot, which is kept for 7 days."
     ),

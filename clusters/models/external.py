@@ -20,6 +20,10 @@ class ExternalCluster(models.Model):
         "Cluster", primary_key=True, on_delete=models.CASCADE, related_name="external"
     )
     endpoints = models.JSONField(_("endpoints"), default=list)
+    # By endpoint
+    metrics_urls = models.JSONField(
+        _("metrics URLs"), default=dict, db_default={}, blank=True
+    )
     # The SECRET_FIELDS of ConnectionSettings
     encrypted_credentials = models.TextField(default="", editable=False)
     via = models.ForeignKey(
@@ -57,12 +61,14 @@ class ExternalCluster(models.Model):
             endpoints=tuple(self.endpoints),
             via=self.via.name if self.via else "",
             server_name=self.server_name,
+            metrics_urls=self.metrics_urls,
             **secrets,
         )
 
     def set_settings(self, settings: ConnectionSettings) -> None:
         """Copy the settings without saving."""
         self.endpoints = list(settings.endpoints)
+        self.metrics_urls = dict(settings.metrics_urls)
         self.via = Host.objects.get(name=settings.via) if settings.via else None
         self.server_name = settings.server_name
         self.encrypted_credentials = encrypt_fields(

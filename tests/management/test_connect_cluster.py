@@ -8,7 +8,7 @@ import pytest
 from clusters.models import Cluster, ExternalCluster, Operation, Place
 from tests import builders
 from tests.engine.external.rows import store_external
-from tests.external_etcd import ROOT_PASSWORD
+from tests.external_etcd import ROOT_PASSWORD, running_etcd
 from tests.external_worker import (  # noqa: F401 (fixtures)
     READER,
     finish_operation,
@@ -136,3 +136,15 @@ def test_disconnect_never_deletes_a_managed_cluster(manage, docker):
     builders.cluster_row("shop")
     assert manage("disconnect_cluster", "shop", "--confirm", "shop").code == 3
     assert not Operation.objects.exists()
+
+
+@pytest.mark.real
+def test_a_metrics_url_is_set_shown_and_removed(manage, tmp_path):
+    with running_etcd(tmp_path, tls=True, metrics="http") as k3s:
+        url, command = k3s.members[0].metrics_url, ("connect_cluster", "a", *flags(k3s))
+        assert "--metrics-url" in manage(*command, "--dry-run").out
+        assert manage(*command, "--metrics-url", f"{url}/metrics").code == 0
+        finish_operation("connect")
+        assert f"{k3s.urls[0]}: {url}" in manage("show_cluster", "a").out
+        assert manage("change_connection", "a", "--metrics-url", "").code == 0
+    assert stored_settings().metrics_urls == {}

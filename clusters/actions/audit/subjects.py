@@ -59,7 +59,9 @@ def cluster(arguments: Arguments) -> Subject:
 def connection(arguments: Arguments) -> Subject:
     name = _get_name(arguments)
     row = _find(ExternalCluster, cluster__name=name)
-    settings = _read(row, ("endpoints", "server_name", "allows_maintenance"))
+    settings = _read(
+        row, ("endpoints", "metrics_urls", "server_name", "allows_maintenance")
+    )
     tunnel = {"via": row.via.name if row.via else ""} if row else {}
     return Subject(cluster=name, settings=settings | tunnel)
 

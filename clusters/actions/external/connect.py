@@ -27,6 +27,7 @@ from clusters.actions.submission import (
     start_operation,
 )
 from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.external.metrics_findings import metrics_url_problems
 from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.core.external.request import ConnectRequest
 from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
@@ -60,7 +61,10 @@ def examine_external_cluster(
     taken = name_problems(request.name) if request.name else ()
     if problems := [*taken, *settings_problems(settings)]:
         raise SpecError(problems)
-    return preview_connection(settings, examine_by_worker(settings))
+    found = examine_by_worker(settings)
+    if problems := list(metrics_url_problems(found)):
+        raise SpecError(problems)
+    return preview_connection(settings, found)
 
 
 @sensitive_variables()

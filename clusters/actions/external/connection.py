@@ -5,6 +5,7 @@ from functools import partial
 
 from django.db import transaction
 from django.db.models import F
+from django.db.models.functions import Now
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.acceptance import require_accepted
@@ -26,11 +27,12 @@ from clusters.actions.submission import (
 from clusters.core.errors import Problem, SpecError
 from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.external.examination import Examination
+from clusters.core.external.metrics_findings import metrics_url_problems
 from clusters.core.external.request import ConnectionChange
 from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
 from clusters.core.external.validation import change_settings, needs_admin
 from clusters.core.text import say
-from clusters.models import Cluster, ExternalCluster
+from clusters.models import Cluster, ExternalCluster, MetricScrape
 from clusters.models.credentials import LoginLostError
 from clusters.models.examinations import store_examination
 from clusters.queries.external.connection_choices import require_connection
@@ -61,6 +63,10 @@ def change_connection(
     if problems := tuple(settings_problems(settings)):
         raise SpecError(problems)
     found = _examine_same_cluster(cluster, settings)
+    # A stored metrics URL that fails must not block a change, as of a certificate.
+    unchanged = dict(settings.metrics_urls.items() & current.metrics_urls.items())
+    if problems := tuple(metrics_url_problems(found, unchanged)):
+        raise SpecError(problems)
     preview = preview_connection(settings, found, connected_as=name)
     if dry_run:
         return preview
@@ -98,6 +104,7 @@ def _read_settings(external: ExternalCluster) -> ConnectionSettings:
             endpoints=tuple(external.endpoints),
             via=external.via.name if external.via else "",
             server_name=external.server_name,
+            metrics_urls=external.metrics_urls,
         )
 
 
@@ -134,4 +141,8 @@ def _save(cluster: Cluster, settings: ConnectionSettings, found: Examination) ->
         external.set_settings(settings)
         external.save()
         store_examination(external, found)
+        # Without their problems, members are scraped again without a backoff.
+        MetricScrape.objects.filter(pk=cluster.pk, version__gt=0).update(
+            problems={}, next_scrape_at=Now(), version=F("version") + 1
+        )
         transaction.on_commit(partial(enqueue_cluster_check, cluster.pk))

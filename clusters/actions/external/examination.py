@@ -39,7 +39,7 @@ def authorize_tunnel(actor: Actor) -> None:
         raise PanelError(
             say(
                 "Only an admin can set the SSH host of a cluster, or change the "
-                "endpoints behind it."
+                "endpoints or metrics URLs behind it."
             ),
             code="superuser_needed",
         )

@@ -5,12 +5,14 @@ from typing import Any
 from django.utils.translation import gettext_lazy
 
 from clusters.api.fields import (
+    BoundedDictField,
     StrictCharField,
     StrictIntegerField,
     StrictSerializer,
     StringListField,
 )
 from clusters.api.requests.base import flag_parameter, optional_list
+from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.core.external.request import (
     CA_TOO_LONG,
     MAX_ENDPOINT_LENGTH,
@@ -82,12 +84,26 @@ class _ConnectionBody(StrictSerializer):
         "The name to expect in the members' certificates. Default: the host of each "
         "endpoint."
     )
+    metrics_urls = BoundedDictField(
+        child=StrictCharField(max_length=MAX_ENDPOINT_LENGTH, allow_blank=True),
+        required=False,
+        allow_null=True,
+        error_messages={
+            "not_a_dict": gettext_lazy(
+                "Use an object with endpoints as keys and metrics URLs as values."
+            )
+        },
+        help_text="By endpoint, the scheme, host and port at which its member serves "
+        "/metrics, if not at the endpoint. It replaces all stored metrics URLs.",
+    )
     accept = optional_list(
         "Codes of warnings to accept: `unencrypted_destination`, `no_snapshots`."
     )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         given = {name: "" if value is None else value for name, value in attrs.items()}
+        if "metrics_urls" in given:
+            given["metrics_urls"] = format_metrics_urls(given["metrics_urls"] or {})
         lists = given.keys() & {"endpoints", "accept"}
         return given | {name: tuple(given[name]) for name in lists}
 

@@ -1,7 +1,13 @@
 """Response serializers for what a worker found at an external cluster's endpoints."""
 
 from drf_spectacular.utils import extend_schema_field
-from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
+from rest_framework.serializers import (
+    BooleanField,
+    CharField,
+    DictField,
+    IntegerField,
+    ListField,
+)
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
@@ -58,6 +64,7 @@ class ConnectionPreviewAnswer(Answer):
     """The normalized settings, and the cluster that they lead to."""
 
     endpoints = ListField(child=CharField())
+    metrics_urls = DictField(child=CharField())
     via = CharField()
     server_name = CharField()
     user = CharField()

@@ -9,7 +9,8 @@ from clusters.queries.external.details import ExternalView
 class ExternalAnswer(Answer):
     """How the panel connects to an external cluster. Secrets are never returned."""
 
-    endpoints = described("The only URLs that the panel dials.")
+    endpoints = described("The only client URLs that the panel dials.")
+    metrics_urls = described("The metrics URL of each endpoint that has one.")
     via = described("The SSH host of the tunnel; otherwise empty.")
     server_name = described(
         "The name expected in the members' certificates; empty: the host of each "

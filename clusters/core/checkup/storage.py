@@ -16,6 +16,7 @@ from clusters.core.clock import DAY, format_date
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.metrics.problems import METRICS_URL_ADVICE
 from clusters.core.quantities import format_bytes
 from clusters.core.text import NOTHING, Text, say
 
@@ -80,14 +81,13 @@ def check_quota(facts: ClusterFacts) -> Results:
     if not space.size:
         yield Unchecked(NO_ANSWER)
     elif not is_known:
-        yield Unchecked(
-            say(
-                "The members do not report their quota. The panel compares the "
-                "database of {size} with etcd's default of {quota}.",
-                size=format_bytes(space.size),
-                quota=format_bytes(DEFAULT_QUOTA),
-            )
+        unknown = say(
+            "The members do not report their quota. The panel compares the "
+            "database of {size} with etcd's default of {quota}.",
+            size=format_bytes(space.size),
+            quota=format_bytes(DEFAULT_QUOTA),
         )
+        yield Unchecked(say("{first} {then}", first=unknown, then=METRICS_URL_ADVICE))
     assumed = space.quota or max(facts.evidence.quota or DEFAULT_QUOTA, 0)
     if finding := judge_space(space):
         yield finding

@@ -13,13 +13,14 @@ from clusters.core.findings import Finding
 class ExaminedEndpoint:
     """An endpoint and the hexadecimal IDs of the members that answered there.
 
-    `problem` says why none did.
+    `problem` says why none did, and `metrics_problem` why its metrics URL is unusable.
     """
 
     url: str
     route: Route = Route.UNKNOWN
     member_ids: tuple[str, ...] = ()
     problem: Finding | None = None
+    metrics_problem: Finding | None = None
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -27,16 +28,18 @@ class ExaminedEndpoint:
             "route": self.route.value,
             "member_ids": [*self.member_ids],
             "problem": self.problem.as_json() if self.problem else None,
+            "metrics_problem": self.metrics_problem and self.metrics_problem.as_json(),
         }
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
-        problem = stored["problem"]
+        problem, of_metrics = stored["problem"], stored.get("metrics_problem")
         return cls(
             url=stored["url"],
             route=Route(stored["route"]),
             member_ids=tuple(stored["member_ids"]),
             problem=Finding.from_json(problem) if problem else None,
+            metrics_problem=Finding.from_json(of_metrics) if of_metrics else None,
         )
 
 

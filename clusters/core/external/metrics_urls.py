@@ -50,7 +50,7 @@ def format_metrics_urls(urls: Mapping[str, str]) -> tuple[str, ...]:
 def _split(text: str) -> list[str]:
     if "@" in text:  # checked first, so that no message repeats part of a password
         raise _error(say("A metrics URL must not contain a user name or a password."))
-    items = split_list(re.sub(" ?= ?", "=", _SETTING.sub("", text)))
+    items = split_list(_SETTING.sub("", text).replace(" = ", "="))
     if len(items) > MAX_ENDPOINTS:
         raise _error(say("Give at most {most} metrics URLs.", most=MAX_ENDPOINTS))
     return items

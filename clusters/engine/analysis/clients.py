@@ -61,7 +61,7 @@ def _count_leases(connect: Callable[[bytes | None], "KeySession"]) -> int:
 def _count_watchers(cluster: Cluster) -> AnalysisResult:
     loaded = TargetLoader().load([MetricScrape(cluster_id=cluster.pk)], time.time())
     counts = _scrape_all(loaded[0]) if loaded else {}
-    gaps = tuple(_find_gaps(counts))
+    gaps = tuple(_find_gaps(counts, is_managed=cluster.is_managed))
     if not (found := [one for one in counts.values() if isinstance(one, list)]):
         return AnalysisResult(gaps=gaps)
     watchers, slow, streams = (sum(one[n] for one in found) for n in range(3))
@@ -113,7 +113,7 @@ def _scrape(due: DueScrape) -> _Counts:
     }
 
 
-def _find_gaps(counts: _Counts) -> Iterator[Gap]:
+def _find_gaps(counts: _Counts, *, is_managed: bool) -> Iterator[Gap]:
     """Yield one gap for all members with the same problem."""
     if not counts:
         yield _gap(
@@ -123,7 +123,7 @@ def _find_gaps(counts: _Counts) -> Iterator[Gap]:
     for problem in ScrapeProblem:
         if names := ", ".join(sorted(n for n, one in counts.items() if one == problem)):
             text = say("The watchers of {names} were not counted.", names=quote(names))
-            yield _gap(text, problem.text)
+            yield _gap(text, problem.describe(is_managed=is_managed))
 
 
 def _gap(message: Text, advice: Text) -> Gap:

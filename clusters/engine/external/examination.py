@@ -5,9 +5,11 @@ from collections.abc import Mapping
 from clusters.core.etcd.access import MemberAccess
 from clusters.core.external import examination_rules as rules
 from clusters.core.external.examination import Examination
+from clusters.core.external.metrics_findings import with_metrics_findings
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
 from clusters.engine import wiring
+from clusters.etcd.external.metrics_check import check_metrics
 from clusters.etcd.external.survey import probe_endpoints
 from clusters.etcd.external.v2_keys import read_v2_usage
 
@@ -33,7 +35,9 @@ def examine_cluster(settings: ConnectionSettings, expected_id: int = 0) -> Exami
     chosen = rules.choose_answer(survey)
     admission = calls.check_admission(accesses[chosen.url], chosen.report, _SECONDS)
     v2 = read_v2_usage(accesses, survey, _SECONDS)
-    return rules.build_examination(settings, survey, admission, v2)
+    found = rules.build_examination(settings, survey, admission, v2)
+    problems = check_metrics(accesses, answers, _SECONDS)
+    return with_metrics_findings(found, settings.metrics_urls, problems)
 
 
 def _probe_with_password(

@@ -29,9 +29,9 @@ def request_all(
     attempts: dict[str, Attempt] = {}
     by_address: dict[str, list[Target]] = {}
     for target in due.targets:
-        problem = target.obstacle
-        if not problem and states[target.name].is_backing_off(now(), schedule):
-            problem = ScrapeProblem(due.row.problems[target.name])
+        problem, last = target.obstacle, due.row.problems.get(target.name)
+        if not problem and last and states[target.name].is_backing_off(now(), schedule):
+            problem = ScrapeProblem(last)
             if problem == ScrapeProblem.MEMBER_DOWN and target.is_answering:
                 problem = None
         if problem:

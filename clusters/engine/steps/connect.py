@@ -5,6 +5,7 @@ from functools import reduce
 from clusters.core.errors import BackendError
 from clusters.core.external import warnings
 from clusters.core.external.examination import Examination
+from clusters.core.external.metrics_findings import metrics_url_problems
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import Text, say
@@ -28,7 +29,10 @@ class ExamineCluster(StepHandler):
     def evaluate(self, job: Job, observed: Examination | BackendError) -> Outcome:
         if isinstance(observed, BackendError):
             return Failed(code=observed.code, why=observed.text, advice=observed.advice)
-        limits = warnings.permission_warnings(observed)
+        limits = (
+            *metrics_url_problems(observed),
+            *warnings.permission_warnings(observed),
+        )
         if unaccepted := unaccepted_problems(limits, tuple(job.accepted)):
             return Failed(code=unaccepted[0].code, why=unaccepted[0].text)
         return Done(message=_describe(job, observed), result=observed.as_json())

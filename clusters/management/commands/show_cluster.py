@@ -14,8 +14,10 @@ from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.health.issue import IssueCode
+from clusters.core.metrics.problems import METRICS_URL_ADVICE
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.external.connection_report import metrics_url_lines
 from clusters.management.list_tables import get_state_word
 from clusters.management.maintenance_lines import defragmentation_lines, window_lines
 from clusters.management.next_step import (
@@ -119,6 +121,7 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
 
 def _external_lines(external: ExternalView) -> Iterator[str]:
     yield _("Endpoints: %s") % ", ".join(external.endpoints)
+    yield from metrics_url_lines(external.metrics_urls)
     if external.via:
         yield _("SSH host: %s") % external.via
     if external.user:
@@ -145,6 +148,8 @@ def _database_lines(space: DatabaseSpace) -> Iterator[str]:
         "quota": filesizeformat(space.quota or 0),
     }
     yield f"{text % numbers} {space.outlook}".rstrip()
+    if not space.is_quota_known:
+        yield translate(METRICS_URL_ADVICE)
     if space.compaction_note:
         yield space.compaction_note
 

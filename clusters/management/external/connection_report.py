@@ -1,7 +1,7 @@
 """Formats what a worker found at an external cluster's endpoints."""
 
 from argparse import Namespace
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 from typing import Any
 
@@ -17,7 +17,11 @@ from clusters.queries.texts import translate
 
 def preview_lines(preview: ConnectionPreview, *, with_warnings: bool) -> Iterator[str]:
     """Yield the report, without the control characters that etcd allows in names."""
-    lines = [*_cluster_lines(preview.found), *_destination_lines(preview)]
+    lines = [
+        *_cluster_lines(preview.found),
+        *metrics_url_lines(preview.metrics_urls),
+        *_destination_lines(preview),
+    ]
     lines += [translate(t) for n in preview.notes for t in (n.text, n.advice) if t]
     for warning in preview.warnings if with_warnings else ():
         lines.append(translate(warning.text))
@@ -26,12 +30,19 @@ def preview_lines(preview: ConnectionPreview, *, with_warnings: bool) -> Iterato
         yield "".join(char if char.isprintable() else " " for char in line)
 
 
+def metrics_url_lines(urls: Mapping[str, str]) -> Iterator[str]:
+    text = _("Metrics URL of %(endpoint)s: %(url)s")
+    for endpoint, url in urls.items():
+        yield text % {"endpoint": endpoint, "url": url}
+
+
 def preview_json(preview: ConnectionPreview) -> dict[str, Any]:
     """Serialize the preview with the same keys as the REST API."""
     found = preview.found.as_json()
     del found["warnings"]
     return found | {
         "endpoints": preview.endpoints,
+        "metrics_urls": preview.metrics_urls,
         "via": preview.via,
         "server_name": preview.server_name,
         "user": preview.user,

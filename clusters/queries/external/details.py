@@ -1,6 +1,7 @@
 """The connection to an external cluster, without its secrets."""
 
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 
 from clusters.core.external.client_command import external_etcdctl
 from clusters.models import Cluster
@@ -25,6 +26,7 @@ class ExternalView:
     has_certificate: bool = False
     has_password: bool = False
     are_credentials_lost: bool = False
+    metrics_urls: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     @property
     def etcdctl(self) -> str:
@@ -44,6 +46,7 @@ def external_view(cluster: Cluster) -> ExternalView | None:
     external = cluster.external
     view = ExternalView(
         endpoints=tuple(external.endpoints),
+        metrics_urls=external.metrics_urls,
         via=external.via.name if external.via else "",
         server_name=external.server_name,
         allows_maintenance=external.allows_maintenance,

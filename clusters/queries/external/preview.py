@@ -1,7 +1,7 @@
 """What connecting an external cluster would mean, before anything is saved."""
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 
 from clusters.core.advice.backups import failing_destination
 from clusters.core.errors import Problem
@@ -33,6 +33,7 @@ class ConnectionPreview:
     destinations: tuple[DestinationRow, ...]
     warnings: tuple[Problem, ...]
     notes: tuple[Finding, ...]
+    metrics_urls: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
 def preview_connection(
@@ -43,6 +44,7 @@ def preview_connection(
     notes = (*warnings.collect_notes(found, duplicates), *_destination_notes())
     return ConnectionPreview(
         endpoints=settings.endpoints,
+        metrics_urls=settings.metrics_urls,
         via=settings.via,
         server_name=settings.server_name,
         user=settings.user,

@@ -3,11 +3,12 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from django.db.models import Prefetch
+from django.db.models import F, Prefetch
 
 from clusters.core.etcd.access import Endpoint
 from clusters.core.external.members import member_specs
 from clusters.core.hosts.machines import THIS_MACHINE
+from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.spec import ANY_ADDRESS
 from clusters.models import Cluster, Host, Member
@@ -89,9 +90,14 @@ def _candidates(
     rows = selection.scope.filter(rows, "pk")
     if selection.cluster:
         rows = rows.filter(name__in=selection.cluster)
-    for cluster in rows.prefetch_related(members):
+    scraped = rows.annotate(problems=F("metric_scrape__problems"))
+    for cluster in scraped.prefetch_related(members):
         labels = {"cluster": cluster.name, f"{_META}host_kind": cluster.host_kind}
-        found = _managed(cluster, hosts) if cluster.is_managed else _external(cluster)
+        found = (
+            _managed(cluster, hosts)
+            if cluster.is_managed
+            else _external(cluster, cluster.problems or {})
+        )
         yield from (replace(one, labels={**labels, **one.labels}) for one in found)
 
 
@@ -114,13 +120,16 @@ def _managed(cluster: Cluster, hosts: Mapping[str, Host]) -> Iterator[_Candidate
         )
 
 
-def _external(cluster: Cluster) -> Iterator[_Candidate]:
-    """Yield the members at confirmed endpoints; advertised URLs are never dialed."""
+def _external(cluster: Cluster, problems: Mapping[str, str]) -> Iterator[_Candidate]:
+    """Yield the members at their metrics URLs or endpoints, as the user gave them."""
     via = cluster.external.via.name if cluster.external.via else ""
     for member in member_specs(cluster.external.members):
-        if member.external_url:
+        url = cluster.external.metrics_urls.get(
+            member.external_url, member.external_url
+        )
+        if url and problems.get(member.name) != ScrapeProblem.URL_OTHER_MEMBER:
             yield _Candidate(
-                endpoint=Endpoint.from_url(member.external_url),
+                endpoint=Endpoint.from_url(url),
                 host=via,
                 labels={
                     "member": member.name,

@@ -66,18 +66,20 @@ def tab_context(request: HttpRequest, cluster: ClusterPage) -> dict[str, Any]:
             for each, text in sorted(choices.items())
         ],
         "range_error": "" if length else translate(INVALID_RANGE),
-        "problems": _problems(scrape),
+        "problems": _problems(scrape, is_managed=cluster.is_managed),
     }
     if is_partial_request(request):
         return context
     return context | _chart_context(cluster, chosen, scrape)
 
 
-def _problems(scrape: ClusterMetrics | None) -> list[tuple[str, list[str]]]:
+def _problems(
+    scrape: ClusterMetrics | None, *, is_managed: bool
+) -> list[tuple[str, list[str]]]:
     """Return each reason for missing metrics with the members that it applies to."""
     members = defaultdict(list)
     for name, problem in sorted(scrape.problems.items()) if scrape else ():
-        members[translate(problem.text)].append(name)
+        members[translate(problem.describe(is_managed=is_managed))].append(name)
     return list(members.items())
 
 

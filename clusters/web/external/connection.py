@@ -139,6 +139,7 @@ def _connect_request(draft: Draft) -> ConnectRequest:
     return ConnectRequest(
         name=draft.name,
         endpoints=draft.endpoints,
+        metrics_urls=(draft.metrics_urls or "",),
         user=draft.user,
         via=draft.via,
         server_name=draft.server_name,
@@ -149,8 +150,10 @@ def _connect_request(draft: Draft) -> ConnectRequest:
 
 def _connection_change(page: ConnectionPage) -> ConnectionChange:
     draft = page.draft
+    metrics_urls = None if page.locks_endpoints else draft.metrics_urls
     return ConnectionChange(
         endpoints=None if page.locks_endpoints else draft.endpoints,
+        metrics_urls=None if metrics_urls is None else (metrics_urls,),
         user=draft.user,
         via=draft.via if page.is_admin else None,
         server_name=draft.server_name,

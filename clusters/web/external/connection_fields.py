@@ -85,6 +85,13 @@ def _labels() -> dict[str, tuple[str, str]]:
                 "enough to start: the next step offers the others."
             ),
         ),
+        "metrics_urls": (
+            _("Metrics URLs"),
+            _(
+                "Only if the client port serves no metrics, as with k3s and RKE2. One "
+                "per line: a URL on its endpoint's host, or ENDPOINT=URL."
+            ),
+        ),
         "via": (
             _("SSH tunnel"),
             _(

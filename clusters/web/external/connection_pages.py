@@ -13,6 +13,7 @@ from django.utils.translation import gettext as _
 
 from clusters.core.errors import Problem
 from clusters.core.external.installers import INSTALLERS
+from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.queries.external.connection_choices import tunnel_hosts
 from clusters.queries.external.details import ExternalView
 from clusters.queries.external.preview import ConnectionPreview
@@ -55,6 +56,7 @@ class ConnectionPage:
             ],
             "is_filled_in": is_filled_in,
             "shows_paste_box": not self.draft.endpoints or paste.errors or paste.notes,
+            "metrics_lines": self._metrics_lines(),
             "locks_endpoints": self.locks_endpoints,
             "tunnel_hosts": tunnel_hosts() if self.is_admin else (),
             "installers": INSTALLERS,
@@ -70,6 +72,7 @@ class ConnectionPage:
         allowed = preview.found.permissions
         context = self._context() | {
             "preview": preview,
+            "metrics_pairs": "\n".join(format_metrics_urls(preview.metrics_urls)),
             "found": preview.found,
             "abilities": [
                 (_("Health checks"), allowed.health_checks),
@@ -88,6 +91,11 @@ class ConnectionPage:
         status = INVALID if is_refused else HTTPStatus.OK
         template = "external/connection_review.html"
         return render(self.request, template, context, status=status)
+
+    def _metrics_lines(self) -> str:
+        if self.draft.metrics_urls is None and self.stored:
+            return "\n".join(format_metrics_urls(self.stored.metrics_urls))
+        return self.draft.metrics_urls or ""
 
     def _context(self) -> dict[str, Any]:
         title, back_url = _("Connect a cluster"), reverse("clusters")

@@ -14,6 +14,7 @@ from django.views.decorators.debug import sensitive_variables
 
 from clusters.core.compose.decoding import decode
 from clusters.core.errors import Problem
+from clusters.core.external import metrics_urls
 from clusters.core.external.etcdctl_flags import split_endpoints, split_login
 from clusters.core.external.pasted_command import PastedCommand
 from clusters.core.external.request import CA_TOO_LONG, MAX_PEM_LENGTH, PEM_FIELDS
@@ -24,6 +25,9 @@ from clusters.web.parameters import clean_text, parse_number, text_param
 CREDENTIAL_FIELDS = (*PEM_FIELDS, "password")
 LIFETIME_SECONDS = 3600
 _MAX_TEXT_LENGTH = 10_000
+_ONLY_ADDRESSES = say(
+    "Give only addresses here. A command and credentials have their own fields."
+)
 
 
 @dataclass(kw_only=True, slots=True)
@@ -32,10 +36,12 @@ class Draft:
 
     In `credentials`, "" removes a stored one. `file_names` are those of uploads, and
     `paths` those that a pasted command names. `problems` arose while reading the form.
+    `metrics_urls` is None if the form had no such field.
     """
 
     name: str = ""
     endpoints: tuple[str, ...] = ()
+    metrics_urls: str | None = None
     user: str = ""
     via: str = ""
     server_name: str = ""
@@ -71,6 +77,8 @@ def read_draft(request: HttpRequest, stored_user: str = "") -> Draft:
         server_name=text_param(sent, "server_name", 300),
         accept=tuple(clean_text(code, 60) for code in sent.getlist("accept")),
     )
+    if "metrics_urls" in sent:
+        _read_metrics_urls(sent.get("metrics_urls", ""), draft)
     _restore_credentials(request, draft)
     for name in set(sent.getlist("remove")) & set(CREDENTIAL_FIELDS):
         draft.credentials[name] = ""
@@ -135,16 +143,23 @@ def _read_pem(request: HttpRequest, name: str, draft: Draft) -> None:
     draft.file_names[name] = clean_text(upload.name or "", 100) if upload else ""
 
 
+def _read_metrics_urls(text: str, draft: Draft) -> None:
+    """Take the text unless it has a password or a key, since the form shows it."""
+    if "@" in text or "-----" in text or len(text) > 2 * _MAX_TEXT_LENGTH:
+        code = metrics_urls.INVALID
+        problem = Problem(field=metrics_urls.FIELD, code=code, text=_ONLY_ADDRESSES)
+        draft.problems.append(problem)
+    else:
+        draft.metrics_urls = text.strip()
+
+
 def _hide_misplaced_secrets(draft: Draft) -> None:
     """Drop endpoints with a password or a key in them, since the form shows them."""
     if not any("@" in word or word.startswith("-") for word in draft.endpoints):
         return
     draft.endpoints = ()
-    text = say(
-        "Give only addresses here. A command and credentials have their own fields."
-    )
     draft.problems.append(
-        Problem(field="endpoints", code="endpoint_invalid", text=text)
+        Problem(field="endpoints", code="endpoint_invalid", text=_ONLY_ADDRESSES)
     )
 
 

@@ -12,7 +12,7 @@ from clusters.models import Cluster, ExternalCluster, Host, Operation, Place
 from clusters.web.external import draft
 from tests import builders
 from tests.engine.external.rows import store_external
-from tests.external_etcd import ROOT_PASSWORD
+from tests.external_etcd import ROOT_PASSWORD, running_etcd
 from tests.external_worker import (  # noqa: F401 (fixtures)
     READER,
     finish_operation,
@@ -195,3 +195,22 @@ def test_deleting_is_labeled_as_a_disconnect(visitor, etcd):
     visitor.post(path, confirm="prod")
     finish_operation("disconnect")
     assert not Cluster.objects.exists()
+
+
+@pytest.mark.real
+def test_a_metrics_url_survives_each_step_until_it_is_cleared(visitor, tmp_path):
+    with running_etcd(tmp_path, 2, tls=True, metrics="http") as k3s:
+        first, second = k3s.members
+        page = review(visitor, k3s, metrics_urls=second.metrics_url)
+        assert "another member" in page.root.id("notes-metrics_urls").text
+        page = submit(visitor, page, metrics_urls="me:planted@127.0.0.1")
+        assert "planted" not in page.root.id("connection-form").text
+        page = submit(visitor, page, metrics_urls=first.metrics_url)
+        submit(visitor, submit(visitor, page, add_endpoint=second.url), "save")
+        finish_operation("connect")
+        submit(visitor, submit(visitor, visitor.get(CHANGE)), "save")
+        visitor.post(CHANGE, {"endpoints": ",".join(k3s.urls)}, intent="save")
+        stored = ExternalCluster.objects.values_list("metrics_urls", flat=True)
+        assert stored.get() == {first.url: first.metrics_url}
+        submit(visitor, submit(visitor, visitor.get(CHANGE), metrics_urls=""), "save")
+        assert stored.get() == {}
