@@ -242,6 +242,9 @@ def _unread_differences(
     )
     if unread:
         text = say("{text} Not known: {flags}.", text=text, flags=", ".join(unread))
+    if as_flag(QUOTA) in unread:
+        hint = say("With a metrics URL for the source, the panel can read its quota.")
+        text = say("{first} {then}", first=text, then=hint)
     yield Difference(DifferenceCode.OPTIONS_UNREAD, text)
 
 
