@@ -9,6 +9,7 @@ from typing import Any, ClassVar, cast
 from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponseBase
 from rest_framework.authentication import SessionAuthentication
+from rest_framework.fields import ListField
 from rest_framework.parsers import BaseParser
 from rest_framework.permissions import BasePermission, IsAuthenticated
 from rest_framework.renderers import BaseRenderer, JSONRenderer
@@ -122,7 +123,16 @@ def _add_warnings(response: Response, warnings: Sequence[Problem]) -> None:
 
 def parse_query(request: Request, query: type[StrictSerializer]) -> dict[str, Any]:
     """Validate and return the query parameters, rejecting unknown ones."""
-    parameters = query(data=request.query_params.dict())
+    given = request.query_params
+    lists = {
+        name for name, field in query().fields.items() if isinstance(field, ListField)
+    }
+    parameters = query(
+        data={
+            name: given.getlist(name) if name in lists else given[name]
+            for name in given
+        }
+    )
     parameters.is_valid(raise_exception=True)
     return dict(parameters.validated_data)
 

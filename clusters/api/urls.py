@@ -106,6 +106,7 @@ _ROUTES = [
         ("restore-window/", snapshots.RestoreWindow, "restore_window"),
         ("undo-restore/", snapshots.UndoRestore, "undo_restore"),
         ("recover/", snapshots.Recover, "recover_cluster"),
+        ("repair-commands/", restore_commands.RepairCommands, "repair_commands"),
         ("connection/", external_connection.Connection, "connection"),
     ),
     path(

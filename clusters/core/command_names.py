@@ -70,6 +70,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "import": Verb("import_cluster", first="--name NAME"),
         "export": Verb("export_cluster", last=_FOLDER),
         "restore-commands": Verb("show_restore_commands"),
+        "repair-commands": Verb("show_repair_commands"),
         "take-over": Verb("take_over_cluster"),
         "free-space": Verb("free_space"),
         "clear-alarms": Verb("clear_alarms"),

@@ -54,6 +54,7 @@ TOPICS = {
     "channels": "guides/alerts/#notifications",
     "api": "reference/api/",
     "no_quorum": "guides/restore/#recover-from-a-lost-quorum",
+    "external_repair": "guides/external-repair/",
     "incidents": "guides/incidents/",
 }
 # The pages that have a table row for each code of a kind.

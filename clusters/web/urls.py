@@ -242,6 +242,11 @@ urlpatterns = [
     path("clusters/<slug:name>/restore/", restore_past.restore, name="cluster_restore"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),
     path("clusters/<slug:name>/recover/", recovery.recover, name="cluster_recover"),
+    path(
+        "clusters/<slug:name>/repair-commands/",
+        restore_commands.repair,
+        name="cluster_repair_commands",
+    ),
     *notifications.routes(),
     path("stores/", stores.store_list, name="stores"),
     path("stores/new/", create_store.create, name="store_new"),

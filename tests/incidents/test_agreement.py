@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from typing import NamedTuple
@@ -14,6 +15,7 @@ from clusters import actions
 from clusters.core.advice.evidence import Certificate, Evidence
 from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.backups.change_log import GapReason, Segment
+from clusters.core.observed import NO_LEADER
 from clusters.core.text import say
 from clusters.models import (
     CertificateAuthority,
@@ -329,3 +331,52 @@ def assert_the_cure_agrees(cluster, client, step, remedy):
     assert remedy["commands"] == [request["command"]]
     sent = client.post(f"/api/v1{request['path']}", request["body"], "application/json")
     assert sent.status_code == 202, sent.text
+
+
+DAMAGED = {"alarms": ("CORRUPT",), "corrupt": (answers_of()[0].report.member_id,)}
+LEADERLESS = {"linearizable": False, "leader_id": 0, "error": NO_LEADER}
+# The members that answer, their reports, the step and the alert
+EXTERNAL_INCIDENTS = {
+    "member_down": (2, {}, "Bring back cp3", "member_down"),
+    "member_damaged": (3, DAMAGED, "Rebuild cp1", "writes_refused"),
+    "no_quorum": (1, LEADERLESS, "Bring back the quorum", "no_quorum"),
+    "no_answer": (0, {}, "Bring back the members", "cluster_unreachable"),
+}
+
+
+@pytest.mark.parametrize("incident", EXTERNAL_INCIDENTS)
+def test_all_interfaces_lead_to_the_repair_of_an_external_cluster(
+    incident, transactional_db, monkeypatch, visitor, admin_client
+):
+    count, changes, words, rule = EXTERNAL_INCIDENTS[incident]
+    names, command = ("cp1", "cp2", "cp3"), "etcdpanel cluster repair-commands a"
+    check_with("a", answers_of(names, serving=3))
+    alerts = Evaluations(monkeypatch)
+    alerts.after()
+    answers = answers_of(names, serving=count, silent=3 - count)
+    changed = [replace(a, report=replace(a.report, **changes)) for a in answers[:count]]
+    check_with("a", changed + answers[count:])
+
+    step = admin_client.get("/api/v1/clusters/a/").json()["next_act"]
+    assert (step["offer"], step["words"]) == ("repair_commands", words)
+    assert (step["commands"], step["request"]) == ([command], None)
+    assert words in visitor.get("/").root.id("clusters").text
+    assert f'/clusters/a/repair-commands/">{words}' in visitor.get("/clusters/a/").html
+    shown = warned.command("show_cluster", "a")[1]
+    assert f"Next step: {words}" in shown
+    assert command in shown
+
+    found = admin_client.get("/api/v1/clusters/a/repair-commands/").json()
+    assert (found["incident"], found["title"]) == (incident, words)
+    assert json.loads(warned.command("show_repair_commands", "a", "--json")[1]) == found
+    page = visitor.get("/clusters/a/repair-commands/")
+    printed = warned.command("show_repair_commands", "a")[1]
+    assert found["steps"]
+    for one in found["steps"]:
+        assert one["title"] in page.text
+        assert all(script["text"] in printed for script in one["scripts"])
+
+    alerts.lasting(900)
+    (alert,) = alerts.events
+    assert alert.rule == rule
+    assert str(alert.next_step).endswith(f"{words} ({command}).")

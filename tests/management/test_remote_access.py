@@ -37,6 +37,7 @@ READS = {
     *("list_clusters", "show_cluster", "show_checkup", "export_cluster"),
     *("list_operations", "show_operation", "list_hosts", "show_host", "show_ssh_key"),
     *("list_snapshots", "list_destinations", "show_restore_commands"),
+    "show_repair_commands",
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
     *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),

@@ -37,6 +37,7 @@ row("delete/", form(OPERATOR, "cluster.delete"))
 row("take-over/", form(ADMIN, "cluster.take_over", {"confirm": "a"}),
     external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))
+row("repair-commands/", get(VIEWER))
 row("maintenance/",
     form(OPERATOR, "cluster.allow_maintenance", {"allowed": "on"},
         prepare=given.external))
@@ -57,6 +58,7 @@ row("", get(VIEWER),
 row("take-over/", post(ADMIN, "cluster.take_over", {"confirm": "a"}),
     token=Token.REFUSED, external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))
+row("repair-commands/", get(VIEWER))
 row("maintenance/", get(VIEWER),
     put(OPERATOR, "cluster.allow_maintenance", {"allowed": True},
         prepare=given.external))

@@ -1,7 +1,8 @@
-"""Query parameters of the restore commands."""
+"""Query parameters of the restore and repair commands."""
 
-from clusters.api.fields import StrictSerializer
+from clusters.api.fields import StrictSerializer, StringListField
 from clusters.api.requests.base import optional_text
+from clusters.core.external.members import MAX_NAME_LENGTH
 
 
 class RestoreCommandsQuery(StrictSerializer):
@@ -13,4 +14,22 @@ class RestoreCommandsQuery(StrictSerializer):
     data_dir = optional_text(
         "etcd's data directory, in which {name} stands for the member's name. "
         "Default: the installer's."
+    )
+    member = StringListField(
+        MAX_NAME_LENGTH,
+        default=(),
+        source="members",
+        help_text="Name or ID of a member to restore onto; repeatable. Default: all.",
+    )
+
+
+class RepairCommandsQuery(RestoreCommandsQuery):
+    """How the members are installed, and which to repair."""
+
+    member = StringListField(
+        MAX_NAME_LENGTH,
+        default=(),
+        source="members",
+        help_text="Name or ID of the member to repair. Without a quorum: of a member "
+        "to restore onto; repeatable.",
     )

@@ -1,12 +1,13 @@
-"""Response serializers for the restore commands."""
+"""Response serializers for the restore and repair commands."""
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
-from clusters.core.external.restore_commands import Script
+from clusters.core.external.manual_steps import Script
 from clusters.queries.backups.restore_commands import (
     RestoreCommandsView,
     RestoreStepView,
 )
+from clusters.queries.external.repair_commands import RepairCommandsView
 
 
 @derived_from(Script)
@@ -22,7 +23,7 @@ class RestoreStepAnswer(Answer):
 
     name = described(
         "download, prepare, stop, switch, start, verify, reset, accept or undo. Run "
-        "undo only to go back."
+        "undo only to go back. With `member`, further steps add the other members."
     )
     scripts = RestoreScriptAnswer(
         many=True, help_text="Empty if the panel does not know the commands."
@@ -35,3 +36,22 @@ class RestoreCommandsAnswer(Answer):
 
     cluster_id = described("The cluster ID after the restore, if known.")
     steps = RestoreStepAnswer(many=True)
+
+
+@derived_from(RestoreStepView)
+class RepairStepAnswer(RestoreStepAnswer):
+    """One step. Its description says whether it applies."""
+
+    name = described("Unique among the steps.")
+
+
+@derived_from(RepairCommandsView)
+class RepairCommandsAnswer(Answer):
+    """The steps that repair an external cluster."""
+
+    incident = described(
+        "member_down, member_damaged, not_joined, no_quorum or no_answer. Empty if "
+        "there are no steps."
+    )
+    member = described("The affected member; otherwise empty.")
+    steps = RepairStepAnswer(many=True)

@@ -1,4 +1,4 @@
-"""API view for the commands that restore an external cluster in place."""
+"""API views for the commands that restore or repair an external cluster."""
 
 import uuid
 
@@ -8,10 +8,17 @@ from rest_framework.response import Response
 
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, parse_query
-from clusters.api.requests.restore_commands import RestoreCommandsQuery
+from clusters.api.requests.restore_commands import (
+    RepairCommandsQuery,
+    RestoreCommandsQuery,
+)
 from clusters.api.responses.base import serialize
-from clusters.api.responses.restore_commands import RestoreCommandsAnswer
+from clusters.api.responses.restore_commands import (
+    RepairCommandsAnswer,
+    RestoreCommandsAnswer,
+)
 from clusters.queries.backups.restore_commands import restore_commands
+from clusters.queries.external.repair_commands import repair_commands
 
 
 class RestoreCommands(ApiView):
@@ -31,3 +38,20 @@ class RestoreCommands(ApiView):
         panel_url = f"{request.scheme}://{request.get_host()}"
         found = restore_commands(snapshot_id, panel_url=panel_url, **query)
         return Response(serialize(RestoreCommandsAnswer, found))
+
+
+class RepairCommands(ApiView):
+    """The steps for the incident that the last health check found."""
+
+    token_scope = TokenScope.CLUSTER
+    reads_can_conflict = True
+
+    @extend_schema(
+        operation_id="show_repair_commands",
+        summary="Show the commands that repair an external cluster",
+        parameters=[RepairCommandsQuery],
+        responses=RepairCommandsAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        found = repair_commands(name, **parse_query(request, RepairCommandsQuery))
+        return Response(serialize(RepairCommandsAnswer, found))

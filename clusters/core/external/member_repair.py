@@ -1,13 +1,14 @@
 """The steps for a member of an external cluster that is down, lost or damaged."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from clusters.core.external.client_scripts import (
     disarm_script,
     promote_script,
     remove_script,
 )
-from clusters.core.external.join_steps import join_steps
+from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.machine_scripts import look_script, start_script
 from clusters.core.external.manual_steps import (
     OPENSHIFT_STEP,
@@ -30,6 +31,7 @@ class MemberRepair:
         self, source: RepairSource, target: RestoreTarget, member: str
     ) -> None:
         self._source, self._machines = source, Machines(source, target)
+        self._target = target
         listed = (name for name, m in self._machines.members.items() if m.id)
         self._name = self._machines.find(member, listed)
 
@@ -107,3 +109,26 @@ class MemberRepair:
             say("The alarm outlasts its member. First replace every damaged member."),
             (Script(others[0], disarm_script(connect)),),
         )
+
+
+class MemberRejoin(MemberRepair):
+    """Only adds a former voter, which is unlisted or was added but has not started.
+
+    It must not be restarted: its data belongs to the old member.
+    """
+
+    def notes(self) -> Iterator[Text]:
+        yield from super().notes()
+        yield KEEP_OFF_NOTE
+
+    def steps(self) -> Iterator[ManualStep]:
+        if self._source.application == OPENSHIFT:
+            yield OPENSHIFT_STEP
+            return
+        machines, name = Machines(self._source, self._target), self._name
+        member = machines.members[name]
+        if member.is_learner:  # its ID is the new one, which needs no removal
+            machines.members[name] = replace(member, id="", is_learner=False)
+        others = [other for other in machines.ranked() if other != name]
+        connect = machines.connect(others, cluster_id=self._source.cluster_id)
+        yield from join_steps(machines, [name], connect, f"rejoin-{digest(member.id)}")

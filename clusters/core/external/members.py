@@ -1,8 +1,8 @@
 """The members of an external cluster, as etcd last listed them."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
 from typing import Any, Self
 
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, MemberSpec, Role
@@ -60,3 +60,23 @@ def member_specs(members: Sequence[ExternalMember]) -> tuple[MemberSpec, ...]:
         )
         for member in members
     )
+
+
+def with_former(
+    members: Sequence[ExternalMember], former: Iterable[ExternalMember]
+) -> tuple[ExternalMember, ...]:
+    """Append the former members, newest first, whose place nobody has taken.
+
+    A member that has not started yet gets the name of the one with its peer URL.
+    """
+    found = list(members)
+    for old in former:
+        if not (old.name and old.peer_urls) or any(old.name == m.name for m in found):
+            continue
+        same = (m for m in found if m.id == old.id or {*m.peer_urls} & {*old.peer_urls})
+        if (successor := next(same, None)) is None:
+            found.append(old)
+        elif not successor.name:
+            named = replace(successor, name=old.name, client_urls=old.client_urls)
+            found[found.index(successor)] = named
+    return tuple(found)

@@ -29,7 +29,9 @@ def not_managed_error(name: str) -> ConflictError:
         code=NOT_MANAGED,
         advice=say(
             "Use the tool that installed the cluster, or move it under management "
-            "with `etcdpanel migration prepare`."
+            "with `etcdpanel migration prepare`. For a member that is down or a lost "
+            "quorum, see `etcdpanel cluster repair-commands {name}`.",
+            name=name,
         ),
     )
 

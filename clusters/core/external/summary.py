@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
+from clusters.core.external.incidents import repair_command
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
 from clusters.core.external.survey import PROXY_ID, EndpointAnswer
 from clusters.core.health import lost_keys
@@ -38,13 +39,17 @@ LOST_CREDENTIALS = HealthSummary(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Findings:
-    """What one check found. `reports` are those of this cluster's members, by ID."""
+    """What one check found. `reports` are those of this cluster's members, by ID.
+
+    `name` is the cluster's name in the panel, if it is connected.
+    """
 
     known_id: int
     via: str
     answers: Sequence[EndpointAnswer]
     members: Sequence[CheckedMember]
     reports: Mapping[str, MemberReport]
+    name: str = ""
 
     @property
     def is_proxied(self) -> bool:
@@ -85,6 +90,7 @@ def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> Health
     issues = (*issues, *_endpoint_issues(found))
     if not any(report.serves for report in found.reports.values()):
         return replace(_summarize_without_reads(found), notes=tuple(issues))
+    issues = (*issues, *_learner_issues(found))
     what, why = _describe_serving(found), _describe_failing(found.failing)
     do = next(
         (m.diagnosis.advice for m in found.failing if m.diagnosis.advice), NOTHING
@@ -187,7 +193,10 @@ def _summarize_without_reads(found: Findings) -> HealthSummary:
         state=ClusterState.NO_QUORUM,
         what=say("No quorum: no member that answers the panel can serve reads."),
         why=why,
-        do=say("Check the members on their machines, and the network between them."),
+        do=say(
+            "Check the machines and the network between them. Restart no member that "
+            "still runs before you have saved its data."
+        ),
     )
 
 
@@ -210,6 +219,21 @@ def _describe_failing(failing: Sequence[CheckedMember]) -> Text:
     return join_sentences(*each)
 
 
+def _learner_issues(found: Findings) -> Iterator[HealthIssue]:
+    names = [member.name for member in found.members if member.is_learner]
+    if names and found.name:
+        yield HealthIssue(
+            code=IssueCode.LEARNER,
+            what=say(
+                "Learners do not vote, so they add no fault tolerance: {names}.",
+                names=", ".join(names),
+            ),
+            do=say("Unless that is intended, finish adding them."),
+            commands=(repair_command(found.name),),
+            is_threat=False,
+        )
+
+
 def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
     if foreign := found.foreign:
         yield HealthIssue(
@@ -224,10 +248,11 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
             code=IssueCode.ENDPOINT_FAILING,
             what=diagnose_endpoint(unused[0]).why,
             do=say(
-                "If no member listens there any more, remove {urls} from the "
-                "connection settings.",
+                "If a repair has left out its member, add that again. Otherwise remove "
+                "{urls} from the connection settings.",
                 urls=", ".join(answer.url for answer in unused),
             ),
+            commands=(repair_command(found.name),) if found.name else (),
             is_threat=False,
         )
     if names := [member.name for member in found.members if member.is_unchecked]:

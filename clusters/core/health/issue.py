@@ -22,6 +22,7 @@ class IssueCode(StrEnum):
     QUOTA_EXCEEDED = "quota_exceeded"
     QUOTA_NEAR = "quota_near"
     AUTH_ON = "auth_on"
+    LEARNER = "unpromoted_learner"
     ENDPOINT_FAILING = "endpoint_failing"
     NOT_REACHABLE = "not_reachable"
     LOGGED_IN = "logged_in"

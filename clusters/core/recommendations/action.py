@@ -8,6 +8,7 @@ from typing import Any
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.cluster_finding import Remedy
 from clusters.core.errors import Problem
+from clusters.core.external.incidents import Incident
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.reachability import UNREACHABLE_CAUSES
 from clusters.core.health.status import MemberStatus
@@ -40,6 +41,7 @@ class ActionKind(StrEnum):
     RAISE_QUOTA = "raise_quota"
     HOSTS = "hosts"
     MEMBER = "member"
+    REPAIR_COMMANDS = "repair_commands"
     TYPE = "type"
     NO_WAY_OUT = "no_way_out"
 
@@ -157,7 +159,8 @@ class ClusterSituation:
     requires credentials that the panel does not have. `space` is set if the database
     may be short of it. `is_read_only` means that the panel may not maintain this
     external cluster. `operation` is the ID of the latest operation, and `found_id` a
-    cluster ID that differs from the stored one.
+    cluster ID that differs from the stored one. Only an external cluster has an
+    `incident`.
     """
 
     spec: ClusterSpec
@@ -183,6 +186,7 @@ class ClusterSituation:
     is_outdated: bool = False
     operation: str = ""
     found_id: str = ""
+    incident: Incident | None = None
     down: tuple[ObservedVoter, ...] = field(init=False)
     serving: tuple[ObservedVoter, ...] = field(init=False)
 

@@ -29,6 +29,7 @@ from clusters.core.recommendations.members import (
     recommend_replacement,
 )
 from clusters.core.recommendations.outside import (
+    external_candidates,
     recommend_port_check,
     recommend_snapshot,
 )
@@ -142,6 +143,7 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
         )
     if situation.code == unknown_cas.CODE:
         yield from _for_unknown_cas(situation)
+    yield from external_candidates(situation)
     members = member_candidates(situation) if situation.spec.is_managed else iter(())
     # Freeing space needs every member.
     if situation.code in SPACE_CODES and any(v.status for v in situation.down):
@@ -182,8 +184,10 @@ def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     elif code == IssueCode.FOREIGN_PROCESS:
         if blocked := [voter for voter in situation.voters if voter.cause == code]:
             yield recommend_port_check(blocked, [v.spec.client_port for v in blocked])
-    elif code in {IssueCode.DIFFERS, IssueCode.CORRUPT} and (
-        member := situation.corrupt_member or situation.divergent_member
+    elif (
+        code in {IssueCode.DIFFERS, IssueCode.CORRUPT}
+        and situation.spec.is_managed
+        and (member := situation.corrupt_member or situation.divergent_member)
     ):
         yield recommend_replacement(member)
     elif code == IssueCode.DATA_REMOVED:

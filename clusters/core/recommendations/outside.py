@@ -1,8 +1,9 @@
 """Recommended steps outside the panel: the host, and the command to run there."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from clusters.core.external.incidents import repair_command
 from clusters.core.health.lost_data import DATA_UNREADABLE
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.systemd_layout import unit_name
@@ -13,6 +14,18 @@ from clusters.core.recommendations.action import (
     RecommendedAction,
 )
 from clusters.core.text import Text, say, say_count
+
+
+def external_candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    """Yield the step that leads to the commands for an external cluster's machines."""
+    if incident := situation.incident:
+        yield RecommendedAction(
+            offer=ActionKind.REPAIR_COMMANDS,
+            words=incident.title,
+            does=say("Shows the steps to run on the machines."),
+            commands=(repair_command(situation.spec.name),),
+            member=incident.member,
+        )
 
 
 def recommend_snapshot(

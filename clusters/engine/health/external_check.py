@@ -17,7 +17,7 @@ from clusters.core.external.summary import (
     build_external_brief,
     summarize_external,
 )
-from clusters.core.health.alarms import find_alarm_issues
+from clusters.core.health.alarms import corrupt_members, find_alarm_issues
 from clusters.core.health.authentication import find_auth_issues
 from clusters.core.health.detection import find_data_reset_issues, most_severe_first
 from clusters.core.health.facts import MemberHealthFacts
@@ -72,6 +72,7 @@ def observe_external(
         answers=survey.answers,
         members=check_members(survey, members, reports, scraped.connected),
         reports=reports,
+        name=cluster.name,
     )
     result = _evaluate(cluster, start, settings, found)
     result.observation.cluster_facts["metrics_at"] = scraped.time
@@ -121,6 +122,7 @@ def _evaluate(
         "host_warnings": [
             _as_warning(i) for i in issues if i.code == IssueCode.AUTH_ON
         ],
+        "corrupt": corrupt_members(spec, found.reports),
         "members": _member_facts(found, start, now),
     }
     return CheckResult(

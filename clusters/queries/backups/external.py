@@ -27,11 +27,17 @@ def manual_restore_error(name: str, snapshot: str) -> ConflictError:
 
 
 def refuse_external_recovery(name: str) -> None:
-    """Refuse like `require_managed`, but point to the restore commands."""
+    """Refuse like `require_managed`, but point only to the repair commands."""
     try:
         require_managed(name)
     except ConflictError:
-        raise manual_restore_error(name, name) from None
+        error = manual_restore_error(name, name)
+        error.advice = say(
+            "Follow the steps on its machines: see the cluster's page, or etcdpanel "
+            "cluster repair-commands {name}.",
+            name=name,
+        )
+        raise error from None
 
 
 def unencrypted_copies_warning() -> str:

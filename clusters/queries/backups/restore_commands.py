@@ -1,6 +1,7 @@
 """The commands that restore a snapshot in place on an external cluster."""
 
 import uuid
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -10,7 +11,13 @@ from django.urls import reverse
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.named_snapshot import find_last_before_loss
 from clusters.core.errors import ConflictError
-from clusters.core.external.restore_commands import ManualRestore, RestoreSource, Script
+from clusters.core.external.incidents import is_voter_down, repair_command
+from clusters.core.external.manual_steps import ManualStep, Script
+from clusters.core.external.members import member_specs
+from clusters.core.external.restore_commands import (
+    ManualRestore,
+    RestoreSource,
+)
 from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.snapshots import (
     KUBERNETES,
@@ -19,8 +26,9 @@ from clusters.core.external.snapshots import (
     is_behind_proxy,
     recorded_members,
 )
+from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import CheckupEvidence, Cluster, Snapshot
 from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import unverified_problems
@@ -65,6 +73,7 @@ def restore_commands(
     *,
     installer: str = "",
     data_dir: str = "",
+    members: Sequence[str] = (),
     panel_url: str = "",
 ) -> RestoreCommandsView:
     """Return the commands; raise SpecError or ConflictError if there are none."""
@@ -80,9 +89,12 @@ def restore_commands(
     for problem in unverified_problems(row):
         raise ConflictError(problem.text, code=problem.code)
     target = RestoreTarget.parse(installer, data_dir)
-    source = _read_source(row, panel_url)
-    restore = ManualRestore(source, target)
+    cluster = _find_connected(row)
+    source = _read_source(row, cluster, panel_url)
+    restore = ManualRestore(source, target, members)
     notes = list(restore.notes())
+    if cluster and restore.new_cluster_id and not members:
+        notes += _warn_of_down_members(cluster)
     name = row.cluster_name
     if not source.is_connected and Cluster.objects.filter(name=name).exists():
         warning = say(
@@ -111,22 +123,51 @@ def restore_commands(
         data_dir=target.data_dir,
         cluster_id=restore.new_cluster_id,
         notes=tuple(map(translate, notes)),
-        steps=tuple(
-            RestoreStepView(
-                name=step.name,
-                title=translate(step.title),
-                description=translate(step.description),
-                scripts=step.scripts,
-            )
-            for step in restore.steps()
-        ),
+        steps=step_views(restore.steps()),
     )
 
 
-def _read_source(row: Snapshot, panel_url: str) -> RestoreSource:
+def step_views(steps: Iterable[ManualStep]) -> tuple[RestoreStepView, ...]:
+    return tuple(
+        RestoreStepView(
+            name=step.name,
+            title=translate(step.title),
+            description=translate(step.description),
+            scripts=step.scripts,
+        )
+        for step in steps
+    )
+
+
+def list_restore_members(snapshot_id: uuid.UUID) -> list[str]:
+    """Return the names of the members that a snapshot can be restored onto."""
+    row = get_snapshot(snapshot_id)
+    members = _read_source(row, _find_connected(row), "").members
+    voters = [one for one in members if one.name and not one.is_learner]
+    return [one.name for one in member_specs(voters)]
+
+
+def _warn_of_down_members(cluster: Cluster) -> Iterator[Text]:
+    members = observed_facts(cluster).get("members", {}).values()
+    down = (
+        m for m in members if is_voter_down(m) and m["status"] != MemberStatus.STARTED
+    )
+    if names := sorted(one["name"] for one in down):
+        yield say(
+            "These commands include members that do not answer: {names}. The restored "
+            "cluster needs a majority of its members. If machines are lost, choose the "
+            "remaining members (--member). A restore may not be needed: see "
+            "“{command}”.",
+            names=", ".join(names),
+            command=repair_command(cluster.name),
+        )
+
+
+def _read_source(
+    row: Snapshot, cluster: Cluster | None, panel_url: str
+) -> RestoreSource:
     """Prefer the cluster's current members to those in the manifest."""
     manifest = Manifest.from_json(row.manifest)
-    cluster = _find_connected(row, manifest)
     members = recorded_members(manifest.external)
     if cluster and not is_behind_proxy(cluster.external.members):
         members = cluster.external.members
@@ -143,25 +184,25 @@ def _read_source(row: Snapshot, panel_url: str) -> RestoreSource:
         is_connected=cluster is not None,
         panel_url=panel_url.rstrip("/"),
         download_path=reverse("api:snapshot_file", args=[row.pk]),
-        application=_find_application(row, cluster),
+        application=find_application(row.cluster_uuid, cluster),
     )
 
 
-def _find_application(row: Snapshot, cluster: Cluster | None) -> str:
+def find_application(cluster_uuid: str, cluster: Cluster | None) -> str:
     """Also ask the other snapshots: the first one can precede the first check-up."""
     if cluster and (found := detect_application(CheckupEvidence.read(cluster))):
         return found
-    same_source = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid)
+    same_source = Snapshot.objects.filter(cluster_uuid=cluster_uuid)
     for name in (OPENSHIFT, KUBERNETES):
         if same_source.filter(manifest__external__application=name).exists():
             return name
     return ""
 
 
-def _find_connected(row: Snapshot, manifest: Manifest) -> Cluster | None:
+def _find_connected(row: Snapshot) -> Cluster | None:
     """Return the snapshot's cluster, also if it was connected again under its name."""
     named = Cluster.objects.filter(name=row.cluster_name, external__isnull=False)
-    cluster = named.first()
+    cluster, manifest = named.first(), Manifest.from_json(row.manifest)
     is_same = cluster and (
         str(cluster.pk) == row.cluster_uuid or cluster.etcd_id == manifest.cluster_id
     )

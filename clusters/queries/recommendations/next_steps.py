@@ -14,6 +14,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
+from clusters.core.external.incidents import find_incident
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.host_verdict import KEEPS_FAILING
@@ -293,6 +294,7 @@ def _situation(
         is_outdated=bool(OutdatedDefinition.from_facts(facts, cluster.generation)),
         operation=str(last.pk) if last else "",
         found_id="" if found == cluster.etcd_id else found,
+        incident=None if cluster.is_managed else find_incident(summary.state, facts),
         repairs=history[name, OperationKind.REPAIR, True]
         + history[name, OperationKind.REPAIR, False],
     )

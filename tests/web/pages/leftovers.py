@@ -17,7 +17,7 @@ _NOT_IN_PROSE = r"\{\}|\[\]|%[sdr]\b"
 # Path parameters in the REST reference, stored messages in the admin site, and the help
 # for a data directory, in which the user may type `{name}`.
 _SHOWS_PLACEHOLDERS = re.compile(
-    r"/api/v1/docs/|/admin/clusters/operation/.+/change/|/snapshots/.+/restore-commands/"
+    r"/api/v1/docs/|/admin/clusters/operation/.+/change/|/.+/re(store|pair)-commands/"
 )
 _CODE_TAGS = {"code", "pre", "textarea"}
 _CONTEXT = 30

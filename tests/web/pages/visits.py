@@ -129,6 +129,7 @@ def changes_of_clusters(browser, values):
         "degraded-1/sync-members/",
         "k8s/connection/",
         "k8s/maintenance/",
+        "k8s/repair-commands/",
         "k8s/keys/writes/",
         "k8s/delete/",
         "other-panel/take-over/",

@@ -83,7 +83,8 @@ def add_command(cluster: ObservedCluster, advice: Text) -> Text:
     if step.request is not None and step.offer != ActionKind.HOSTS:
         command = step.request.command
         return join_sentences(advice, say("Run: {command}", command=command))
-    return join_sentences(advice, describe_action(step)) if step.host else advice
+    is_on_machines = step.host or step.offer == ActionKind.REPAIR_COMMANDS
+    return join_sentences(advice, describe_action(step)) if is_on_machines else advice
 
 
 def fallback_command(cluster: ObservedCluster) -> Text:

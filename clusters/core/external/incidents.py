@@ -1,0 +1,76 @@
+"""Which repair an external cluster needs, according to its last health check."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from clusters.core.external.member_health import NEVER_STARTED
+from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
+from clusters.core.health.reachability import PANEL_CUT_OFF
+from clusters.core.health.status import ClusterState
+from clusters.core.spec import Role
+from clusters.core.text import Text, say
+
+# With any other cause, such as a refused certificate, the connection needs the repair.
+_DOWN_CAUSES = frozenset(
+    {
+        *("", NEVER_STARTED, PANEL_CUT_OFF, "endpoint_refused", "endpoint_unreachable"),
+        *("endpoint_unresolved", "endpoint_silent", "endpoint_failed"),
+    }
+)
+
+
+class IncidentKind(StrEnum):
+    """What is wrong. A member that is NOT_JOINED is a learner, or no longer listed."""
+
+    MEMBER_DOWN = "member_down"
+    MEMBER_DAMAGED = "member_damaged"
+    NOT_JOINED = "not_joined"
+    NO_QUORUM = "no_quorum"
+    NO_ANSWER = "no_answer"
+
+
+@dataclass(frozen=True, slots=True)
+class Incident:
+    """An incident of one member or, without one, of the whole cluster."""
+
+    kind: IncidentKind
+    member: str = ""
+    member_id: str = ""
+
+    @property
+    def title(self) -> Text:
+        name = self.member
+        return {
+            IncidentKind.MEMBER_DOWN: say("Bring back {member}", member=name),
+            IncidentKind.MEMBER_DAMAGED: say("Rebuild {member}", member=name),
+            IncidentKind.NOT_JOINED: say("Finish adding {member}", member=name),
+            IncidentKind.NO_QUORUM: say("Bring back the quorum"),
+            IncidentKind.NO_ANSWER: say("Bring back the members"),
+        }[self.kind]
+
+
+def repair_command(cluster: str) -> str:
+    """Return it without --member, whose meaning changes once the quorum is lost."""
+    return f"etcdpanel cluster repair-commands {cluster}"
+
+
+def find_incident(state: str, facts: ClusterHealthFacts) -> Incident | None:
+    """Return what to repair first. Rebuilding a member needs the others to serve."""
+    if state == ClusterState.NO_QUORUM:
+        return Incident(IncidentKind.NO_QUORUM)
+    members = sorted(facts.get("members", {}).values(), key=lambda one: one["name"])
+    if state == ClusterState.UNREACHABLE:
+        is_down = facts.get("code", "") in _DOWN_CAUSES
+        return Incident(IncidentKind.NO_ANSWER) if is_down else None
+    if state != ClusterState.DEGRADED or not any(one["serves"] for one in members):
+        return None
+    down, kind = list(filter(is_voter_down, members)), IncidentKind.MEMBER_DOWN
+    if not down:
+        down = [one for one in members if one["name"] in facts.get("corrupt", ())]
+        kind = IncidentKind.MEMBER_DAMAGED
+    return Incident(kind, down[0]["name"], down[0]["id"]) if down else None
+
+
+def is_voter_down(member: MemberHealthFacts) -> bool:
+    is_down = not member["serves"] and member["cause"] in _DOWN_CAUSES
+    return is_down and member["role"] == Role.VOTER

@@ -1,0 +1,243 @@
+"""The steps that repair an external cluster, from its last health check."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from clusters.core.backups.choice import Choice, list_newest
+from clusters.core.errors import field_error
+from clusters.core.external.incidents import (
+    Incident,
+    IncidentKind,
+    find_incident,
+)
+from clusters.core.external.manual_steps import ManualStep
+from clusters.core.external.member_repair import MemberRejoin, MemberRepair
+from clusters.core.external.members import ExternalMember, member_specs, with_former
+from clusters.core.external.quorum_repair import QuorumRepair
+from clusters.core.external.repair_backups import KnownData
+from clusters.core.external.repair_source import RepairSource
+from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.external.snapshots import OPENSHIFT, recorded_members
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Snapshot
+from clusters.models.history import load_history
+from clusters.queries.backups.restore_commands import (
+    RestoreStepView,
+    find_application,
+    step_views,
+)
+from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.external.connection_choices import require_connection
+from clusters.queries.health.summaries import IS_FRESH, get_health_summary
+from clusters.queries.texts import translate
+
+# The number of snapshots that are searched for former members.
+_RECENT_SNAPSHOTS = 100
+_Plan = tuple[Iterable[Text], Iterable[ManualStep]]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RepairCommandsView:
+    """The steps for an incident. Without one, the `notes` say why there are none."""
+
+    cluster: str
+    incident: str
+    title: str
+    member: str
+    installer: str
+    data_dir: str
+    notes: tuple[str, ...]
+    steps: tuple[RestoreStepView, ...]
+
+
+def repair_commands(
+    name: str, *, installer: str = "", data_dir: str = "", members: Sequence[str] = ()
+) -> RepairCommandsView:
+    """Return the steps; raise ConflictError for a managed cluster, or SpecError."""
+    return RepairPlanner(name).build(installer, data_dir, members)
+
+
+class RepairPlanner:
+    """Reads an external cluster once. It `serves` if it was seen to have a quorum."""
+
+    def __init__(self, name: str) -> None:
+        self._connection = require_connection(name)
+        rows = Cluster.objects.select_related("observation", "external")
+        self._cluster = rows.annotate(is_fresh=IS_FRESH).get(name=name)
+        self._facts = observed_facts(self._cluster)
+        self._checked = self._facts.get("members", {})
+        self._state = get_health_summary(self._cluster, None).state
+        self._snapshots = Snapshot.objects.filter(
+            cluster_uuid=str(self._cluster.pk), deleted_at=None
+        )
+        is_up = self._state in {ClusterState.HEALTHY, ClusterState.DEGRADED}
+        self.serves = is_up and bool(self._facts.get("serving"))
+
+    @property
+    def choices(self) -> list[str]:
+        """Return the names that `members` may have."""
+        return [
+            n
+            for n, m in self._members.items()
+            if self.serves or (m.name and not m.is_learner)
+        ]
+
+    @cached_property
+    def _members(self) -> dict[str, ExternalMember]:
+        """The members by name; with a quorum, also those that a repair has left out."""
+        members = self._cluster.external.members
+        if self.serves:
+            rows = self._snapshots.order_by("-taken_at")[:_RECENT_SNAPSHOTS]
+            stored = rows.values_list("manifest__external", flat=True)
+            former = (m for one in stored for m in recorded_members(one or {}))
+            members = with_former(members, former)
+        return {s.name: m for s, m in zip(member_specs(members), members, strict=True)}
+
+    def build(
+        self, installer: str, data_dir: str, members: Sequence[str]
+    ) -> RepairCommandsView:
+        target = RestoreTarget.parse(installer, data_dir)
+        incident = self._choose(members)
+        if incident is None:
+            notes, steps = self._without_incident()
+        elif incident.member:
+            notes, steps = self._for_member(incident, target)
+        else:
+            notes, steps = self._for_quorum(target, members)
+        if incident:
+            keep = say("Save these steps first: they change with the cluster's state.")
+            notes = (*notes, keep)
+        return RepairCommandsView(
+            cluster=self._cluster.name,
+            incident=incident.kind.value if incident else "",
+            title=translate(incident.title) if incident else "",
+            member=incident.member if incident else "",
+            installer=target.installer,
+            data_dir=target.data_dir,
+            notes=tuple(map(translate, notes)),
+            steps=step_views(steps),
+        )
+
+    def _choose(self, wanted: Sequence[str]) -> Incident | None:
+        if self.serves and wanted:
+            first, *others = {self._find_name(one) for one in wanted}
+            if others:
+                text = say("The cluster has a quorum: repair one member at a time.")
+                raise field_error("member", "invalid", text)
+            return self._incident_of(first)
+        if (found := find_incident(self._state, self._facts)) or not self.serves:
+            return found
+        used = {one.endpoint for one in self._members.values()}
+        spare = set(self._connection.endpoints) - used
+        unfinished = (
+            name
+            for name, one in self._members.items()
+            if (
+                one.is_learner
+                if one.id in self._checked
+                else spare & {*one.client_urls}
+            )
+        )
+        return next(map(self._incident_of, unfinished), None)
+
+    def _find_name(self, wanted: str) -> str:
+        for name, member in self._members.items():
+            if wanted == name or wanted.lower() == member.id:
+                return name
+        text = say("Choose one of: {names}.", names=", ".join(self._members))
+        raise field_error("member", "invalid", text)
+
+    def _incident_of(self, name: str) -> Incident:
+        member = self._members[name]
+        checked, kind = self._checked.get(member.id), IncidentKind.MEMBER_DAMAGED
+        if checked is None or member.is_learner:
+            kind = IncidentKind.NOT_JOINED
+        elif not checked["serves"]:
+            kind = IncidentKind.MEMBER_DOWN
+        return Incident(kind, name, member.id)
+
+    def _without_incident(self) -> _Plan:
+        text = say(
+            "The last health check shows nothing that these commands repair. For the "
+            "next step, see the cluster's page or “etcdpanel cluster show {name}”.",
+            name=self._cluster.name,
+        )
+        choose = say(
+            "To rebuild a member or to add a former one again, choose it (--member): "
+            "{names}.",
+            names=", ".join(self.choices),
+        )
+        return (text, choose) if self.serves else (text,), ()
+
+    def _for_member(self, incident: Incident, target: RestoreTarget) -> _Plan:
+        ids = {*self._checked, incident.member_id}
+        members = [one for one in self._members.values() if one.id in ids]
+        source = replace(self._read_source(), members=members)
+        member = self._members[incident.member]
+        is_former = member not in self._cluster.external.members
+        rejoins = is_former and incident.kind == IncidentKind.NOT_JOINED
+        repair = (MemberRejoin if rejoins else MemberRepair)(
+            source, target, incident.member_id
+        )
+        return repair.notes(), repair.steps()
+
+    def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> _Plan:
+        source = self._read_source()
+        newest = list_newest(load_history(str(self._cluster.pk)))
+        backup = next(iter(newest), None)
+        row = self._find_snapshot(backup) if backup else None
+        known = KnownData(
+            cluster=source.cluster,
+            survivors={
+                self._checked[k]["name"]: n for k, n in source.answering.items()
+            },
+            backup=backup,
+            snapshot_id=str(row.pk) if row else "",
+            reached=RevisionWatermark.from_facts(self._facts),
+            has_password=self._connection.has_password,
+        )
+        # Revisions of a replaced history say nothing about what is newer.
+        if backup and backup.is_replaced and source.answering:
+            known = replace(known, backup=None, snapshot_id="")
+        elif backup:
+            source = replace(
+                source,
+                backup_id=known.snapshot_id,
+                backup_revision=backup.revision if row else 0,
+                highest_revision=max(source.highest_revision, backup.revision),
+            )
+        repair = QuorumRepair(source, target, chosen)
+        if source.application == OPENSHIFT:
+            return repair.notes(), repair.steps()
+        check, *rest = repair.steps()
+        return (*repair.notes(), *known.notes()), (check, *known.steps(), *rest)
+
+    def _find_snapshot(self, backup: Choice) -> Snapshot | None:
+        """Return the backup's snapshot. One from the change log must be verified."""
+        if backup.source and not backup.uses_log:
+            return self._snapshots.filter(key=backup.source.key).first()
+        rows = self._snapshots.filter(revision=backup.revision).exclude(proven_at=None)
+        written = (row for row in rows if row.is_point_in_time)
+        return next(
+            (r for r in written if r.manifest["cluster_id"] == backup.etcd_id), None
+        )
+
+    def _read_source(self) -> RepairSource:
+        cluster = self._cluster
+        return RepairSource(
+            members=cluster.external.members,
+            answering={
+                key: one.get("revision", 0)
+                for key, one in self._checked.items()
+                if one["status"] == MemberStatus.STARTED
+            },
+            endpoints=self._connection.endpoints,
+            cluster_id=cluster.etcd_id,
+            version=cluster.version,
+            highest_revision=RevisionWatermark.from_facts(self._facts).revision,
+            application=find_application(str(cluster.pk), cluster),
+            cluster=cluster.name,
+        )
