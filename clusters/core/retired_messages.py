@@ -4,6 +4,15 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "Use the tool that installed the cluster, or move it under management with "
+        "`etcdpanel migration prepare`."
+    ),
+    say("Check the members on their machines, and the network between them."),
+    say(
+        "If no member listens there any more, remove {urls} from the connection "
+        "settings."
+    ),
+    say(
         "Only an admin can set the SSH host of a cluster, or change the endpoints "
         "behind it."
     ),

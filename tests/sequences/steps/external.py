@@ -10,7 +10,7 @@ from tests.up.panels import until
 
 
 def connect(world: World, _: str) -> None:
-    """Connect, compare the first verified snapshot, defragment, and disconnect."""
+    """Connect, compare the first verified snapshot, defragment, freeze, disconnect."""
     name, before, rest = next(world.names), world.acknowledged(), world.rest
     body = {"name": name, "accept": ["unencrypted_destination"], **_settings(world)}
     world.expect(world.request("POST", "/external-clusters/", body))
@@ -27,7 +27,24 @@ def connect(world: World, _: str) -> None:
     rest.run("PUT", f"{path}maintenance/", {"allowed": True}).require_success()
     risk = {"accept": ["unsafe_defragmentation"]}  # of older releases
     rest.run("POST", f"{path}defragment/", risk).require_success()
+    _check_next_step(world, path)
     rest.run("DELETE", f"{path}?confirm={name}").require_success()
+
+
+def _check_next_step(world: World, path: str) -> None:
+    """Expect the repair commands for as long as a member is frozen."""
+    instance, get = world.instance(world.member("1")), world.rest.get
+
+    def offer() -> str | None:
+        return (get(path)["next_act"] or {}).get("offer")
+
+    world.host.freeze(instance)
+    try:
+        until(lambda: offer() == "repair_commands")
+        until(lambda: get(f"{path}repair-commands/")["steps"])
+    finally:
+        world.host.thaw(instance)
+    until(lambda: offer() is None)
 
 
 def _settings(world: World) -> dict[str, Any]:

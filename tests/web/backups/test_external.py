@@ -71,13 +71,14 @@ def test_commands_of_a_disconnected_cluster_come_from_the_manifest(admin_client,
 
 def test_refusals_point_to_the_commands(admin_client, row):
     body = {"confirm": "prod"}
-    for path, more in (
-        (f"snapshots/{row.pk}/restore", {"in_place": True}),
-        ("clusters/prod/recover", {}),
+    for path, more, verb in (
+        (f"snapshots/{row.pk}/restore", {"in_place": True}, "restore"),
+        ("clusters/prod/recover", {}, "repair"),
+        ("clusters/prod/members/a/replace", {}, "repair"),
     ):
         answer = admin_client.post(f"/api/v1/{path}/", body | more, "application/json")
         assert answer.json()["code"] == "cluster_not_managed"
-        assert "cluster restore-commands" in answer.json()["advice"]
+        assert f"cluster {verb}-commands" in answer.json()["advice"]
 
 
 def test_backups_tab_says_that_no_host_can_verify(admin_client, row):

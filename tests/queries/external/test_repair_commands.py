@@ -1,0 +1,113 @@
+"""The choice of an external cluster's repair, and of the data to restore."""
+
+from dataclasses import replace
+
+import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+
+from clusters import queries
+from clusters.core.errors import BackendError
+from clusters.core.external.snapshots import describe_source
+from clusters.core.observed import NO_LEADER
+from clusters.core.text import say
+from clusters.models import Cluster
+from clusters.queries.external.repair_commands import repair_commands
+from tests.engine.external.surveys import NAMES as ODD_NAMES
+from tests.engine.external.surveys import answers_of, check_with
+from tests.stored_snapshots import store_snapshot
+
+NAMES = ("cp1", "cp2", "cp3")
+PATH = "/clusters/a/repair-commands/"
+
+
+@pytest.fixture
+def backup(db, settings, tmp_path):
+    """Return a snapshot of revision 5; the cluster has reached 7."""
+    settings.PANEL_HOME = tmp_path
+    check_with("a", answers_of(NAMES, serving=3))
+    cluster = Cluster.objects.get()
+    return store_snapshot(
+        tmp_path,
+        cluster="a",
+        cluster_uuid=str(cluster.pk),
+        cluster_id=cluster.etcd_id,
+        revision=5,
+        external=describe_source(cluster.external.members),
+    )
+
+
+def lose_quorum(revision):
+    first, *silent = answers_of(NAMES, serving=1, silent=2)
+    report = replace(
+        first.report, linearizable=False, error=NO_LEADER, revision=revision
+    )
+    check_with("a", [replace(first, report=report), *silent])
+
+
+@pytest.mark.parametrize(
+    ("survivor", "missing"),
+    [(3, "from 6 to 7"), (6, "from 7 to 7"), (8, "no write after revision 8")],
+)
+def test_the_survivor_is_compared_with_the_backup(backup, survivor, missing):
+    lose_quorum(survivor)
+    found = repair_commands("a", members=["cp2"])
+    steps = {step.name: step for step in found.steps}
+    assert missing in " ".join(found.notes)
+    assert ("panel-snapshot" in steps) == (survivor > 5)
+    assert str(backup.pk)[:8] in steps["backup"].scripts[0].text
+    assert [script.member for script in steps["restore"].scripts] == ["cp2"]
+
+
+def test_restore_commands_take_the_remaining_members(backup, admin_client):
+    path = f"/snapshots/{backup.pk}/restore-commands/"
+    before = admin_client.get(f"/api/v1{path}").json()
+    lose_quorum(7)
+    found = admin_client.get(f"/api/v1{path}").json()
+    assert found["steps"] == before["steps"]
+    assert "do not answer: cp2, cp3." in found["notes"][-1]
+    for prefix in ("", "/api/v1"):
+        text = admin_client.get(f"{prefix}{path}?member=cp1&member=cp3").text
+        assert "cp1=http://etcd0:2380,cp3=" in text
+        assert "do not answer" not in text
+
+
+def test_a_former_member_is_added_and_never_restarted(backup):
+    check_with("a", answers_of(NAMES[:2], serving=2))
+    assert repair_commands("a").steps == ()
+    found = repair_commands("a", installer="debian", members=["cp3"])
+    assert (found.incident, [s.name for s in found.steps]) == ("not_joined", ["join"])
+
+
+@pytest.mark.parametrize("query", ["member=x", "member=cp1&member=cp2", "data_dir=x"])
+def test_bad_choices_are_refused(backup, admin_client, query):
+    for prefix in ("", "/api/v1"):
+        assert admin_client.get(f"{prefix}{PATH}?{query}").status_code in {400, 422}
+
+
+def test_a_refused_certificate_leads_to_no_repair(backup):
+    problem = BackendError(say("No."), code="endpoint_client_expired")
+    silent = answers_of(NAMES, serving=0, silent=3)
+    check_with("a", [replace(answer, problem=problem) for answer in silent])
+    assert queries.cluster_page("a").next_act is None
+    assert repair_commands("a").steps == ()
+
+
+def test_any_member_can_be_chosen_and_its_name_stays_text(db, admin_client):
+    check_with("a", answers_of(serving=len(ODD_NAMES)))
+    for name in admin_client.get(PATH).context["choices"]:
+        page = admin_client.get(PATH, {"member": name})
+        assert page.context["found"].member == name
+        assert "<b>a/b" not in page.text
+
+
+def test_the_list_needs_no_query_per_incident(db):
+    counts = []
+    for name in "abc":
+        check_with(name, answers_of(NAMES, serving=3))
+        check_with(name, answers_of(NAMES, serving=2, silent=1))
+        with CaptureQueriesContext(connection) as captured:
+            rows, _ = queries.cluster_list(after="", limit=10)
+        counts.append(len(captured))
+    assert {row.next_act.member for row in rows} == {"cp3"}
+    assert counts[1] == counts[2]
