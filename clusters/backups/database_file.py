@@ -6,11 +6,12 @@ The file is only read, and no lock is kept: a member may start on it meanwhile.
 import fcntl
 import os
 import stat
+import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO
 
@@ -22,7 +23,7 @@ from clusters.backups.bbolt import (
     newest_meta,
 )
 from clusters.backups.checksum import TRAILER_BYTES, Checksum
-from clusters.backups.contents import SnapshotContents, read_alarms, summarize
+from clusters.backups.contents import read_alarms, summarize
 from clusters.backups.file_types import (
     MEMBER_DATABASE,
     SNIFF_BYTES,
@@ -35,17 +36,19 @@ from clusters.backups.history_child import analyze_scans
 from clusters.backups.history_usage import HistoryScan, Progress
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
-from clusters.core.advice.evidence import Evidence
-from clusters.core.analysis.results import AnalysisResult, Gap, SnapshotScope
+from clusters.core.advice.evidence import Evidence, History
+from clusters.core.analysis.results import Gap, SnapshotScope
 from clusters.core.checkup.kubernetes import KEYS, detect_kubernetes
+from clusters.core.diagnose.database import AnalyzedDatabase
 from clusters.core.errors import BackendError, PanelError
-from clusters.core.text import Text, quote, say
+from clusters.core.text import NOTHING, Text, quote, say
 from clusters.disk import describe_os_error
 
 # Receives a stage, and the share of it that is done.
 StageProgress = Callable[[Text, float], None]
 
-_CHUNK_BYTES = 1 << 20
+# Large, because the hashing thread waits for the interpreter after each.
+_CHUNK_BYTES = 4 << 20
 # These hold both meta pages, whatever the page size.
 _META_BYTES = 1 << 17
 _IN_FOLDER = ("member/snap/db", "snap/db", "db")
@@ -66,16 +69,6 @@ _IN_USE = Gap(
 )
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class AnalyzedDatabase:
-    """What fills a database, and what it records about its cluster."""
-
-    result: AnalysisResult
-    contents: SnapshotContents
-    alarms: set[str]
-    evidence: Evidence
-
-
 def analyze_path(path: Path, progress: StageProgress) -> AnalyzedDatabase:
     """Analyze a file, which may be packed, or a data directory; raise PanelError."""
     try:
@@ -91,7 +84,9 @@ def analyze_path(path: Path, progress: StageProgress) -> AnalyzedDatabase:
     except OSError as error:
         why = describe_os_error(error)
         text = say("{path}: {why}.", path=quote(str(path)), why=why)
-        raise BackendError(text, code="snapshot_unreadable") from error
+        is_address = ":" in str(path) and isinstance(error, FileNotFoundError)
+        advice = _ASK_MEMBER if is_address else NOTHING
+        raise BackendError(text, code="snapshot_unreadable", advice=advice) from error
 
 
 def analyze_database(file: BinaryIO, progress: StageProgress) -> AnalyzedDatabase:
@@ -103,13 +98,18 @@ def analyze_database(file: BinaryIO, progress: StageProgress) -> AnalyzedDatabas
         _require_unchanged(file, meta)
         progress(say("Reading the keys"), share)
 
-    gaps = _verify(file, meta, partial(progress, say("Verifying the checksum")))
-    try:
-        found = _scan(file, meta, report)
-    except DamagedDatabaseError as error:
-        _require_unchanged(file, meta)
-        raise _damaged_error() from error
-    report(1)
+    found, is_over = None, threading.Event()
+    with ThreadPoolExecutor(1) as thread:
+        try:
+            verified = thread.submit(_verify, file, meta, is_over)
+            with suppress(DamagedDatabaseError):
+                found = _scan(file, meta, report)
+            _require_unchanged(file, meta)
+            gaps = verified.result()  # its error says more than that of the scan
+        finally:
+            is_over.set()
+    if found is None:
+        raise _damaged_error()
     return _with_gaps(found, *gaps)
 
 
@@ -138,13 +138,12 @@ def _analyze_archive(archive: BinaryIO, progress: StageProgress) -> AnalyzedData
     return _with_gaps(found, *gaps)
 
 
-def _verify(file: BinaryIO, meta: Meta, progress: Progress) -> tuple[Gap, ...]:
+def _verify(file: BinaryIO, meta: Meta, is_over: threading.Event) -> tuple[Gap, ...]:
     size, checksum = file.seek(0, os.SEEK_END), Checksum()
     if size > meta.size and size % meta.page_size == TRAILER_BYTES:
         file.seek(0)
-        while chunk := file.read(_CHUNK_BYTES):
+        while not is_over.is_set() and (chunk := file.read(_CHUNK_BYTES)):
             checksum.update(chunk)
-            progress(file.tell() / size)
     if checksum.is_valid:
         return ()
     if (error := diagnose_bad_checksum(file)).code != MEMBER_DATABASE:
@@ -153,6 +152,8 @@ def _verify(file: BinaryIO, meta: Meta, progress: Progress) -> tuple[Gap, ...]:
 
 
 def _scan(file: BinaryIO, meta: Meta, progress: Progress) -> AnalyzedDatabase:
+    if os.fstat(file.fileno()).st_size < meta.size:
+        raise DamagedDatabaseError
     # etcd does not count the space that it has preallocated after the last page.
     with map_file(file, meta.size) as data:
         scan, database = HistoryScan(data, KEYS), Database(data, meta)
@@ -164,8 +165,17 @@ def _scan(file: BinaryIO, meta: Meta, progress: Progress) -> AnalyzedDatabase:
         alarms = read_alarms(database)
     keys, in_use = sum(row.keys for row in result.history), meta.size - scan.free_bytes
     return AnalyzedDatabase(
-        result=replace(result, size=meta.size, in_use=in_use, keys=keys),
-        contents=replace(contents, keys=keys),
+        result=replace(
+            result, size=meta.size, in_use=in_use, keys=keys, leases=scan.leases
+        ),
+        history=History(
+            oldest=contents.compact_revision or 1,
+            revision=scope.revision,
+            read_at=scope.taken_at,
+            since=scope.taken_at,
+            revision_since=scope.revision,
+        ),
+        members=len(contents.members),
         alarms=alarms,
         evidence=detect_kubernetes(Evidence(), scan.found.__contains__),
     )

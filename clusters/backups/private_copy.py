@@ -38,10 +38,10 @@ class PrivateCopy(Closing):
         reserve, written = min(DISK_NEEDED, disk.total // 10), self.file.tell()
         if disk.free < size + reserve:
             text = say(
-                "A temporary copy of the database needs at least {size} in {folder}, "
+                "A temporary copy of the database needs at least {size} in {path}, "
                 "which has {free} free. Another {reserve} must stay free.",
                 size=format_bytes(written + size),
-                folder=str(self.folder),
+                path=str(self.folder),
                 free=format_bytes(written + disk.free),
                 reserve=format_bytes(reserve),
             )
@@ -72,9 +72,8 @@ class PrivateCopy(Closing):
             yield
         except OSError as error:
             text = say(
-                "A temporary copy of the database cannot be written to {folder}: "
-                "{why}.",
-                folder=str(self.folder),
+                "A temporary copy of the database cannot be written to {path}: {why}.",
+                path=str(self.folder),
                 why=describe_os_error(error),
             )
             is_full = error.errno in {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}

@@ -21,6 +21,14 @@ def analysis_lines(result: AnalysisResult) -> Iterator[str]:
         for number, cure in enumerate(finding.cures, start=1):
             yield f"  {number}. {translate(cure.message)}"
             yield from [f"     {cure.command}"] if cure.command else ()
+    yield from measurement_lines(result)
+    if result.gaps:
+        yield from ("", _("Not covered:"))
+    gaps = (f"  {translate(g.message)} {translate(g.advice)}" for g in result.gaps)
+    yield from dict.fromkeys(map(str.rstrip, gaps))  # parts can fail for one reason
+
+
+def measurement_lines(result: AnalysisResult) -> Iterator[str]:
     yield from _tables(result)
     if (period := result.write_period) and (period.prefix or not result.writes):
         yield ""
@@ -36,15 +44,13 @@ def analysis_lines(result: AnalysisResult) -> Iterator[str]:
     }
     if known := [label % n for label, n in counts.items() if n is not None]:
         yield from ("", *known)
-    if result.gaps:
-        yield from ("", _("Not covered:"))
-    gaps = (f"  {translate(g.message)} {translate(g.advice)}" for g in result.gaps)
-    yield from dict.fromkeys(map(str.rstrip, gaps))  # parts can fail for one reason
 
 
 def _tables(result: AnalysisResult) -> Iterator[str]:
     yield from _table(
-        _("Space in the snapshot %s:") % _describe(result.snapshot),
+        _("Space in the snapshot %s:") % _describe(result.snapshot)
+        if result.snapshot and result.snapshot.id
+        else _("Space in the database:"),
         (_("SIZE"), _("CURRENT"), _("OLD"), _("KEYS")),
         [row for row in result.history if row.bytes],
         lambda r: (*map(_size, (r.bytes, r.current_bytes, r.old_bytes)), r.keys),

@@ -57,7 +57,7 @@ class AnalysisView:
 
     def as_json(self) -> dict[str, Any]:
         """Return the result's fields beside its own, with translated messages."""
-        values: dict[str, Any] = _to_json(self)
+        values: dict[str, Any] = analysis_json(self)
         result = values.pop("result")
         del result["evidence"]
         return {**values, "previous": self.previous and self.previous.id, **result}
@@ -102,11 +102,13 @@ def _view(
     )
 
 
-def _to_json(value: Any, name: str = "") -> Any:
+def analysis_json(value: Any, name: str = "") -> Any:
     if isinstance(value, Text):
         return translate(value)
     if isinstance(value, tuple):
-        return [_to_json(item) for item in value]
+        return [analysis_json(item) for item in value]
     if is_dataclass(value):
-        return {f.name: _to_json(getattr(value, f.name), f.name) for f in fields(value)}
+        return {
+            f.name: analysis_json(getattr(value, f.name), f.name) for f in fields(value)
+        }
     return datetime.fromtimestamp(value, UTC) if name in _UNIX_TIMES else value

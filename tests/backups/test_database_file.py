@@ -56,7 +56,7 @@ def test_a_snapshot_is_ranked_and_left_as_it_is(database, pack):
     found = analyze(database)
     top = found.result.history[0]
     assert (top.prefix, top.revisions, found.result.gaps) == ("/app/state", 200, ())
-    assert (found.contents.keys, found.contents.revision) == (2, 202)
+    assert (found.result.keys, found.history.revision) == (2, 202)
     assert database.read_bytes() == data
 
 
@@ -137,7 +137,7 @@ def test_the_unpacked_copy_never_has_a_name(archive):
     listed = set()
     folder = archive.with_name("tmp")
     found = analyze(archive, lambda *_: listed.add(tuple(folder.iterdir())))
-    assert (found.contents.keys, listed) == (2, {()})
+    assert (found.result.keys, listed) == (2, {()})
 
 
 def test_a_copy_that_would_nearly_fill_the_disk_is_refused(
@@ -148,7 +148,7 @@ def test_a_copy_that_would_nearly_fill_the_disk_is_refused(
     monkeypatch.setattr(shutil, "disk_usage", lambda _: disk)
     with pytest.raises(PanelError, match="must stay free"):
         analyze(archive)
-    assert analyze(database).contents.keys == 2  # it needs no copy
+    assert analyze(database).result.keys == 2  # it needs no copy
 
 
 def test_an_unusable_temporary_folder_is_not_replaced_by_another(archive):

@@ -31,12 +31,8 @@ def with_cures(result: AnalysisResult, facts: SpaceFacts) -> AnalysisResult:
     remedies: tuple[Remedy, ...] = ()
     if shortage:
         outlook, remedies = shortage.text, shortage.remedies
-    elif own.code == FREE_PAGES and facts.size >= (result.size or 0):
-        remedies = (defragment(facts),)
-    elif own.code in {OLD_REVISIONS, FREQUENT_WRITES} and (
-        facts.history_seconds == math.inf
-    ):
-        remedies = (limit_history(facts, forecast),)
+    elif own.code != FREE_PAGES or facts.size >= (result.size or 0):
+        remedies = choose_early_remedies(own.code, facts)
     named = [cure for cure in own.cures if cure.kind == CureKind.CLIENT]
     cures = [
         _to_cure(facts, one)
@@ -50,6 +46,15 @@ def with_cures(result: AnalysisResult, facts: SpaceFacts) -> AnalysisResult:
         finding=replace(own, message=message, cures=(*cures, *named)),
         seconds_until_full=0 if facts.is_full else seconds,
     )
+
+
+def choose_early_remedies(cause: str, facts: SpaceFacts) -> tuple[Remedy, ...]:
+    """Return what removes a cause while the database still has room."""
+    if cause == FREE_PAGES:
+        return (defragment(facts),)
+    if cause in {OLD_REVISIONS, FREQUENT_WRITES} and facts.history_seconds == math.inf:
+        return (limit_history(facts, forecast_space(facts)),)
+    return ()
 
 
 def _to_cure(facts: SpaceFacts, remedy: Remedy) -> Cure:

@@ -1,7 +1,7 @@
 """Make the commands of a report work in the user's shell, without a panel."""
 
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from clusters.core.advice.space import SHORTAGE_LABELS
@@ -20,6 +20,18 @@ _ABOUT_SPACE = {
 _SAME_CURE = Remedy(text=say("The cure above resolves this too."))
 
 
+def list_cures_once(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Leave out the cures for space that an earlier finding has."""
+    done: list[Finding] = []
+    for finding in findings:
+        remedies = list(finding.remedies)
+        if finding.code in _ABOUT_SPACE:
+            listed = [remedy for one in done for remedy in one.remedies]
+            remedies = [r for r in remedies if r not in listed] or [_SAME_CURE]
+        done.append(replace(finding, remedies=tuple(remedies)))
+    return tuple(done)
+
+
 @dataclass(frozen=True, slots=True)
 class Cures:
     """`paths` are the user's TLS files by setting, and `variables` are etcdctl's."""
@@ -30,16 +42,14 @@ class Cures:
 
     def complete(self, report: Report) -> Report:
         """Add the connection flags, and list each cure for space only once."""
-        findings: list[Finding] = []
-        for finding in report.findings:
-            remedies = list(self._adapt(finding, is_analyzed=bool(report.analysis)))
-            if finding.code in _ABOUT_SPACE:
-                listed = [remedy for one in findings for remedy in one.remedies]
-                remedies = [r for r in remedies if r not in listed] or [_SAME_CURE]
-            findings.append(replace(finding, remedies=tuple(remedies)))
+        is_analyzed = bool(report.analysis)
+        findings = list_cures_once(
+            replace(one, remedies=tuple(self._adapt(one, is_analyzed=is_analyzed)))
+            for one in report.findings
+        )
         has_commands = any(r.commands for one in findings for r in one.remedies)
         notes = tuple(self._notes()) if has_commands else ()
-        return replace(report, findings=tuple(findings), notes=notes)
+        return replace(report, findings=findings, notes=notes)
 
     def _adapt(self, finding: Finding, *, is_analyzed: bool) -> Iterator[Remedy]:
         for remedy in finding.remedies:

@@ -6,7 +6,7 @@ from functools import cached_property
 
 from clusters.core.advice.backups import BackupFacts
 from clusters.core.advice.certificates import CertificateFacts, judge_certificates
-from clusters.core.advice.evidence import Evidence
+from clusters.core.advice.evidence import Evidence, History
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
@@ -117,7 +117,6 @@ def _build_space(seen: Observation) -> SpaceFacts:
     usage = get_space_usage(seen.spec, seen.serving)
     usage = usage or SpaceUsage(size=0, in_use=0, quota=None)
     revision = max((report.revision for report in reports), default=0)
-    has_history = history is None or history.oldest < revision
     facts = SpaceFacts(
         **asdict(usage),
         name="",
@@ -128,11 +127,23 @@ def _build_space(seen: Observation) -> SpaceFacts:
         is_managed=False,
         may_maintain=False,
         is_kubernetes=bool(seen.evidence.has_kubernetes),
-        is_compacted=not has_history and usage.in_use >= NEARLY_FULL * usage.size,
         risk=describe_risk((r.version for r in reports), len(seen.survey.members)),
     )
+    return with_space_commands(facts, history, revision)
+
+
+def with_space_commands(
+    facts: SpaceFacts, history: History | None, revision: int
+) -> SpaceFacts:
+    """Add the commands that free space, and whether there is nothing to free."""
+    has_history = history is None or history.oldest < revision
+    is_compacted = not has_history and facts.in_use >= NEARLY_FULL * facts.size
     # Without --physical, a defragmentation that follows at once frees only a part.
     slow = [f"compact --physical {revision}"] * has_history + ["defrag"]
     steps = [] if facts.has_only_alarm else [f"--command-timeout=60s {s}" for s in slow]
     steps += ["alarm disarm"] * facts.has_alarm
-    return replace(facts, etcdctl=tuple(f"etcdctl {step}" for step in steps))
+    return replace(
+        facts,
+        is_compacted=is_compacted,
+        etcdctl=tuple(f"etcdctl {step}" for step in steps),
+    )

@@ -75,16 +75,16 @@ class Redactor:
 def hide_input(error: SpecError) -> SpecError:
     """Hide all that an error repeats of an invalid address, which can have any form."""
     return SpecError(
-        replace(p, text=_hide_strings(p.text))
+        replace(p, text=hide_strings(p.text))
         if p.field in {"endpoints", "metrics_urls", "server_name", "member"}
         else p
         for p in error.problems
     )
 
 
-def _hide_strings(text: Text) -> Text:
+def hide_strings(text: Text) -> Text:
     params = {
-        name: _hide_strings(value) if isinstance(value, Text) else HIDDEN
+        name: hide_strings(value) if isinstance(value, Text) else HIDDEN
         for name, value in text.params.items()
         if isinstance(value, Text | str)
     }

@@ -2,24 +2,30 @@
 
 from argparse import SUPPRESS, Namespace
 from dataclasses import replace
+from pathlib import Path
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.diagnose.analysis import apply_analysis, report_analysis
 from clusters.core.diagnose.cures import Cures
+from clusters.core.diagnose.database import judge_database
 from clusters.core.diagnose.judgment import judge_cluster
-from clusters.core.diagnose.observation import build_facts
-from clusters.core.diagnose.redaction import Redactor, hide_input
+from clusters.core.diagnose.observation import Observation, build_facts
+from clusters.core.diagnose.redaction import Redactor, hide_input, hide_strings
 from clusters.core.diagnose.report import Report
 from clusters.core.errors import PanelError, SpecError, field_error
 from clusters.core.external import etcdctl_flags as flags
 from clusters.core.external.request import ConnectRequest
 from clusters.core.external.validation import build_settings
 from clusters.core.text import Text, say
+from clusters.management.analysis_lines import measurement_lines
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.diagnose.document import DocumentBuilder
 from clusters.management.diagnose.lines import report_lines
+from clusters.management.diagnose.progress import StageDisplay
 from clusters.management.external.connection_arguments import (
     add_etcdctl_arguments,
     read_connection,
@@ -34,12 +40,20 @@ class Command(PanelCommand):
         "--endpoints 10.0.0.1:2379 --cluster",
         "--cacert ca.crt --cert c.crt --key c.key",
         "--user root --json --redact",
+        "--endpoints 10.0.0.1:2379 --analyze",
+        "snapshot.db",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         rule = _("etcdctl's environment variables fill in for missing flags.")
         codes = _("Exit code: 5 for a warning or worse, 1 if nothing could be read.")
         parser.description = f"{parser.description}\n{rule}\n{codes}"
+        parser.add_argument(
+            "file",
+            nargs="?",
+            metavar="FILE",
+            help=_("analyze this snapshot, member's database or data directory"),
+        )
         add_etcdctl_arguments(parser)
         parser.set_defaults(via=None)
         parser.add_argument("--url", action="store_true", help=SUPPRESS)
@@ -47,6 +61,11 @@ class Command(PanelCommand):
             "--cluster",
             action="store_true",
             help=_("also dial the endpoints that the members advertise"),
+        )
+        parser.add_argument(
+            "--analyze",
+            action="store_true",
+            help=_("also sample writes and read a snapshot, to find what takes space"),
         )
         parser.add_argument(
             "--redact",
@@ -61,14 +80,18 @@ class Command(PanelCommand):
             text = say("diagnose uses no panel. Give etcd's URLs with --endpoints.")
             return self.report_error(args, field_error("url", "local_only", text))
         try:
-            report = self._diagnose_endpoints(args, redactor)
+            if args.file is None:
+                report = self._diagnose_endpoints(args, redactor)
+            else:
+                report = self._diagnose_file(args)
         except PanelError as error:
             return self._fail(args, error, builder)
         document = builder.build(report)
         if args.json:
             self.print_json(document)
         else:
-            self.print_line("\n".join(report_lines(document)))
+            tables = measurement_lines(report.analysis) if report.analysis else ()
+            self.print_line("\n".join(report_lines(document, tables)))
         if not report.is_read:
             return ExitCode.FAILED
         return ExitCode.UNHEALTHY if report.has_warning else ExitCode.DONE
@@ -86,7 +109,34 @@ class Command(PanelCommand):
         redactor.add_cluster(seen)
         facts = build_facts(seen)
         report = judge_cluster(seen, facts)
+        if args.analyze and report.is_read:
+            report = self._analyze(args, seen, facts)
         return Cures(seen, paths, variables).complete(report)
+
+    def _analyze(
+        self, args: Namespace, seen: Observation, facts: ClusterFacts
+    ) -> Report:
+        from clusters.engine.diagnose.analysis import analyze_cluster
+
+        with StageDisplay(self.stderr) as display:
+            found = analyze_cluster(seen, display.show, is_full=facts.space.has_alarm)
+        facts, result = apply_analysis(facts, found, redact=args.redact)
+        return report_analysis(judge_cluster(seen, facts), result, facts.space)
+
+    def _diagnose_file(self, args: Namespace) -> Report:
+        from clusters.backups.database_file import analyze_path
+
+        if args.endpoints or args.cluster or args.metrics_urls or not args.file:
+            text = say("Give either a file, or endpoints separated by commas.")
+            raise field_error("file", "file_or_endpoints", text)
+        try:
+            with StageDisplay(self.stderr) as display:
+                database = analyze_path(Path(args.file), display.show)
+        except SpecError as error:  # the file is at fault, and not the command line
+            names_files = args.redact and error.code.startswith("archive_")
+            text = hide_strings(error.text) if names_files else error.text
+            raise PanelError(text, code=error.code) from error
+        return judge_database(database, redact=args.redact)
 
     def _fail(
         self, args: Namespace, error: PanelError, builder: DocumentBuilder

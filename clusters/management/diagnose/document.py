@@ -3,15 +3,21 @@
 from dataclasses import dataclass
 from typing import Any
 
+from clusters.core.analysis.results import AnalysisResult
 from clusters.core.cluster_finding import Finding
 from clusters.core.diagnose.redaction import Redactor
 from clusters.core.diagnose.report import Repair, Report
 from clusters.core.diagnose.wording import without_panel
 from clusters.core.external.member_health import CheckedMember
 from clusters.core.text import Text
+from clusters.queries.analysis import analysis_json
 from clusters.queries.texts import translate
 
 _MEASURED = ("db_size", "db_size_in_use", "quota", "revision", "raft_index")
+_ANALYZED = (
+    *("size", "in_use", "compactable_bytes", "keys", "leases", "watchers"),
+    *("history", "write_period", "writes"),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +39,7 @@ class DocumentBuilder:
                 for code, topic, reason in report.not_checked
             ],
             "passed": list(map(self.text, report.passed)),
+            "analysis": report.analysis and self._analysis(report.analysis),
         }
 
     def text(self, text: Text) -> str:
@@ -41,6 +48,18 @@ class DocumentBuilder:
 
     def plain(self, value: str) -> str:
         return self.redactor.hide(value) if self.redactor else value
+
+    def _analysis(self, result: AnalysisResult) -> dict[str, Any]:
+        """Return the cause and the measurements, whose keys are already redacted."""
+        own = result.finding
+        cause = own and {
+            "code": own.code,
+            "message": self.text(own.message),
+            "prefix": own.prefix,
+        }
+        return {"finding": cause} | {
+            name: analysis_json(getattr(result, name)) for name in _ANALYZED
+        }
 
     def _member(self, member: CheckedMember) -> dict[str, Any]:
         facts = member.as_facts()

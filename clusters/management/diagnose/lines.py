@@ -1,7 +1,7 @@
 """Print the document of a report as text. Commands are never wrapped."""
 
 import textwrap
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from django.utils.translation import gettext as _
@@ -14,9 +14,9 @@ Document = Mapping[str, Any]
 _WIDTH = 80
 
 
-def report_lines(document: Document) -> Iterator[str]:
+def report_lines(document: Document, tables: Iterable[str] = ()) -> Iterator[str]:
     """Yield the lines, without the control characters that a cluster may report."""
-    for line in (*_results(document), *_coverage(document)):
+    for line in (*_results(document), *_cause(document), *tables, *_coverage(document)):
         yield "".join(char if char.isprintable() else " " for char in line)
 
 
@@ -34,6 +34,11 @@ def _results(document: Document) -> Iterator[str]:
         yield from ("", *_wrap(" ".join(document["notes"])))
     for repair in document["repairs"]:
         yield from ("", *_repair_lines(repair))
+
+
+def _cause(document: Document) -> Iterator[str]:
+    if cause := document["analysis"] and document["analysis"]["finding"]:
+        yield from ("", *_wrap(_("Analysis: %s") % cause["message"]))
 
 
 def _coverage(document: Document) -> Iterator[str]:

@@ -9,18 +9,23 @@ from clusters.backups.database_file import StageProgress, analyze_database
 from clusters.backups.private_copy import PrivateCopy
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.results import AnalysisResult, Gap
+from clusters.core.diagnose.observation import Observation
 from clusters.core.errors import PanelError, Unavailable
 from clusters.core.etcd.access import MemberAccess
+from clusters.core.external.survey import EndpointAnswer
 from clusters.core.keyspace.errors import NO_QUORUM, PERMISSION_DENIED
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.analysis.calls import call_all
 from clusters.engine.analysis.sample import CALL_SECONDS, DATABASE_FULL, take_sample
+from clusters.engine.diagnose.collector import list_serving
+from clusters.engine.endpoint_access import endpoint_access
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.external.clients import VerifiedSnapshots
 from clusters.etcd.external.identity import is_user_denied
 from clusters.etcd.external.verification import open_verified
 from clusters.etcd.keyspace.session import open_session
 
+_ABOUT_AS_LARGE = 0.9
 _DENIED = {
     CREDENTIALS_REJECTED,
     CREDENTIALS_REQUIRED,
@@ -43,7 +48,40 @@ _SOME_KEYS = Gap(
 )
 
 
-def sample_members(
+def analyze_cluster(
+    seen: Observation, progress: StageProgress, *, is_full: bool
+) -> AnalysisResult:
+    """Return the measurements, with a gap for each part that has failed."""
+    cluster_id = seen.survey.cluster_id
+    sample = _sample(list_serving(seen), cluster_id, progress, is_full=is_full)
+    stored = _read_snapshot(_list_sources(seen), cluster_id, progress)
+    return replace(
+        stored,
+        write_period=sample.write_period,
+        writes=sample.writes,
+        gaps=sample.gaps + stored.gaps,
+    )
+
+
+def _list_sources(seen: Observation) -> list[MemberAccess]:
+    """Prefer a serving voter with about the largest database, and then a follower."""
+    survey = seen.survey
+    own = [
+        a
+        for a in survey.answers
+        if a.report.reachable and a.report.cluster_id in {0, survey.cluster_id}
+    ]
+    large = _ABOUT_AS_LARGE * max((a.report.db_size for a in own), default=0)
+
+    def rank(answer: EndpointAnswer) -> tuple[bool, ...]:
+        one = answer.report
+        is_leader = one.leader_id == one.member_id
+        return one.is_learner, not one.serves, one.db_size < large, is_leader
+
+    return [endpoint_access(seen.settings, None, a.url) for a in sorted(own, key=rank)]
+
+
+def _sample(
     serving: Sequence[MemberAccess],
     cluster_id: int,
     progress: StageProgress,
@@ -67,7 +105,7 @@ def sample_members(
     return replace(result, gaps=(_SOME_KEYS,)) if result.gaps else result
 
 
-def read_snapshot(
+def _read_snapshot(
     members: Sequence[MemberAccess], cluster_id: int, progress: StageProgress
 ) -> AnalysisResult:
     """Analyze the database of the first member that sends it, which needs no quorum."""

@@ -1,0 +1,130 @@
+"""Apply those of the check-up's rules that a database file has the facts for."""
+
+from dataclasses import dataclass, replace
+
+from clusters.core.advice.backups import BackupFacts
+from clusters.core.advice.evidence import Evidence, History
+from clusters.core.advice.load import LoadFacts
+from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.advice.space_remedies import defragment
+from clusters.core.analysis.results import AnalysisResult
+from clusters.core.analysis.wording import count_keys
+from clusters.core.checkup.facts import ClusterFacts, MemberFacts
+from clusters.core.checkup.results import ItemCode
+from clusters.core.checkup.rules import RULES
+from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
+from clusters.core.diagnose.analysis import apply_analysis, report_analysis
+from clusters.core.diagnose.cures import list_cures_once
+from clusters.core.diagnose.observation import with_space_commands
+from clusters.core.diagnose.report import NotChecked, Report
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.health.write_blockers import CORRUPT, NOSPACE
+from clusters.core.quantities import format_bytes
+from clusters.core.text import say
+
+_CODES = (
+    ItemCode.QUOTA,
+    ItemCode.FRAGMENTATION,
+    ItemCode.NO_COMPACTION,
+    ItemCode.MANY_LEASES,
+)
+_NOT_STORED = say("A file does not show this. Diagnose the cluster with --endpoints.")
+_NO_QUOTA = say(
+    "A file does not record it, so etcd's default of {quota} is assumed.",
+    quota=format_bytes(DEFAULT_QUOTA),
+)
+_LIVE = NotChecked(
+    "members", say("Members, certificates, writes and watchers"), _NOT_STORED
+)
+_NOTE = say(
+    "The findings are as old as the file. Apply the cures only to the cluster that it "
+    "came from, and give etcdctl your connection flags and every member's endpoint."
+)
+_CORRUPT = Finding(
+    code=IssueCode.CORRUPT.value,
+    severity=Severity.CRITICAL,
+    text=say("The file records a CORRUPT alarm, so its data may be wrong."),
+    remedies=(
+        Remedy(
+            text=say("Before you restore it, diagnose the cluster with --endpoints.")
+        ),
+    ),
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AnalyzedDatabase:
+    """What fills a database, and what it records about its cluster."""
+
+    result: AnalysisResult
+    history: History
+    members: int
+    alarms: set[str]
+    evidence: Evidence
+
+
+def judge_database(database: AnalyzedDatabase, *, redact: bool) -> Report:
+    facts, result = apply_analysis(
+        _build_facts(database), database.result, redact=redact
+    )
+    findings, gaps = [_CORRUPT] * (CORRUPT in database.alarms), [_LIVE]
+    results = [(code, one) for code in _CODES for one in RULES[code].check(facts)]
+    for code, one in results:
+        if isinstance(one, Finding):
+            findings.append(one)
+        else:
+            reason = _NO_QUOTA if code == ItemCode.QUOTA else _NOT_STORED
+            gaps.append(NotChecked(code.value, RULES[code].topic, reason))
+    report = Report(
+        summary=say(
+            "The file holds a database of {size}, with {keys} at revision {revision}.",
+            size=format_bytes(facts.space.size),
+            keys=count_keys(result.keys or 0),
+            revision=database.history.revision,
+        ),
+        findings=tuple(sorted(findings, key=lambda one: -one.severity.rank)),
+        not_checked=tuple(gaps),
+        passed=tuple(RULES[code].topic for code in _CODES if code not in dict(results)),
+    )
+    report = report_analysis(report, result, facts.space)
+    cured = list_cures_once(_adapt(one, facts.space) for one in report.findings)
+    return replace(report, findings=cured, notes=(_NOTE,) if cured else ())
+
+
+def _adapt(finding: Finding, space: SpaceFacts) -> Finding:
+    """Defragment without the members' endpoints, and suggest no further analysis."""
+    if finding.code == ItemCode.FRAGMENTATION and not space.has_alarm:
+        return replace(finding, remedies=(defragment(space),))
+    kept = (one for one in finding.remedies if one.kind != RemedyKind.ANALYZE_CLUSTER)
+    return replace(finding, remedies=tuple(kept))
+
+
+def _build_facts(database: AnalyzedDatabase) -> ClusterFacts:
+    result, history = database.result, database.history
+    space = SpaceFacts(
+        name="",
+        now=history.read_at,
+        size=result.size or 0,
+        in_use=result.in_use or 0,
+        quota=None,
+        has_alarm=NOSPACE in database.alarms,
+        voters=database.members or 1,
+        is_managed=False,
+        may_maintain=False,
+        is_kubernetes=bool(database.evidence.has_kubernetes),
+    )
+    return ClusterFacts(
+        name="",
+        now=space.now,
+        backups=BackupFacts(name="", now=space.now, created_at=space.now),
+        size=space.voters,
+        version="",
+        space=with_space_commands(space, history, history.revision),
+        is_managed=False,
+        members=(
+            MemberFacts(name="etcd", db_size=space.size, db_size_in_use=space.in_use),
+        ),
+        load=LoadFacts(leases=result.leases, is_kubernetes=space.is_kubernetes),
+        evidence=replace(database.evidence, history=history),
+    )
