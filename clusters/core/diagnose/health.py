@@ -5,17 +5,20 @@ from collections.abc import Iterator
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.observation import Observation
 from clusters.core.external.member_health import CheckedMember
+from clusters.core.external.summary import LEARNERS_ONLY
 from clusters.core.external.survey import EndpointAnswer
 from clusters.core.health.alarms import SPACE_CODES, find_alarm_issues
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.partitions import find_unconnected_pairs
+from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState
 from clusters.core.health.summary import HealthSummary
 from clusters.core.text import say
 
 MEMBER_DOWN, NO_QUORUM = "member_down", "no_quorum"
-# Any other problem of an endpoint shows that something runs there.
-_SILENT = {"endpoint_refused", "endpoint_unreachable", "endpoint_silent"}
+# Any other problem of an endpoint is one of its settings or certificates.
+_NOT_REACHED = {"endpoint_refused", "endpoint_unreachable", "endpoint_unresolved"}
+_HUNG = {"endpoint_silent", "endpoint_failed"}
 # These are reported for each endpoint, or as not checked.
 _ABOUT_ENDPOINTS = {
     IssueCode.FOREIGN_PROCESS,
@@ -34,11 +37,11 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
             severity=Severity.CRITICAL,
             text=summary.what,
             cause=summary.why,
-            remedies=(_SEE_STEPS,),
+            remedies=(Remedy(text=summary.do), _SEE_STEPS),
         )
     else:
         yield from map(_member_finding, down)
-    if summary.code == "learners_only":
+    if summary.code == LEARNERS_ONLY:
         remedy = Remedy(text=summary.do)
         yield Finding(code=summary.code, text=summary.what, remedies=(remedy,))
     issues = (*find_alarm_issues(seen.spec, seen.serving, "etcdctl"), *summary.notes)
@@ -47,9 +50,13 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
     yield from _link_findings(seen)
     explained = {member.url for member in down}
     spare = set(seen.advertised) - {member.url for member in seen.health.members}
-    yield from _endpoint_findings(
-        [a for a in seen.survey.answers if a.url not in explained | spare]
-    )
+    rest = [a for a in seen.survey.answers if a.url not in explained | spare]
+    # Its advice, to start members, must wait until the survivors are saved.
+    yield from (f for f in _endpoint_findings(rest) if f.code != "login_without_quorum")
+
+
+def is_silent(answer: EndpointAnswer) -> bool:
+    return answer.problem is not None and answer.problem.code in _NOT_REACHED | _HUNG
 
 
 def find_down_members(seen: Observation) -> list[CheckedMember]:
@@ -58,17 +65,18 @@ def find_down_members(seen: Observation) -> list[CheckedMember]:
 
     def is_down(member: CheckedMember) -> bool:
         if member.report is None and member.url in problems:
-            return problems[member.url] in _SILENT
+            has_peers = member.diagnosis.cause == PANEL_CUT_OFF
+            code = problems[member.url]
+            return code in _HUNG or (code in _NOT_REACHED and not has_peers)
         return bool(member.diagnosis.why) or seen.is_disconnected(member)
 
     return list(filter(is_down, seen.health.members))
 
 
 def _member_finding(member: CheckedMember) -> Finding:
-    text = say("The member {name} does not serve clients.", name=member.name)
+    text = say("The member {name} is down or cut off.", name=member.name)
     why, advice = member.diagnosis.why, member.diagnosis.advice
     if member.is_unchecked:
-        text = say("The member {name} is down or cut off.", name=member.name)
         why = say("No member that answered is connected to it.")
     first = (Remedy(text=advice),) if advice else ()
     return Finding(

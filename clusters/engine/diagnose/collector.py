@@ -18,7 +18,7 @@ from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.series import Series
 from clusters.core.metrics.totals import cluster_value
 from clusters.core.text import Text, say
-from clusters.engine.checkup.external import read_evidence
+from clusters.engine.checkup.endpoints import read_evidence
 from clusters.engine.diagnose.endpoints import survey_endpoints
 from clusters.engine.diagnose.leases import with_leases
 from clusters.engine.endpoint_access import endpoint_access
