@@ -1,6 +1,6 @@
 """Diagnose a cluster without a panel."""
 
-from argparse import SUPPRESS, Namespace
+from argparse import SUPPRESS, ArgumentTypeError, Namespace
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,10 +15,12 @@ from clusters.core.diagnose.database import judge_database
 from clusters.core.diagnose.judgment import judge_cluster
 from clusters.core.diagnose.observation import Observation, build_facts
 from clusters.core.diagnose.redaction import Redactor, hide_input, hide_strings
+from clusters.core.diagnose.repairs import with_repairs
 from clusters.core.diagnose.report import Report
 from clusters.core.errors import PanelError, SpecError, field_error
 from clusters.core.external import etcdctl_flags as flags
 from clusters.core.external.request import ConnectRequest
+from clusters.core.external.restore_targets import NAME_PLACEHOLDER, RestoreTarget
 from clusters.core.external.validation import build_settings
 from clusters.core.text import Text, say
 from clusters.management.analysis_lines import measurement_lines
@@ -26,10 +28,14 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.diagnose.document import DocumentBuilder
 from clusters.management.diagnose.lines import report_lines
 from clusters.management.diagnose.progress import StageDisplay
+from clusters.management.durations import seconds
 from clusters.management.external.connection_arguments import (
     add_etcdctl_arguments,
     read_connection,
 )
+from clusters.management.manual_steps import add_target_arguments
+
+_TIMEOUT_VARIABLE, _MAX_TIMEOUT = "ETCDCTL_COMMAND_TIMEOUT", 3600
 
 
 class Command(PanelCommand):
@@ -72,6 +78,16 @@ class Command(PanelCommand):
             action="store_true",
             help=_("hide key names and addresses, for a bug report"),
         )
+        parser.add_argument(
+            "--command-timeout",
+            type=_timeout,
+            default=self.terminal.etcdctl_variables().get(_TIMEOUT_VARIABLE) or "2s",
+            metavar="DURATION",
+            help=_("how long a member has to answer (default 2s)"),
+        )
+        add_target_arguments(
+            parser, _("member to rebuild or, without a quorum, to restore; repeatable")
+        )
 
     def run(self, args: Namespace) -> ExitCode:
         redactor = Redactor()
@@ -102,16 +118,24 @@ class Command(PanelCommand):
         variables = self.terminal.etcdctl_variables()
         paths = _find_tls_files(args, variables)
         redactor.add("file", paths.values())
+        parts = args.data_dir.split(NAME_PLACEHOLDER)
+        redactor.add("folder", (part.strip("/ -_.") for part in parts))
+        target = None
+        if args.installer or args.data_dir:
+            target = RestoreTarget.parse(args.installer, args.data_dir)
         given = read_connection(args, variables)
         given.setdefault("endpoints", (flags.DEFAULT_ENDPOINT,))
         settings = build_settings(ConnectRequest(**given))
-        seen = collector.observe_cluster(settings, 2, with_advertised=args.cluster)
+        seen = collector.observe_cluster(
+            settings, args.command_timeout, with_advertised=args.cluster
+        )
         redactor.add_cluster(seen)
         facts = build_facts(seen)
         report = judge_cluster(seen, facts)
         if args.analyze and report.is_read:
             report = self._analyze(args, seen, facts)
-        return Cures(seen, paths, variables).complete(report)
+        report = Cures(seen, paths, variables).complete(report)
+        return with_repairs(report, seen, target, args.member)
 
     def _analyze(
         self, args: Namespace, seen: Observation, facts: ClusterFacts
@@ -151,6 +175,12 @@ class Command(PanelCommand):
         text, advice = show(error.text), show(error.advice)
         self.report_error(args, PanelError(text, code=error.code, advice=advice))
         return ExitCode.FAILED
+
+
+def _timeout(text: str) -> float:
+    if not 0 < (value := seconds(text)) <= _MAX_TIMEOUT:
+        raise ArgumentTypeError(_("Give a duration above 0 and up to 1h."))
+    return value
 
 
 def _find_tls_files(args: Namespace, variables: dict[str, str]) -> dict[str, str]:

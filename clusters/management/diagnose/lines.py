@@ -6,8 +6,11 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from clusters.core.external.manual_steps import Script
 from clusters.core.quantities import format_bytes
+from clusters.management.manual_steps import step_lines
 from clusters.management.tables import format_table
+from clusters.queries.backups.restore_commands import RestoreStepView
 from clusters.queries.codes import translate_code
 
 Document = Mapping[str, Any]
@@ -82,16 +85,12 @@ def _finding_lines(finding: Document) -> Iterator[str]:
 
 
 def _repair_lines(repair: Document) -> Iterator[str]:
+    steps = (
+        RestoreStepView(**step | {"scripts": [Script(**s) for s in step["scripts"]]})
+        for step in repair["steps"]
+    )
     yield repair["title"]
-    for note in repair["notes"]:
-        yield from _wrap(note)
-    for number, step in enumerate(repair["steps"], 1):
-        yield from ("", f"{number}. {step['title']}", *_wrap(step["description"]))
-        for script in step["scripts"]:
-            yield ""
-            if script["member"]:
-                yield _("On %(members)s:") % {"members": script["member"]}
-            yield from script["text"].split("\n")
+    yield from "\n".join(step_lines(repair["notes"], steps)).split("\n")
 
 
 def _gap_lines(gaps: Sequence[Document]) -> Iterator[str]:

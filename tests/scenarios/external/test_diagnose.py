@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -126,6 +127,51 @@ def test_fragmentation_is_cured_with_the_users_files_and_login(tmp_path, line):
         assert problems(report) == {"fragmentation"}
         cure(etcd, report, ETCDCTL_PASSWORD=ROOT_PASSWORD)
         assert problems(diagnose(etcd)) == set()
+
+
+def destroy(member):
+    member.kill()
+    shutil.rmtree(member.folder / "data/member")
+
+
+def follow_repair(etcd, report):
+    """Run the scripts, and stop or start etcd where a step says so."""
+    members, (repair,) = etcd.members, report["repairs"]
+    for step in repair["steps"]:
+        for script in () if step["name"] == "quorum" else step["scripts"]:
+            member = next(one for one in members if one.name == script["member"])
+            if step["name"] == "stop":
+                member.kill()
+            output = run_printed(etcd.line, script["text"], member.folder)
+            if step["name"].startswith(("restore", "add-")):
+                member.flags += re.findall(r"--initial-cluster\S*=\S+", output)
+                member.start()
+    etcd.wait_healthy()
+
+
+@each_release
+def test_a_lost_member_and_then_a_lost_quorum_are_repaired(tmp_path, line):
+    names = [f"member{number}" for number in range(3)]
+    data_dir = f"--data-dir={tmp_path}/{{name}}/data"
+    with running_etcd(tmp_path, 3, line, names=names) as etcd:
+        etcd.etcdctl("put", "key", "kept")
+        destroy(etcd.members[2])
+        await_reads(line, etcd.urls[0])
+        for report in (
+            read_report(f"--endpoints={etcd.urls[0]}"),
+            diagnose(etcd, data_dir),
+        ):
+            assert (report["exit"], problems(report)) == (5, {"member_down"})
+        follow_repair(etcd, report)
+        assert problems(diagnose(etcd)) == set()
+        for member in etcd.members[1:]:
+            destroy(member)
+        report = diagnose(etcd, data_dir)
+        assert (report["exit"], report["findings"][0]["code"]) == (5, "no_quorum")
+        follow_repair(etcd, report)
+        report = diagnose(etcd)
+        assert (problems(report), report["repairs"]) == (set(), [])
+        assert "kept" in etcd.etcdctl("get", "key")
 
 
 @each_release
