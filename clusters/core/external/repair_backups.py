@@ -36,9 +36,8 @@ class KnownData:
         if best < self.reached.revision:
             yield say(
                 "The cluster had reached revision {seen}. Unless a member's data has "
-                "more, a restore lacks the revisions from {first} to {seen}, and any "
-                "later ones.",
-                first=best + 1,
+                "more, a restore lacks all writes after revision {revision}.",
+                revision=best,
                 seen=self.reached.revision,
             )
         else:
@@ -71,7 +70,10 @@ class KnownData:
                 say("Write the change log to a snapshot"),
                 say(
                     "The change log may have the most advanced data. Afterwards, show "
-                    "these steps again: only then do they use it."
+                    "these steps again: only then do they use it. If it fails, "
+                    "“etcdpanel cluster restore-commands {name}” uses the newest "
+                    "snapshot.",
+                    name=self.cluster,
                 ),
                 (Script("", f"{save} --at latest --wait"),),
             )

@@ -107,9 +107,6 @@ class RepairPlanner:
             notes, steps = self._for_member(incident, target)
         else:
             notes, steps = self._for_quorum(target, members)
-        if incident:
-            keep = say("Save these steps first: they change with the cluster's state.")
-            notes = (*notes, keep)
         return RepairCommandsView(
             cluster=self._cluster.name,
             incident=incident.kind.value if incident else "",
@@ -182,7 +179,16 @@ class RepairPlanner:
         repair = (MemberRejoin if rejoins else MemberRepair)(
             source, target, incident.member_id
         )
-        return repair.notes(), repair.steps()
+        notes = list(repair.notes())
+        is_named = incident.member in self._facts.get("corrupt", ())
+        if incident.kind == IncidentKind.MEMBER_DAMAGED and not is_named:
+            text = say(
+                "{name} is serving. Continue only if you know that its data is "
+                "damaged.",
+                name=incident.member,
+            )
+            notes.insert(0, text)
+        return notes, repair.steps()
 
     def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> _Plan:
         source = self._read_source()
@@ -206,7 +212,7 @@ class RepairPlanner:
             source = replace(
                 source,
                 backup_id=known.snapshot_id,
-                backup_revision=backup.revision if row else 0,
+                backup_revision=backup.revision,
                 highest_revision=max(source.highest_revision, backup.revision),
             )
         repair = QuorumRepair(source, target, chosen)

@@ -47,7 +47,11 @@ def lose_quorum(revision):
 
 @pytest.mark.parametrize(
     ("survivor", "missing"),
-    [(3, "from 6 to 7"), (6, "from 7 to 7"), (8, "no write after revision 8")],
+    [
+        (3, "all writes after revision 5"),
+        (6, "all writes after revision 6"),
+        (8, "no write after revision 8"),
+    ],
 )
 def test_the_survivor_is_compared_with_the_backup(backup, survivor, missing):
     lose_quorum(survivor)
