@@ -45,6 +45,7 @@ def test_the_resource_names_the_credentials_but_holds_no_secret() -> None:
     assert "planted" not in json.dumps(body)
     assert (body["is_managed"], body["tls"], body["hosts"]) == (False, True, [])
     assert body["external"] == {
+        "metrics_urls": {},
         "endpoints": [URL],
         "via": "",
         "server_name": "",

@@ -104,7 +104,7 @@ def test_an_external_cluster_without_metrics_has_its_size_and_says_why(visitor):
     store_problem(cluster, NAMES[0], ScrapeProblem.REFUSED)
     root = visitor.get("/clusters/k8s/").root
     assert lines(root.id("database")) == ["line-1"]
-    assert root.id("trends").text.count("The members serve no metrics.") == 2
+    assert root.id("trends").text.count("A metrics URL may be needed.") == 2
     assert root.id("endpoint-list").text == root.id("endpoints").text
     assert "quota unknown" in row(visitor.get("/"), "k8s").text
 

@@ -178,6 +178,7 @@ def imported_and_connected_clusters(browser, _values):
         browser.post("/clusters/import/preview/", asked)
     asked = {"name": "new-3", "endpoints": "http://10.0.7.1:2379", "intent": "check"}
     browser.post("/connect-cluster/", asked)
+    browser.post("/connect-cluster/", asked | {"metrics_urls": "10.0.7.1:2381"})
     browser.post("/connect-cluster/", asked | {"name": "A B"}, status=INVALID)
     command = "etcdctl --endpoints=10.0.7.1:2379 --cacert=/etc/ca.crt member list"
     browser.post("/connect-cluster/", {"command": command})
