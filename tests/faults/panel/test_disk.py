@@ -1,7 +1,6 @@
 """The panel's disk is full: it reports that, breaks nothing and recovers."""
 
 import json
-import subprocess
 import threading
 import time
 import urllib.request
@@ -9,36 +8,22 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from tests import dependencies
 from tests.faults.panel.breakable_panel import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
 from tests.faults.panel.injection import kill_group_of
 from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
+from tests.small_disk import small_disk
 from tests.up.panels import NEVER, until
 
 # A member's first WAL segment is 64 MB, and a create requires 512 MiB free.
 SIZE = "800m"
 
 
-@contextmanager
-def small_disk(folder):
-    folder.mkdir(mode=0o700)
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={SIZE},mode=700", "tmpfs", folder]
-    is_there = subprocess.run(mount, check=False).returncode == 0
-    dependencies.require(
-        is_there or None, "no right to mount a tmpfs", "run it as root"
-    )
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", "--lazy", folder], check=True)
-
-
 @pytest.fixture(scope="module")
 def panel(tmp_path_factory):
     folder = tmp_path_factory.mktemp("disk")
-    with small_disk(folder / "var"), breakable(folder, f"{HELD}=hang") as panel:
+    with small_disk(folder / "var", SIZE), breakable(folder, f"{HELD}=hang") as panel:
         yield panel
 
 
