@@ -58,7 +58,7 @@ def find_incident(state: str, facts: ClusterHealthFacts) -> Incident | None:
     """Return what to repair first. Rebuilding a member needs the others to serve."""
     if state == ClusterState.NO_QUORUM:
         return Incident(IncidentKind.NO_QUORUM)
-    members = sorted(facts.get("members", {}).values(), key=lambda one: one["name"])
+    members = facts.get("members", {}).values()
     if state == ClusterState.UNREACHABLE:
         is_down = facts.get("code", "") in _DOWN_CAUSES
         return Incident(IncidentKind.NO_ANSWER) if is_down else None
@@ -68,6 +68,7 @@ def find_incident(state: str, facts: ClusterHealthFacts) -> Incident | None:
     if not down:
         down = [one for one in members if one["name"] in facts.get("corrupt", ())]
         kind = IncidentKind.MEMBER_DAMAGED
+    down.sort(key=lambda one: one["name"])
     return Incident(kind, down[0]["name"], down[0]["id"]) if down else None
 
 

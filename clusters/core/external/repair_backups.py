@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 from clusters.core.backups.choice import Choice
 from clusters.core.external.manual_steps import ManualStep, Script
@@ -51,11 +50,7 @@ class KnownData:
         if self.backup is None:
             yield say("The panel has no backup of the cluster's current data.")
             return
-        yield say(
-            "The panel's newest backup has revision {revision}, from {when} UTC.",
-            revision=self.backup.revision,
-            when=f"{datetime.fromtimestamp(self.backup.at, UTC):%Y-%m-%d %H:%M:%S}",
-        )
+        yield say("The panel's backups: {what}", what=self.backup.timing)
         if self.backup.has_failed_test:
             yield say("It has failed its test restore.")
 

@@ -122,7 +122,7 @@ def test_one_member_and_then_two_are_destroyed(panel, name, tmp_path, auth):
         if not auth:
             operator.run("panel-snapshot")
             operator.show("no_quorum")
-            assert "backup has revision 2," in " ".join(operator.found["notes"])
+            assert "It has revision 2." in str(operator.found["steps"])
         operator.run("save", on="node-1")
         etcd.members[0].kill()
         for step in ("stop", "compare", "restore"):
