@@ -21,6 +21,7 @@ from clusters.models.roles import Restriction
 from tests.builders import cluster_row
 
 LOCAL = {
+    "diagnose",
     "reconcile",
     "rotate_secret_key",
     "reset_second_factor",

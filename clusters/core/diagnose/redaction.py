@@ -14,7 +14,7 @@ HIDDEN = "[hidden]"
 _ADDRESS = (
     r"(?<=://)(?:\[[^\]\s]+\]|\w(?:[\w.-]*\w)?)"
     r"|(?<![\d.])\d{1,3}(?:\.\d{1,3}){3}(?!\d)"
-    r"|\[[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*\]"
+    r"|(?:\[|%5B)[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*(?:\]|%5D)"
 )
 # They identify nobody, and are also words of commands.
 _GENERIC = {"", "etcd", "default", "root"}

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from clusters.core.advice.load import MANY_LEASES, LeaseSample, LoadFacts, judge_load
 from clusters.core.advice.space_facts import LeaseEvidence
+from clusters.core.errors import BackendError
 from clusters.core.metrics.leases import LeaseGrowth
 from clusters.etcd.keyspace.leases import read_leases
 from clusters.etcd.keyspace.session import KeySession
@@ -15,13 +16,18 @@ _COUNTS, _INTERVAL = 6, 0.5
 
 
 def with_leases(load: LoadFacts, session: KeySession, seconds: float) -> LoadFacts:
-    """Add the facts about leases; raise BackendError if etcd refuses a call."""
+    """Add the facts about leases; raise BackendError if they cannot be judged."""
     ids = sorted(session.lease_ids())
     load = replace(load, leases=len(ids))
     if len(ids) < _SAMPLE_SIZE:
         return load
     chosen = [ids[n * len(ids) // _SAMPLE_SIZE] for n in range(_SAMPLE_SIZE)]
-    leases, _ = read_leases(session, chosen, b"", seconds)
+    try:
+        leases, _ = read_leases(session, chosen, b"", seconds)
+    except BackendError:  # as without access to their keys
+        if MANY_LEASES not in judge_load(load):
+            raise
+        leases = []
     unused = Counter(lease.granted_ttl for lease in leases if not lease.key_count)
     longest = max((lease.granted_ttl for lease in leases), default=0)
     load = replace(

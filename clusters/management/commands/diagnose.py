@@ -166,7 +166,7 @@ class Command(PanelCommand):
         self, args: Namespace, error: PanelError, builder: DocumentBuilder
     ) -> ExitCode:
         def show(text: Text) -> Text:
-            return text and Text("{message}", {"message": builder.text(text)})
+            return Text(builder.text(text))
 
         if isinstance(error, SpecError):
             problems = (hide_input(error) if args.redact else error).problems
