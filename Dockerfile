@@ -20,6 +20,7 @@ RUN useradd --system --uid 10001 --user-group --create-home \
 
 WORKDIR /srv/etcdpanel
 ENV PATH=/opt/etcdpanel/bin:$PATH \
+    PYTHONPATH=/srv/etcdpanel \
     PYTHONUNBUFFERED=1 \
     DJANGO_SETTINGS_MODULE=etcdpanel.settings \
     ETCDPANEL_HOME=/var/lib/etcdpanel \
@@ -37,7 +38,9 @@ COPY clusters clusters
 # As in an installed package, so that the panel prints commands that exist.
 COPY templates etcdpanel/templates
 COPY docs etcdpanel/docs
+# By .image, `etcdpanel run` knows that it is in this container.
 RUN python3 -m compileall -q etcdpanel clusters \
+ && touch .image \
  && chmod 0755 manage.py \
  && ln -s /srv/etcdpanel/manage.py /opt/etcdpanel/bin/etcdpanel
 

@@ -9,7 +9,7 @@ from etcdpanel import env
 from etcdpanel import home as panel_home
 from etcdpanel.broker_support import unsupported_broker_warning
 from etcdpanel.home import Home
-from etcdpanel.installation import format_invocation
+from etcdpanel.installation import ROOT, format_invocation
 from etcdpanel.up import broker, listener, process_specs
 from etcdpanel.up.child import last_lines
 from etcdpanel.up.console import LaunchError, print_error, say
@@ -27,6 +27,7 @@ BROKER_SECONDS = 10.0
 READY_SECONDS = 60.0
 # If web crashes this often before its first response, retrying will not help.
 MAX_STARTUP_CRASHES = 3
+IS_CONTAINER = (ROOT / ".image").exists()  # the Dockerfile creates it
 
 
 @dataclass(frozen=True)
@@ -147,7 +148,7 @@ def run(report_to: int | None = None) -> None:
         launcher.supervisor.run_forever()
     finally:
         launcher.stop()
-    say("The panel has stopped. Members keep running.")
+    say("The panel has stopped." + ("" if IS_CONTAINER else " Members keep running."))
 
 
 def send_startup_info(info: StartupInfo, descriptor: int) -> None:
@@ -158,8 +159,12 @@ def send_startup_info(info: StartupInfo, descriptor: int) -> None:
 
 def print_banner(info: StartupInfo, launcher: Launcher) -> None:
     say(f"\netcdpanel answers at {info.address}")
-    print_login(asdict(info))
+    print_login(asdict(info) | ({"tunnel": ""} if IS_CONTAINER else {}))
     print_home(launcher.home)
+    if IS_CONTAINER:
+        say("  It has no TLS, so publish its port only on 127.0.0.1.")
+        say("Process members stop with this container; other members keep running.\n")
+        return
     if launcher.bind not in LOOPBACK:
         say(
             f"  It listens on {launcher.bind} without TLS:"
