@@ -101,9 +101,11 @@ class _ConnectionBody(StrictSerializer):
     )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
-        given = {name: "" if value is None else value for name, value in attrs.items()}
+        given: dict[str, Any] = {
+            name: "" if value is None else value for name, value in attrs.items()
+        }
         if "metrics_urls" in given:
-            given["metrics_urls"] = format_metrics_urls(given["metrics_urls"] or {})
+            given["metrics_urls"] = format_metrics_urls(attrs["metrics_urls"] or {})
         lists = given.keys() & {"endpoints", "accept"}
         return given | {name: tuple(given[name]) for name in lists}
 

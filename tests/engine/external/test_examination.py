@@ -304,10 +304,10 @@ def test_certificate_user_needs_no_password_and_only_grpc(tmp_path):
     with running_etcd(tmp_path, tls=True, flags=flags) as etcd:
         settings = etcd.settings
         etcd.enable_auth()
-        assert codes(examine_cluster(settings)) == ["login_too_weak"]
+        assert codes(examine_cluster(settings)) == ["login_too_weak", "no_metrics"]
         assert examine_cluster(etcd.settings).permissions == Permissions()
         etcd.etcdctl("user", "add", "client", "--no-password")
-        assert codes(examine_cluster(settings)) == ["login_too_weak"]
+        assert codes(examine_cluster(settings)) == ["login_too_weak", "no_metrics"]
         etcd.etcdctl("user", "grant-role", "client", "root")
         assert examine_cluster(settings).permissions == Permissions()
         assert failure(replace(etcd.settings, password="x")).code == "login_refused"
