@@ -50,7 +50,7 @@ class KnownData:
         if self.backup is None:
             yield say("The panel has no backup of the cluster's current data.")
             return
-        yield say("The panel's backups: {what}", what=self.backup.timing)
+        yield self.backup.timing
         if self.backup.has_failed_test:
             yield say("It has failed its test restore.")
 

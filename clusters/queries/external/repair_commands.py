@@ -188,7 +188,20 @@ class RepairPlanner:
                 name=incident.member,
             )
             notes.insert(0, text)
-        return notes, repair.steps()
+        steps = list(repair.steps())
+        # A learner checks no password, so it can run without the panel seeing it.
+        status = self._checked.get(member.id, {}).get("status")
+        if member.is_learner and status == MemberStatus.UNKNOWN:
+            running = replace(source, answering={**source.answering, member.id: 0})
+            promotion = MemberRepair(running, target, member.id).steps()
+            steps = [*(one for one in promotion if one not in steps), *steps]
+            text = say(
+                "The panel cannot see whether {name} runs. If the first step succeeds, "
+                "skip the others.",
+                name=incident.member,
+            )
+            notes.insert(0, text)
+        return notes, steps
 
     def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> _Plan:
         source = self._read_source()

@@ -83,6 +83,16 @@ def test_a_former_member_is_added_and_never_restarted(backup):
     assert (found.incident, [s.name for s in found.steps]) == ("not_joined", ["join"])
 
 
+def test_a_learner_that_the_panel_cannot_see_is_promoted_first(db):
+    (answer,) = answers_of(NAMES[:2])
+    voter, other = answer.report.members
+    report = replace(answer.report, members=(voter, replace(other, is_learner=True)))
+    check_with("a", [replace(answer, report=report)])
+    names = [step.name for step in repair_commands("a").steps]
+    assert names[0] == "promote"
+    assert "remove" in names
+
+
 @pytest.mark.parametrize("query", ["member=x", "member=cp1&member=cp2", "data_dir=x"])
 def test_bad_choices_are_refused(backup, admin_client, query):
     for prefix in ("", "/api/v1"):

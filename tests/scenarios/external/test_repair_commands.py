@@ -20,7 +20,8 @@ from tests.up.panels import until
 
 
 def have_all_started(page):
-    return all(member["status"] == "started" for member in page["members"])
+    """With authentication on, the status of a running learner can be unknown."""
+    return all(member["status"] in {"started", "unknown"} for member in page["members"])
 
 
 class Operator:
