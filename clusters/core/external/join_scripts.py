@@ -24,10 +24,8 @@ _FIND_ROW = (
 # etcd matches the other members by their peer URLs, so an ID can replace a name.
 _INITIAL_CLUSTER = (
     r"""cluster=$(printf '%s\n' "$list" | id="$id" name="$name" awk -F', ' 'NF > 5 {""",
-    (
-        '  n = ($3 ~ /^[A-Za-z0-9._-]+$/ && $3 != ENVIRON["name"] && !seen[$3]++) ? $3 : '
-        "$1"
-    ),
+    '  is_plain = $3 ~ /^[A-Za-z0-9._-]+$/ && $3 != ENVIRON["name"]',
+    "  n = (is_plain && seen[$3]++ == 0) ? $3 : $1",
     '  if ($1 "" == ENVIRON["id"]) n = ENVIRON["name"]',
     '  count = split($(NF-2), urls, ",")',
     """  for (i = 1; i <= count; i++) print n "=" urls[i] }' | paste -sd, -)""",
@@ -60,10 +58,8 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
         check = _require_plain("$name$peers")
         configure = [*_require_plain("$cluster"), "stop", *machine.configure()]
     return [
-        (
-            f'[ "$id" != {quote(machine.member.id or "none")} ] || fail "Remove the old '
-            f'member first."'
-        ),
+        f'[ "$id" != {quote(machine.member.id or "none")} ] ||',
+        '  fail "Remove the old member first."',
         *check,
         "stop() {",
         *indent(machine.stop()),
@@ -110,19 +106,18 @@ def rejoin_server_script(machine: Machine, connect: Sequence[str], token: str) -
     return subshell(
         *machine.locate(),
         *connect,
-        f'old="$data.before-{token}"',
-        'if [ ! -e "$old" ]; then',
-        "  list=$(etcdctl member list -w simple)",
-        '  name=$(cat "$data/name" 2>/dev/null || echo /)',
-        '  case "$list" in *", $name, "*) fail "This server is still a member." ;; '
-        "esac",
+        "list=$(etcdctl member list -w simple)",
+        'name=$(cat "$data/name" 2>/dev/null || echo /)',
+        'if echo "$list" | grep -Fq ", $name, "; then',
+        '  echo "This server is a member, so it keeps its data."',
+        "else",
         f"  grep -Eqs '^server:|^{program.upper()}_URL=|--server' \\",
         f"    /etc/rancher/{program}/config.yaml "
         f"/etc/rancher/{program}/config.yaml.d/*.yaml \\",
         f"    /etc/systemd/system/{unit}.service* /etc/default/{unit} ||",
         '    fail "Set server: and token: first, or this server starts a new cluster."',
         *indent(machine.stop()),
-        '  if [ -e "$data" ]; then mv -T "$data" "$old"; else mkdir -p "$old"; fi',
+        f'  [ ! -e "$data" ] || mv -T "$data" "$data.before-{token}.$(date +%s)"',
         "fi",
         *machine.start(),
     )

@@ -19,13 +19,24 @@ _STOPPED_POD = f"{SET_ASIDE}/etcd.yaml"
 _KUBELET_SECONDS = 20
 _ASK_NAME = '"${MEMBER_NAME:?Set it to the --name of this member.}"'
 _ASK_PEERS = '"${PEER_URLS:?Set it to the peer URLs that this member advertises.}"'
+_CONFIGURE_POD = rf"""
+flags="\1initial-cluster=$cluster\n\1initial-cluster-state=existing"
+sed -E -i.before-join -e '/^ *- --(initial-cluster(-state)?=|force-new-cluster)/d' \
+  -e "s|^( *- --)initial-advertise-peer-urls=.*|&\n$flags|" \
+  {_STOPPED_POD}
+"""
+# The old value may continue on further lines.
+_CONFIGURE_UNIT = r"""
+flags="ETCD_INITIAL_CLUSTER=$cluster\nETCD_INITIAL_CLUSTER_STATE=existing"
+sed -E -i.before-join --follow-symlinks \
+  -e ':more' -e '/^ *ETCD_INITIAL_CLUSTER=(.*\\|"[^"]*)$/{N;b more' -e '}' \
+  -e '/^ *ETCD_(INITIAL_CLUSTER(_STATE)?|DISCOVERY\w*|FORCE_NEW_CLUSTER)=/d' \
+  -e "s|^ *ETCD_INITIAL_ADVERTISE_PEER_URLS=|$flags\n&|" "$config"
+"""
 # Without its data, a member may start an empty cluster that looks healthy.
 SKIP_WITHOUT_DATA = (
     '[ -d "$data/member/wal" ] ||',
-    (
-        '  { echo "$data has no WAL. Unless the data is elsewhere, keep etcd off."; exit '
-        "0; }"
-    ),
+    '  { echo "$data has no WAL. Unless it is elsewhere, keep etcd off."; exit 0; }',
 )
 
 
@@ -116,37 +127,8 @@ class Machine:
 
     def configure(self) -> list[str]:
         """Make the stopped member join $cluster, and keep a copy of its settings."""
-        if self.installer.is_static_pod:
-            return [
-                "sed -E -i.before-join \\",
-                "  -e '/^ *- --(initial-cluster(-state)?=|force-new-cluster)/d' \\",
-                (
-                    r'  -e "s|^( *- --)initial-advertise-peer-urls=.*|&\n'
-                    r'\1initial-cluster=$cluster\n\1initial-cluster-state=existing|" '
-                    "\\"
-                ),
-                f"  {_STOPPED_POD}",
-            ]
-        return [
-            "sed -E -i.before-join --follow-symlinks \\",
-            # A value may continue on further lines.
-            (
-                r"  -e ':more' -e '/^ *ETCD_INITIAL_CLUSTER=(.*\\|"
-                '"[^"]*)$/{N;b more'
-                "' -e '}' \\"
-            ),
-            (
-                "  -e '/^ "
-                "*ETCD_(INITIAL_CLUSTER(_STATE)?|DISCOVERY\\w*|FORCE_NEW_CLUSTER)=/d' \\"
-            ),
-            (
-                r'  -e "s|^ '
-                r"*ETCD_INITIAL_ADVERTISE_PEER_URLS=|ETCD_INITIAL_CLUSTER=$cluster\n"
-                r'ETCD_INITIAL_CLUSTER_STATE=existing\n&|" '
-                "\\"
-            ),
-            '  "$config"',
-        ]
+        script = _CONFIGURE_POD if self.installer.is_static_pod else _CONFIGURE_UNIT
+        return script.strip().splitlines()
 
 
 def _overridable(variable: str, word: str) -> str:

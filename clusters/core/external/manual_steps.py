@@ -97,13 +97,13 @@ def _fits_flag(text: str) -> bool:
 
 
 REPAIR_NOTE = say(
-    "Save these steps now, and run each script as root on the machine that it names, "
-    "always in the same directory. The scripts stop at the first error, can be "
-    "repeated and delete no data. They need etcdctl 3.4 or later. Set ETCDCTL_CACERT, "
-    "ETCDCTL_CERT and ETCDCTL_KEY for other certificates than the installer's, and "
-    "ETCDCTL_USER and ETCDCTL_PASSWORD for a user with the root role. If the machines "
-    "cannot reach the client URLs in a script, set MEMBER_URLS to others, separated by "
-    "spaces."
+    "Save these steps now. Run each script in sh or bash, as root on the machine that "
+    "it names, always in the same directory. The scripts stop at the first error, can "
+    "be repeated and delete no data. They need etcdctl 3.4 or later. Set "
+    "ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY unless the installer's certificates "
+    "apply, and ETCDCTL_USER and ETCDCTL_PASSWORD if root logs in with a password. If "
+    "the machines cannot reach the client URLs in a script, set MEMBER_URLS to others, "
+    "separated by spaces."
 )
 OPENSHIFT_STEP = ManualStep(
     "openshift",

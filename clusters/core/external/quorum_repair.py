@@ -55,7 +55,7 @@ class QuorumRepair:
             yield say(
                 "The members could not be listed, so each endpoint stands for a "
                 "machine. If a member's own endpoint is missing, add it and get these "
-                "steps again."
+                "steps again. A script may ask you to set MEMBER_NAME and PEER_URLS.",
             )
         elif len(self._machines.voters) < len(self._source.members):
             yield manual_steps.LEARNERS_NOTE
@@ -162,8 +162,9 @@ class QuorumRepair:
             say(
                 "This prints a file and its revision for each survivor. It needs "
                 "etcdutl of the members' release, but at least {version}. For a "
-                "member that was not running, it also needs etcd of that release, to "
-                "apply the write-ahead log to a copy of the database.",
+                "copied data directory, it also needs etcd of the members' release, "
+                "to apply the write-ahead log: the database alone may lack recent "
+                "writes.",
                 version=str(FIRST_WITH_BUMP),
             ),
             self._machines.each(

@@ -19,7 +19,7 @@ _READ_FILE = (
     """revision=$(echo "$status" | sed -n 's/^"Revision" : //p')""",
     'sum=$(sha256sum <"$file" | cut -c1-8)',
 )
-# The database of a killed member lacks writes that its WAL has. etcd applies them to a
+# A copied database may lack writes that its WAL has. etcd applies them to a
 # second copy, where only root can reach it.
 _REPLAY_WAL = (
     'work=$(mktemp -d "$saved/replay.XXXXXX")',
@@ -33,7 +33,7 @@ _REPLAY_WAL = (
     """until grep -qs 'ready to serve client requests' "$work/log"; do""",
     "  tries=$((tries + 1))",
     '  kill -0 "$pid" && [ "$tries" -lt 1500 ] ||',
-    '    fail "etcd cannot read this data; see $work/log. Use another survivor."',
+    '    fail "etcd cannot apply the WAL; see $work/log. $otherwise"',
     "  sleep 0.2",
     "done",
     'sleep 0.5; kill "$pid"; wait "$pid" || true; trap - EXIT',
@@ -44,8 +44,7 @@ _REPLAY_WAL = (
 def save_script(machine: Machine, client: Sequence[str], prefix: str) -> str:
     """Save into a new folder, so that one of an earlier incident is never reused.
 
-    A running member commits its database every 100 ms, so without a quorum a copy has
-    all that it applied.
+    A snapshot counts only if the URL leads to this member.
     """
     return subshell(
         *machine.locate(),
@@ -55,17 +54,19 @@ def save_script(machine: Machine, client: Sequence[str], prefix: str) -> str:
         '[ -d "$data/member" ] || { echo "$data has no etcd data to save."; exit 0; }',
         f"saved=$(mktemp -d {prefix}.saved.XXXXXX)",
         'runs() { [ -f "$db" ] && ! flock -n "$db" true; }',
-        'export ETCDCTL_ENDPOINTS="${urls%% *}"',
-        "if ! { runs && etcdctl endpoint status &&",
+        f"id={quote(machine.member.id)}",
+        "answers() {",
+        "  for url in $urls; do",
+        '    export ETCDCTL_ENDPOINTS="$url"',
+        '    if etcdctl endpoint status -w simple | grep ", $id, "; then return; fi',
+        "  done; false",
+        "}",
+        'if ! { [ -n "$id" ] && runs && answers &&',
         '  timeout 900 etcdctl snapshot save "$saved/snapshot.db"; }; then',
         '  echo "The member gives no snapshot. Copying its data directory instead."',
         '  cp -aH "$data/member" "$saved/member"',
-        "  if runs; then",
-        "    sleep 1",
-        '    cmp "$db" "$saved/member/snap/db" || fail "The data changed. Repeat this '
-        'step."',
-        '    ! runs || ln "$saved/member/snap/db" "$saved/snapshot.db"',
-        "  fi",
+        '  ! runs || cmp "$db" "$saved/member/snap/db" ||',
+        '    fail "The data still changes. Repeat this step."',
         "fi",
         'sync -f "$saved"',
         f'ln -sfn "$saved" {prefix}.saved',
@@ -86,11 +87,16 @@ def compare_script(machine: Machine, prefix: str) -> str:
         "fi",
         'file="$saved/snapshot.db"',
         'if [ ! -f "$file" ]; then',
+        '  otherwise="As a last resort, set RESTORE_FILE=$saved/member/snap/db,"',
+        '  otherwise="$otherwise which may lack recent writes."',
         '  [ -d "$saved/member/wal" ] ||',
-        '    fail "Copy the --wal-dir to $saved/member/wal, or use another survivor."',
+        '    fail "Copy the --wal-dir to $saved/member/wal. $otherwise"',
         *indent(_REPLAY_WAL),
         "fi",
         *_READ_FILE,
+        'now=$(etcdutl snapshot status "$data/member/snap/db" -w simple | cut -d, -f2)',
+        '[ "$((${now:-0}))" -le "$revision" ] ||',
+        '  fail "It has newer writes than $saved. Save this member again."',
         f'ln -f "$file" "{prefix}-$revision-$sum.db"',
         f'echo "Revision $revision: $PWD/{prefix}-$revision-$sum.db"',
     )

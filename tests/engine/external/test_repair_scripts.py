@@ -1,0 +1,240 @@
+"""The repair scripts for an unknown installer, run against real members."""
+
+import hashlib
+import os
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+
+import pytest
+
+from clusters.core.external.member_repair import MemberRepair
+from clusters.core.external.quorum_repair import QuorumRepair
+from clusters.core.external.restore_commands import ManualRestore
+from clusters.core.external.restore_targets import RestoreTarget
+from tests.core.external.test_restore_commands import SOURCE
+from tests.engine.external.backups import read_keys
+from tests.engine.external.test_restore_commands import NAMES
+from tests.external_etcd import running_etcd
+from tests.external_repair import assert_three_voters, login_variables, programs, survey
+from tests.manifests import manifest
+from tests.up.panels import until
+
+pytestmark = [pytest.mark.real, pytest.mark.guarantee]
+
+
+class Operator:
+    """Runs scripts in a working directory for each member, and starts etcd."""
+
+    def __init__(self, etcd, folder):
+        self.etcd, self.steps = etcd, {}
+        self.target = RestoreTarget.parse("", f"{folder}/data of {{name}}")
+        self.path = f"{folder}{os.pathsep}{os.defpath}"
+        for program in programs(etcd.line):
+            (folder / program.name).symlink_to(program)
+        for member in etcd.members:
+            (folder / f"data of {member.name}").symlink_to(member.folder / "data")
+
+    def follow(self, procedure):
+        self.steps = {step.name: step for step in procedure.steps()}
+
+    def members(self, step):
+        by_name = {member.name: member for member in self.etcd.members}
+        return [by_name[script.member] for script in self.steps[step].scripts]
+
+    def run(self, step, error=""):
+        output = ""
+        for member, script in zip(
+            self.members(step), self.steps[step].scripts, strict=True
+        ):
+            done = subprocess.run(
+                ["sh"],
+                input=script.text,
+                cwd=member.folder,
+                env={"PATH": self.path, **login_variables(self.etcd)},
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+            assert bool(done.returncode) == bool(error), done.stderr
+            assert error in done.stderr
+            output += done.stdout
+        return output
+
+    def join(self):
+        for step in (name for name in self.steps if name.startswith("add-")):
+            (member,) = self.members(step)
+            printed = self.run(step)
+            assert self.run(step) == printed
+            member.flags += [line for line in printed.splitlines() if line[:2] == "--"]
+            member.start()
+            self.run(step.replace("add", "promote"))
+            assert "--initial-cluster" not in self.run(step)
+        if "disarm" in self.steps:
+            self.run("disarm")
+        assert_three_voters(self.etcd)
+
+
+@pytest.fixture
+def etcd(tmp_path, line):
+    with running_etcd(tmp_path / "members", line=line, names=NAMES) as cluster:
+        cluster.etcdctl("put", "key", "value")
+        yield cluster
+    assert not list(tmp_path.rglob("pwned"))
+    shutil.rmtree(tmp_path / "members")
+
+
+@pytest.fixture
+def operator(etcd, tmp_path):
+    return Operator(etcd, tmp_path)
+
+
+def kill(*members):
+    for member in members:
+        member.kill()
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.7"])
+def test_member_is_removed_only_if_the_others_keep_a_quorum(etcd, operator):
+    first, damaged, other = etcd.members
+    operator.follow(MemberRepair(survey(etcd), operator.target, damaged.name))
+    operator.run("add-1", "Remove the old member first")
+    other.kill()
+    replace(etcd, members=[first]).wait_healthy()
+    operator.run("remove", "They would have no quorum")
+    other.start()
+    assert_three_voters(etcd)
+    operator.run("remove")
+    damaged.kill()
+    operator.join()
+    assert "already removed" in operator.run("remove")
+    assert list(damaged.folder.glob("data/before-*/snap/db"))
+
+
+@pytest.mark.parametrize("line", ["3.6"])
+def test_damaged_member_is_replaced_under_its_alarm(etcd, operator):
+    damaged = etcd.members[0]
+    etcd.enable_auth()
+    etcd.etcdctl("put", "key", "the-right-value")
+    database = damaged.folder / "data/member/snap/db"
+    until(lambda: b"the-right-value" in database.read_bytes())
+    damaged.process.terminate()
+    damaged.process.wait()
+    database.write_bytes(database.read_bytes().replace(b"-right-", b"-wrong-"))
+    for member in etcd.members[1:]:
+        member.kill()
+        member.flags.append("--corrupt-check-time=3s")
+        member.start()
+    replace(etcd, members=etcd.members[1:]).wait_healthy()
+    damaged.start()
+    until(lambda: "CORRUPT" in etcd.etcdctl("alarm", "list"))
+    operator.follow(MemberRepair(survey(etcd), operator.target, damaged.name))
+    operator.run("remove")
+    damaged.kill()
+    operator.join()
+    assert "right" in replace(etcd, members=[damaged]).etcdctl("get", "key")
+
+
+@pytest.mark.parametrize("line", ["3.6"])
+def test_majority_with_its_data_is_started_and_not_restored(etcd, operator):
+    kill(*etcd.members[1:])
+    shutil.rmtree(etcd.members[2].folder / "data/member")
+    operator.follow(QuorumRepair(survey(etcd), operator.target))
+    assert operator.run("save").count("Saved in") == 2
+    assert operator.run("start").count("keep etcd off") == 1
+    etcd.members[1].start()
+    assert "The quorum is back" in operator.run("quorum")
+    operator.run("stop", "has a quorum")
+    assert list(etcd.members[0].folder.glob("*.saved/snapshot.db"))
+
+    replace(etcd, members=etcd.members[:2]).etcdctl("put", "key", "after-the-save")
+    databases = [m.folder / "data/member/snap/db" for m in etcd.members[:2]]
+    until(lambda: all(b"after-the-save" in db.read_bytes() for db in databases))
+    kill(*etcd.members)
+    (etcd.members[2].folder / "data/member").mkdir()
+    operator.run("compare", "Save this member")
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+def test_crashed_survivor_gives_the_writes_that_only_its_wal_has(etcd, operator):
+    behind, lost, best = etcd.members
+    etcd.enable_auth()
+    best.kill()
+    best.flags.append("--backend-batch-interval=1h")
+    best.start()
+    etcd.wait_healthy()
+    behind.kill()
+    alone = replace(etcd, members=[best])
+    alone.wait_healthy()
+    alone.etcdctl("put", "late", "only-in-the-wal")
+    keys, source = read_keys(alone), survey(etcd)
+    kill(best, lost)
+    assert b"only-in-the-wal" not in (best.folder / "data/member/snap/db").read_bytes()
+    shutil.rmtree(lost.folder / "data/member")
+
+    operator.follow(QuorumRepair(source, operator.target, [behind.name, lost.name]))
+    operator.run("save")
+    assert operator.run("compare") == operator.run("compare")
+    shutil.copy(*behind.folder.glob("*.db"), lost.folder)
+    operator.run("restore", "give up the later writes")
+    for member in (behind, lost):
+        shutil.copy(*best.folder.glob("*.db"), member.folder)
+    operator.run("restore")
+    for member in (behind, lost):
+        member.start()
+    operator.run("verify")
+    operator.join()
+    assert read_keys(etcd) == keys
+    assert min(survey(etcd).answering.values()) > 10**9
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+def test_running_survivor_that_cannot_check_a_password_keeps_every_write(
+    etcd, operator
+):
+    survivor, *lost = etcd.members
+    etcd.enable_auth()
+    alone, source = replace(etcd, members=[survivor]), survey(etcd)
+    with ThreadPoolExecutor(10) as threads:
+        list(threads.map(lambda n: alone.etcdctl("put", f"new/{n}", "1"), range(30)))
+    for member in lost:
+        member.kill()
+        shutil.rmtree(member.folder / "data/member")
+    operator.follow(QuorumRepair(source, operator.target, [survivor.name]))
+    assert "Copying its data directory" in operator.run("save")
+    survivor.kill()
+    operator.run("compare")
+    operator.run("restore")
+    survivor.start()
+    operator.run("verify")
+    assert alone.etcdctl("get", "--prefix", "new/").count("new/") == 30
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.7"])
+def test_backup_is_restored_onto_one_member_and_can_be_undone(etcd, operator):
+    chosen = etcd.members[1]
+    file = chosen.folder / "etcd-snapshot-1f3a9c2e.db"
+    replace(etcd, members=[chosen]).etcdctl("snapshot", "save", str(file))
+    saved, seen = read_keys(etcd), survey(etcd)
+    etcd.etcdctl("put", "later", "1")
+    later = read_keys(etcd)
+    described = manifest(sha256=hashlib.sha256(file.read_bytes()).hexdigest())
+    source = replace(
+        SOURCE, manifest=described, members=seen.members, version=seen.version
+    )
+    operator.follow(ManualRestore(source, operator.target, [chosen.name]))
+    operator.run("prepare")
+    operator.run("add-1", "The expected cluster has no quorum")
+    kill(*etcd.members)
+    operator.run("switch")
+    chosen.start()
+    operator.run("verify")
+    operator.join()
+    assert read_keys(etcd) == saved
+    kill(*etcd.members)
+    operator.run("undo")
+    for member in etcd.members:
+        member.start()
+    etcd.wait_healthy()
+    assert read_keys(etcd) == later
