@@ -10,6 +10,7 @@ counts whole pages against the quota.
 
 import mmap
 import re
+from array import array
 from bisect import bisect_right
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
@@ -34,8 +35,9 @@ from clusters.backups.contents import (
 from clusters.core.analysis.prefixes import MAX_KEY_BYTES
 from clusters.core.protobuf import iter_fields
 
-# Their hashes take 90 MB, and a larger set would double. More keys take several passes.
-MAX_KEYS_PER_PASS = 1_150_000
+# The table of their hashes takes 32 MB. More keys take several passes.
+MAX_KEYS_PER_PASS = 2_000_000
+_MAX_LEAF_ENTRIES = 1 << 16
 _SAMPLES = 16_000
 # Its multiples vary the distance between samples, which could match a writer's period.
 _GOLDEN_RATIO = 0.6180339887
@@ -65,7 +67,7 @@ class Usage:
 class HistoryScan:
     """One snapshot. Call `survey` first; any call may raise DamagedDatabaseError.
 
-    After `count`, `found` has those of the `wanted` keys that have a revision.
+    After `count`, `found` has those of the `wanted` keys that exist.
     """
 
     def __init__(self, data: mmap.mmap, wanted: Sequence[bytes] = ()) -> None:
@@ -73,7 +75,7 @@ class HistoryScan:
         if meta is None or len(data) < meta.size:
             raise DamagedDatabaseError
         self.size = len(data)
-        self._wanted, self.found = wanted, set[bytes]()
+        self._wanted, self.found = frozenset(wanted), set[bytes]()
         self.leases = self.lease_bytes = self.longest_lease = 0
         self._database = Database(data, meta)
         self._buckets = self._database.buckets()
@@ -155,25 +157,34 @@ class HistoryScan:
         progress: Progress,
     ) -> bool:
         """Add the keys of one part to the usage; return False if they are too many."""
-        data, seen = self._database.data, set[int]()
+        most = min(MAX_KEYS_PER_PASS + _MAX_LEAF_ENTRIES, self.size // LEAF_ENTRY.size)
+        # A hash table with linear probing, at most half full. A set takes five times
+        # the memory.
+        seen = array("q", [0]) * (2 << most.bit_length())
+        data, mask, keys = self._database.data, len(seen) - 1, 0
         total = self.size - self.free_bytes
         for leaf in self._leaves(total, lambda done: progress((part + done) / parts)):
             for key, size, is_put, _, key_end, end in self._read_leaf(leaf):
-                identity = hash(key)
+                identity = hash(key) or 1
                 if parts > 1 and (identity >> 32) % parts != part:
                     continue
                 found = usage[bisect_right(starts, key) - 1]
                 found.revisions += 1
-                if identity in seen or not is_put:
+                slot = identity & mask
+                while (known := seen[slot]) and known != identity:
+                    slot -= 1  # a negative index wraps around
+                if not known:
+                    seen[slot], keys = identity, keys + 1
+                if known or not is_put:
                     found.old_bytes += size
                 else:
                     found.current_bytes += size
                     found.keys += 1
                     found.leased_keys += _has_lease(data, key_end, end)
-                seen.add(identity)
-            if len(seen) > MAX_KEYS_PER_PASS:
+                    if key in self._wanted:
+                        self.found.add(key)
+            if keys > MAX_KEYS_PER_PASS:
                 return False
-        self.found.update(key for key in self._wanted if hash(key) in seen)
         return True
 
     def _leaves(self, total: int, progress: Progress) -> Iterator[Leaf]:

@@ -17,7 +17,6 @@ from clusters.core.keyspace.errors import NO_QUORUM, PERMISSION_DENIED
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.analysis.calls import call_all
 from clusters.engine.analysis.sample import CALL_SECONDS, DATABASE_FULL, take_sample
-from clusters.engine.diagnose.collector import list_serving
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.external.clients import VerifiedSnapshots
@@ -53,8 +52,16 @@ def analyze_cluster(
 ) -> AnalysisResult:
     """Return the measurements, with a gap for each part that has failed."""
     cluster_id = seen.survey.cluster_id
-    sample = _sample(list_serving(seen), cluster_id, progress, is_full=is_full)
-    stored = _read_snapshot(_list_sources(seen), cluster_id, progress)
+    answers = _list_sources(seen)
+    access = {a.url: endpoint_access(seen.settings, None, a.url) for a in answers}
+    # A member that rejects the user may serve others, so let it give the reason.
+    serving = [
+        access[a.url]
+        for a in answers
+        if a.report.serves or (a.problem and a.problem.code in _DENIED)
+    ]
+    sample = _sample(serving, cluster_id, progress, is_full=is_full)
+    stored = _read_snapshot([*access.values()], cluster_id, progress)
     return replace(
         stored,
         write_period=sample.write_period,
@@ -63,7 +70,7 @@ def analyze_cluster(
     )
 
 
-def _list_sources(seen: Observation) -> list[MemberAccess]:
+def _list_sources(seen: Observation) -> list[EndpointAnswer]:
     """Prefer a serving voter with about the largest database, and then a follower."""
     survey = seen.survey
     own = [
@@ -78,7 +85,7 @@ def _list_sources(seen: Observation) -> list[MemberAccess]:
         is_leader = one.leader_id == one.member_id
         return one.is_learner, not one.serves, one.db_size < large, is_leader
 
-    return [endpoint_access(seen.settings, None, a.url) for a in sorted(own, key=rank)]
+    return sorted(own, key=rank)
 
 
 def _sample(

@@ -14,6 +14,7 @@ import pytest
 
 from clusters.backups.database_file import analyze_path
 from clusters.core.errors import PanelError
+from clusters.core.keyspace.errors import PERMISSION_DENIED
 from tests.diagnose import (
     ROOT,
     connection_flags,
@@ -83,7 +84,10 @@ def test_a_full_database_has_the_same_cause_live_and_in_its_files(tmp_path, line
         assert "--analyze" not in json.dumps(report["findings"])
         assert report["exit"] == 5
     assert "no writes to measure" in gaps(live)["no_space"]
-    assert gaps(in_use).keys() - gaps(packed) == {"member_database", "database_in_use"}
+    assert gaps(in_use).keys() - gaps(packed) == {
+        "member_database",
+        "database_in_use",
+    }
 
 
 @each_release
@@ -141,11 +145,19 @@ def test_a_user_without_root_gets_the_writes_that_it_may_read(tmp_path, line):
         report = read_report(*flags, "--user=client:planted")
         by_certificate = read_report(*flags)
     assert report["analysis"]["write_period"]["prefix"] == "/key-1/"
-    assert "only some writes" in gaps(report)["permission_denied"]
+    assert "only some writes" in gaps(report)[PERMISSION_DENIED]
     for one in (report, by_certificate):
         assert "payroll" not in json.dumps(one)
         (gap,) = (g for g in one["not_checked"] if g["topic"] == "Stored data")
         assert "with the root role" in gap["reason"]
+
+
+def test_a_missing_login_is_not_taken_for_a_lost_quorum(tmp_path):
+    with running_etcd(tmp_path, 1, "3.4") as etcd:
+        etcd.enable_auth()
+        report = read_report(f"--endpoints={etcd.urls[0]}", "--analyze")
+    denied = [g["topic"] for g in report["not_checked"] if "denied the" in g["reason"]]
+    assert denied == ["Writes", "Stored data"]
 
 
 @each_release
