@@ -3,7 +3,6 @@
 The file is only read, and no lock is kept: a member may start on it meanwhile.
 """
 
-import fcntl
 import os
 import stat
 import threading
@@ -34,6 +33,7 @@ from clusters.backups.file_types import (
 )
 from clusters.backups.history_child import analyze_scans
 from clusters.backups.history_usage import HistoryScan, Progress
+from clusters.backups.member_files import DATABASE_LOCATIONS, is_locked
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
 from clusters.core.advice.evidence import Evidence, History
@@ -51,7 +51,6 @@ StageProgress = Callable[[Text, float], None]
 _CHUNK_BYTES = 4 << 20
 # These hold both meta pages, whatever the page size.
 _META_BYTES = 1 << 17
-_IN_FOLDER = ("member/snap/db", "snap/db", "db")
 _ASK_MEMBER = say("For a running member, use --endpoints with --analyze.")
 _WITHOUT_WAL = Gap(
     part="history",
@@ -72,7 +71,8 @@ _IN_USE = Gap(
 def analyze_path(path: Path, progress: StageProgress) -> AnalyzedDatabase:
     """Analyze a file, which may be packed, or a data directory; raise PanelError."""
     try:
-        with _find_file(path).open("rb") as file:
+        path = _find_file(path)
+        with path.open("rb") as file:
             head = file.read(SNIFF_BYTES)
             if problem := diagnose_header(head):
                 is_json = problem.code == "file_describes"
@@ -80,7 +80,7 @@ def analyze_path(path: Path, progress: StageProgress) -> AnalyzedDatabase:
             if detect_archive_format(head):
                 return _analyze_archive(file, progress)
             found = analyze_database(file, progress)
-            return _with_gaps(found, _IN_USE) if _is_locked(file) else found
+            return _with_gaps(found, _IN_USE) if is_locked(path) else found
     except OSError as error:
         why = describe_os_error(error)
         text = say("{path}: {why}.", path=quote(str(path)), why=why)
@@ -116,7 +116,7 @@ def analyze_database(file: BinaryIO, progress: StageProgress) -> AnalyzedDatabas
 def _find_file(path: Path) -> Path:
     if stat.S_ISREG(path.stat().st_mode):
         return path
-    for name in _IN_FOLDER:
+    for name in DATABASE_LOCATIONS:
         with suppress(FileNotFoundError, NotADirectoryError):
             if stat.S_ISREG((path / name).stat().st_mode):
                 return path / name
@@ -190,15 +190,6 @@ def _require_unchanged(file: BinaryIO, meta: Meta) -> None:
     if _read_meta(file) != meta:
         text = say("The database is in use, and changed while it was read.")
         raise PanelError(text, code=_IN_USE.code, advice=_ASK_MEMBER)
-
-
-def _is_locked(file: BinaryIO) -> bool:
-    try:
-        fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except OSError as error:  # some file systems have no locks
-        return isinstance(error, BlockingIOError)
-    fcntl.flock(file, fcntl.LOCK_UN)
-    return False
 
 
 def _with_gaps(found: AnalyzedDatabase, *gaps: Gap) -> AnalyzedDatabase:

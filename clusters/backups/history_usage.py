@@ -16,7 +16,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import count
+from itertools import chain, count
 
 from clusters.backups.bbolt import (
     LEAF_ENTRY,
@@ -37,7 +37,6 @@ from clusters.core.protobuf import iter_fields
 
 # The table of their hashes takes 32 MB. More keys take several passes.
 MAX_KEYS_PER_PASS = 2_000_000
-_MAX_LEAF_ENTRIES = 1 << 16
 _SAMPLES = 16_000
 # Its multiples vary the distance between samples, which could match a writer's period.
 _GOLDEN_RATIO = 0.6180339887
@@ -157,34 +156,35 @@ class HistoryScan:
         progress: Progress,
     ) -> bool:
         """Add the keys of one part to the usage; return False if they are too many."""
-        most = min(MAX_KEYS_PER_PASS + _MAX_LEAF_ENTRIES, self.size // LEAF_ENTRY.size)
+        most = min(MAX_KEYS_PER_PASS, self.size // LEAF_ENTRY.size)
         # A hash table with linear probing, at most half full. A set takes five times
         # the memory.
         seen = array("q", [0]) * (2 << most.bit_length())
         data, mask, keys = self._database.data, len(seen) - 1, 0
         total = self.size - self.free_bytes
-        for leaf in self._leaves(total, lambda done: progress((part + done) / parts)):
-            for key, size, is_put, _, key_end, end in self._read_leaf(leaf):
-                identity = hash(key) or 1
-                if parts > 1 and (identity >> 32) % parts != part:
-                    continue
-                found = usage[bisect_right(starts, key) - 1]
-                found.revisions += 1
-                slot = identity & mask
-                while (known := seen[slot]) and known != identity:
-                    slot -= 1  # a negative index wraps around
-                if not known:
-                    seen[slot], keys = identity, keys + 1
-                if known or not is_put:
-                    found.old_bytes += size
-                else:
-                    found.current_bytes += size
-                    found.keys += 1
-                    found.leased_keys += _has_lease(data, key_end, end)
-                    if key in self._wanted:
-                        self.found.add(key)
-            if keys > MAX_KEYS_PER_PASS:
-                return False
+        leaves = self._leaves(total, lambda done: progress((part + done) / parts))
+        revisions = chain.from_iterable(map(self._read_leaf, leaves))
+        for key, size, is_put, _, key_end, end in revisions:
+            identity = hash(key) or 1
+            if parts > 1 and (identity >> 32) % parts != part:
+                continue
+            found = usage[bisect_right(starts, key) - 1]
+            found.revisions += 1
+            slot = identity & mask
+            while (known := seen[slot]) and known != identity:
+                slot -= 1  # a negative index wraps around
+            if not known:
+                seen[slot], keys = identity, keys + 1
+                if keys > most:
+                    return False
+            if known or not is_put:
+                found.old_bytes += size
+            else:
+                found.current_bytes += size
+                found.keys += 1
+                found.leased_keys += _has_lease(data, key_end, end)
+                if key in self._wanted:
+                    self.found.add(key)
         return True
 
     def _leaves(self, total: int, progress: Progress) -> Iterator[Leaf]:

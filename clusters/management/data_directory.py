@@ -2,11 +2,11 @@
 
 from pathlib import Path
 
+from clusters.backups.member_files import DATABASE_LOCATIONS
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.files import STANDARD_INPUT
 from clusters.management.terminal.current import current_terminal
-from clusters.management.terminal.interface import DATABASE_LOCATIONS
 
 
 def database_path(named: str) -> str:

@@ -63,7 +63,7 @@ def test_a_snapshot_is_ranked_and_left_as_it_is(database, pack):
 def test_a_data_directory_is_measured_without_its_preallocated_space(database):
     size = database.stat().st_size
     os.truncate(database, size + 100 * PAGE)
-    for path in (database, *database.parents[:3]):
+    for path in (database, *database.parents[:4]):
         result = analyze(path).result
         assert result.size == size == sum(row.bytes for row in result.history)
         assert [gap.code for gap in result.gaps] == ["member_database"]

@@ -8,8 +8,6 @@ PROTOCOL = 1
 STANDARD_INPUT = "-"
 # In Base64, a chunk fits into one request body.
 CHUNK_BYTES = 1 << 19
-# Where a data directory has its database; Bitnami's volume adds `data`.
-DATABASE_LOCATIONS = ("member/snap/db", "data/member/snap/db", "snap/db", "db")
 
 
 class PathStatus(NamedTuple):

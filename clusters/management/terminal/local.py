@@ -1,7 +1,6 @@
 """This process's terminal, used by local commands and by the remote client."""
 
 import errno
-import fcntl
 import os
 import select
 import shutil
@@ -14,6 +13,7 @@ from getpass import getpass
 from pathlib import Path
 from typing import IO, Any
 
+from clusters.backups.member_files import is_locked
 from clusters.management.terminal.interface import (
     CHUNK_BYTES,
     STANDARD_INPUT,
@@ -62,7 +62,7 @@ class LocalTerminal:
             is_file=is_file,
             is_readable=os.access(found, os.R_OK),
             # Opening and closing a pipe would end its writer.
-            is_locked=is_file and _is_locked(found),
+            is_locked=is_file and is_locked(found),
         )
 
     def read_file(
@@ -156,12 +156,3 @@ def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
             shutil.copyfile(partial, target)
     finally:
         partial.unlink(missing_ok=True)
-
-
-def _is_locked(path: Path) -> bool:
-    try:
-        with path.open("rb") as file:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except OSError as error:  # other errors are reported when the file is read
-        return isinstance(error, BlockingIOError)
-    return False
