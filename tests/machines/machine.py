@@ -3,6 +3,7 @@
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from tests.machines import container
@@ -92,6 +93,9 @@ class Machine:
 
     def succeeds(self, script: str) -> bool:
         return self._exec(script, "", check=False).returncode == 0
+
+    def upload(self, file: Path, target: str) -> None:
+        self._bed.docker("cp", "--follow-link", file, f"{self.container}:{target}")
 
     def leftovers(self, cluster: str = "") -> list[str]:
         """Return the members' units, data, processes or Docker objects.
