@@ -138,11 +138,12 @@ def _save(cluster: Cluster, settings: ConnectionSettings, found: Examination) ->
         if not rows.update(generation=F("generation") + 1, next_check_at=None):
             raise concurrent_change_error(cluster.name)
         external = ExternalCluster.objects.select_for_update().get(pk=cluster.pk)
+        if external.metrics_urls != settings.metrics_urls:
+            # Without their problems, members are scraped again without a backoff.
+            MetricScrape.objects.filter(pk=cluster.pk, version__gt=0).update(
+                problems={}, next_scrape_at=Now(), version=F("version") + 1
+            )
         external.set_settings(settings)
         external.save()
         store_examination(external, found)
-        # Without their problems, members are scraped again without a backoff.
-        MetricScrape.objects.filter(pk=cluster.pk, version__gt=0).update(
-            problems={}, next_scrape_at=Now(), version=F("version") + 1
-        )
         transaction.on_commit(partial(enqueue_cluster_check, cluster.pk))

@@ -39,6 +39,15 @@ def parse_metrics_urls(
         )
         if found.setdefault(endpoint, url) != url:
             raise _error(say("Give only one metrics URL for {url}.", url=endpoint))
+        if list(found.values()).count(url) > 1:
+            raise _error(
+                say(
+                    "{url} is given for several endpoints, but each member has its "
+                    "own. With k3s and RKE2, set --etcd-expose-metrics and use each "
+                    "server's address.",
+                    url=url,
+                )
+            )
     return {endpoint: found[endpoint] for endpoint in endpoints if endpoint in found}
 
 

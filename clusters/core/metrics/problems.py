@@ -35,6 +35,8 @@ class ScrapeProblem(StrEnum):
         return say("{first} {then}", first=_TEXTS[self], then=METRICS_URL_ADVICE)
 
 
+# Something other than the member answers at its metrics URL.
+WRONG_URL = {ScrapeProblem.URL_NOT_A_MEMBER, ScrapeProblem.URL_OTHER_MEMBER}
 _CURED_BY_URL = {
     ScrapeProblem.NO_RESPONSE,
     ScrapeProblem.REFUSED,

@@ -23,8 +23,8 @@ from clusters.engine.diagnose.endpoints import survey_endpoints
 from clusters.engine.diagnose.leases import with_leases
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.engine.health.external_metrics import parse_quota
+from clusters.etcd.external.metrics_check import read_verified_metrics
 from clusters.etcd.keyspace.session import open_session
-from clusters.etcd.metrics_page import read_metrics
 
 # A member that has just started has no connections yet.
 _RECONNECT_SECONDS = 1.0
@@ -71,8 +71,11 @@ def _with_metrics(seen: Observation, seconds: float) -> Observation:
     members = [member for member in seen.health.members if member.report]
     accesses = [endpoint_access(seen.settings, None, m.url) for m in members]
     ids = [int(member.id, 16) for member in members]
+    probed = [seen.survey.reports[member.id] for member in members]
     with ThreadPoolExecutor(max(len(ids), 1)) as threads:
-        pages = list(threads.map(read_metrics, accesses, [seconds] * len(ids), ids))
+        pages = list(
+            threads.map(read_verified_metrics, accesses, [seconds] * len(ids), probed)
+        )
     # Behind a load balancer, a page can come from any member.
     read = {r.member_id: (r, p.text) for p in pages if (r := parse_page(p.text))}
     reports, peers = dict(seen.survey.reports), {}

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from clusters.core.errors import BackendError
 from clusters.core.metrics.parsing import Reading, parse_page, without_bump_entry
-from clusters.core.metrics.problems import ScrapeProblem
+from clusters.core.metrics.problems import WRONG_URL, ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.tracking import Attempt, MemberState
 from clusters.engine.metrics.targets import DueScrape, Target
@@ -68,7 +68,8 @@ def _request_at(
         if now() > deadline or not any(target.is_answering for target in missing):
             break
     for target in missing:
-        why = problem if target.is_answering else ScrapeProblem.MEMBER_DOWN
+        is_cause = target.is_answering or problem in WRONG_URL
+        why = problem if is_cause else ScrapeProblem.MEMBER_DOWN
         yield target.name, Attempt(now(), why, target.sizes)
 
 

@@ -9,7 +9,7 @@ from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
 from clusters.core.observed import MemberReport
-from clusters.etcd.metrics_page import read_metrics
+from clusters.etcd.metrics_page import MetricsPage, read_metrics
 
 
 def check_metrics(
@@ -22,17 +22,25 @@ def check_metrics(
     def check(answer: EndpointAnswer) -> ScrapeProblem | None:
         if answer.problem or answer.route != Route.MEMBER:
             return None
-        access, report = accesses[answer.url], answer.report
-        page = read_metrics(access, seconds, report.member_id)
-        # Single members with the default peer URL and token all have the same ID.
-        is_ambiguous = access.metrics and len(report.members) == 1
-        if is_ambiguous and _has_other_revision(page.text, access, report, seconds):
-            return ScrapeProblem.URL_OTHER_MEMBER
-        return page.problem
+        return read_verified_metrics(
+            accesses[answer.url], seconds, answer.report
+        ).problem
 
     with ThreadPoolExecutor(max_workers=len(answers)) as threads:
         found = zip(answers, threads.map(check, answers), strict=True)
         return {answer.url: problem for answer, problem in found if problem}
+
+
+def read_verified_metrics(
+    access: MemberAccess, seconds: float, report: MemberReport
+) -> MetricsPage:
+    """Read the page of the member that gave `report`, from a URL that may be new."""
+    page = read_metrics(access, seconds, report.member_id)
+    # Single members with the default peer URL and token all have the same ID.
+    is_ambiguous = access.metrics and len(report.members) == 1
+    if is_ambiguous and _has_other_revision(page.text, access, report, seconds):
+        return MetricsPage(problem=ScrapeProblem.URL_OTHER_MEMBER)
+    return page
 
 
 def _has_other_revision(

@@ -8,7 +8,7 @@ from django.db.models import F, Prefetch
 from clusters.core.etcd.access import Endpoint
 from clusters.core.external.members import member_specs
 from clusters.core.hosts.machines import THIS_MACHINE
-from clusters.core.metrics.problems import ScrapeProblem
+from clusters.core.metrics.problems import WRONG_URL
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.spec import ANY_ADDRESS
 from clusters.models import Cluster, Host, Member
@@ -127,7 +127,7 @@ def _external(cluster: Cluster, problems: Mapping[str, str]) -> Iterator[_Candid
         url = cluster.external.metrics_urls.get(
             member.external_url, member.external_url
         )
-        if url and problems.get(member.name) != ScrapeProblem.URL_OTHER_MEMBER:
+        if url and problems.get(member.name) not in WRONG_URL:
             yield _Candidate(
                 endpoint=Endpoint.from_url(url),
                 host=via,

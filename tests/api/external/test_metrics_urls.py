@@ -91,9 +91,13 @@ def test_a_url_is_checked_when_it_is_set_and_at_every_read(api, tmp_path, monkey
         ExternalCluster.objects.update(metrics_urls=swapped)
         assert set(scrape(cluster).problems.values()) == {"metrics_url_other_member"}
         assert (read_for_steps(cluster), targets()) == ("", [])
-        assert "metrics_url_other_member" in notes(api.send("PATCH", CONNECTION, etcd.body))
+        assert "metrics_url_other_member" in notes(
+            api.send("PATCH", CONNECTION, etcd.body)
+        )
         assert ExternalCluster.objects.get().metrics_urls == swapped
-        assert notes(api.send("PATCH", CONNECTION, {"metrics_urls": None})) == ["no_metrics"]
+        assert notes(api.send("PATCH", CONNECTION, {"metrics_urls": None})) == [
+            "no_metrics"
+        ]
 
         with tcp_balancer(etcd.urls) as balancer:
             body = {
@@ -105,6 +109,12 @@ def test_a_url_is_checked_when_it_is_set_and_at_every_read(api, tmp_path, monkey
         first.kill()
         response = api.send("PATCH", CONNECTION, {"metrics_urls": urls})
         assert "metrics_url_untested" in notes(response)
+        ExternalCluster.objects.update(
+            metrics_urls={first.url: etcd.members[1].peer_url}
+        )
+        await_state("prod", "no_quorum")
+        assert scrape(cluster).problems["node-1"] == "metrics_url_not_a_member"
+        assert targets() == etcd.urls[1:]
 
 
 def test_another_single_member_with_the_same_id_is_refused(api, tmp_path):

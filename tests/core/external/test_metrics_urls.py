@@ -46,6 +46,7 @@ def test_each_url_finds_its_endpoint(text, expected):
         ("a=http://0.0.0.0:2381", "0.0.0.0"),
         ("c", f"{A}=http://c:2381"),
         ("c=a", "not among the endpoints"),
+        (":2381 :2381", "several endpoints"),
         ("a:1 a:2", "only one"),
         ("a " * 21, "at most 20"),
     ],
