@@ -50,7 +50,7 @@ def test_it_is_never_sent_to_a_panel(closed):
 )
 def test_invalid_arguments_exit_with_2_and_are_redacted(argument, closed, capsys):
     with pytest.raises(SystemExit, match="2"):
-        call_command("diagnose", "--endpoints", closed, argument, "--json", "--redact")
+        call_command("diagnose", "--endpoints", closed, argument, "-wjson", "--redact")
     output = capsys.readouterr().out
     assert json.loads(output)["errors"]
     assert "corp" not in output

@@ -51,6 +51,15 @@ class Cures:
         notes = tuple(self._notes()) if has_commands else ()
         return replace(report, findings=findings, notes=notes)
 
+    def export_lines(self) -> Iterator[str]:
+        """Yield the defaults for repair scripts, whose machines may lack the files."""
+        for flag, value in self._list_flags().items():
+            name, word = variable_name(flag), shlex.quote(value)
+            unusable = f"! -f {word}"
+            if flag == "--user":
+                unusable = '-z "${ETCDCTL_PASSWORD:-}"'
+            yield f'[ -n "${{{name}:-}}" ] || [ {unusable} ] || export {name}={word}'
+
     def _adapt(self, finding: Finding, *, is_analyzed: bool) -> Iterator[Remedy]:
         for remedy in finding.remedies:
             if remedy.kind == RemedyKind.LIST_LEASES:

@@ -4,21 +4,19 @@ from collections.abc import Iterator
 
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.observation import Observation
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.incidents import find_incident
 from clusters.core.external.member_health import CheckedMember
 from clusters.core.external.summary import LEARNERS_ONLY
 from clusters.core.external.survey import EndpointAnswer
 from clusters.core.health.alarms import SPACE_CODES, find_alarm_issues
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.partitions import find_unconnected_pairs
-from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState
 from clusters.core.health.summary import HealthSummary
 from clusters.core.text import say
 
-MEMBER_DOWN, NO_QUORUM = "member_down", "no_quorum"
-# Any other problem of an endpoint is one of its settings or certificates.
-_NOT_REACHED = {"endpoint_refused", "endpoint_unreachable", "endpoint_unresolved"}
-_HUNG = {"endpoint_silent", "endpoint_failed"}
+MEMBER_DOWN, NO_QUORUM, SPLIT_BRAIN = "member_down", "no_quorum", "split_brain"
 # These are reported for each endpoint, or as not checked.
 _ABOUT_ENDPOINTS = {
     IssueCode.FOREIGN_PROCESS,
@@ -30,7 +28,10 @@ _SEE_STEPS = Remedy(text=say("Follow the repair steps below."))
 
 def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]:
     """Yield all but the findings about space, which the check-up has."""
-    down = find_down_members(seen)
+    if any(_shares_members(seen, answer) for answer in seen.health.foreign):
+        yield _split_brain(seen)
+        return
+    down, unlisted = find_down_members(seen), find_unlisted(seen)
     if summary.state == ClusterState.NO_QUORUM:
         yield Finding(
             code=NO_QUORUM,
@@ -40,7 +41,8 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
             remedies=(Remedy(text=summary.do), _SEE_STEPS),
         )
     else:
-        yield from map(_member_finding, down)
+        yield from (_member_finding(member, seen) for member in down)
+    yield from map(_unlisted_finding, unlisted)
     if summary.code == LEARNERS_ONLY:
         remedy = Remedy(text=summary.do)
         yield Finding(code=summary.code, text=summary.what, remedies=(remedy,))
@@ -48,36 +50,102 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
     skipped = SPACE_CODES | _ABOUT_ENDPOINTS
     yield from (_issue_finding(i) for i in issues if i.code not in skipped)
     yield from _link_findings(seen)
-    explained = {member.url for member in down}
+    explained = {one.url for one in down} | {one.url for one in unlisted}
     spare = set(seen.advertised) - {member.url for member in seen.health.members}
     rest = [a for a in seen.survey.answers if a.url not in explained | spare]
-    # Its advice, to start members, must wait until the survivors are saved.
+    # login_without_quorum says to start members, but survivors must be saved first.
     yield from (f for f in _endpoint_findings(rest) if f.code != "login_without_quorum")
 
 
 def is_silent(answer: EndpointAnswer) -> bool:
-    return answer.problem is not None and answer.problem.code in _NOT_REACHED | _HUNG
+    """Return whether its problem calls for a repair, rather than other settings."""
+    if answer.problem is None:
+        return False
+    return bool(find_incident(ClusterState.UNREACHABLE, {"code": answer.problem.code}))
 
 
 def find_down_members(seen: Observation) -> list[CheckedMember]:
     """Return the members that fail, unless only the connection's settings are wrong."""
-    problems = {a.url: a.problem.code for a in seen.survey.answers if a.problem}
+    problems = {a.url: a for a in seen.survey.answers if a.problem}
 
     def is_down(member: CheckedMember) -> bool:
         if member.report is None and member.url in problems:
-            has_peers = member.diagnosis.cause == PANEL_CUT_OFF
-            code = problems[member.url]
-            return code in _HUNG or (code in _NOT_REACHED and not has_peers)
+            return is_silent(problems[member.url])
         return bool(member.diagnosis.why) or seen.is_disconnected(member)
 
     return list(filter(is_down, seen.health.members))
 
 
-def _member_finding(member: CheckedMember) -> Finding:
+def find_unlisted(seen: Observation) -> list[EndpointAnswer]:
+    """Return the silent endpoints that no member has, as in an unfinished repair."""
+    members = seen.health.members
+    if not seen.health.serving or any(member.is_unchecked for member in members):
+        return []
+    listed = {url for member in seen.survey.members for url in member.client_urls}
+    listed |= {*seen.advertised, *(member.url for member in members)}
+    return [a for a in seen.survey.answers if is_silent(a) and a.url not in listed]
+
+
+def _unlisted_finding(answer: EndpointAnswer) -> Finding:
+    do = say(
+        "If it was removed, or left out of a restore, keep its etcd off: with its old "
+        "data, it could form a second cluster. The steps below add it again. "
+        "Otherwise, correct --endpoints."
+    )
+    return Finding(
+        code="not_a_member",
+        text=say("{url} does not answer, and belongs to no member.", url=answer.url),
+        remedies=(Remedy(text=do),),
+    )
+
+
+def _shares_members(seen: Observation, foreign: EndpointAnswer) -> bool:
+    own, other = seen.survey.members, foreign.report.members
+    if max(len(own), len(other)) <= 1:  # single members often have the default URLs
+        return False
+    peers = {url for member in own for url in member.peer_urls}
+    return any(not peers.isdisjoint(member.peer_urls) for member in other) or (
+        sum(foreign.url in member.client_urls for member in own) == 1
+    )
+
+
+def _split_brain(seen: Observation) -> Finding:
+    do = say(
+        "Stop the clients, and save a snapshot of each cluster. Decide which one to "
+        "keep, and stop the other's members. Then run diagnose again for the steps "
+        "that add them."
+    )
+    return Finding(
+        code=SPLIT_BRAIN,
+        severity=Severity.CRITICAL,
+        text=say("The members have split into clusters with separate data."),
+        cause=say("Old members run after a restore, or one started without its data."),
+        evidence=tuple(
+            say(
+                "{url}: cluster {id}, revision {revision}.",
+                url=answer.url,
+                id=as_hex(answer.report.cluster_id),
+                revision=answer.report.revision or "?",
+            )
+            for answer in seen.survey.answers
+            if answer.report.cluster_id
+        ),
+        remedies=(Remedy(text=do),),
+    )
+
+
+def _member_finding(member: CheckedMember, seen: Observation) -> Finding:
     text = say("The member {name} is down or cut off.", name=member.name)
     why, advice = member.diagnosis.why, member.diagnosis.advice
     if member.is_unchecked:
         why = say("No member that answered is connected to it.")
+    if {report.revision for report in seen.serving.values()} == {1}:
+        advice = say(
+            "The serving members have never stored a key. If the cluster had keys, "
+            "this member may have the only copy. Then do not follow the steps below: "
+            "stop the others, and run diagnose again with --member set to this "
+            "member's endpoint."
+        )
     first = (Remedy(text=advice),) if advice else ()
     return Finding(
         code=MEMBER_DOWN, text=text, cause=why, remedies=(*first, _SEE_STEPS)

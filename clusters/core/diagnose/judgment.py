@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import BEHIND_PROXY, NO_ANSWER, ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
-from clusters.core.diagnose.health import judge_health
+from clusters.core.diagnose.health import SPLIT_BRAIN, find_unlisted, judge_health
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import NotChecked, Report
 from clusters.core.etcd.ids import as_hex
@@ -32,6 +32,8 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
             findings=(*findings, *facts.certificates),
         )
     checkup = run_checkup(facts)
+    if find_unlisted(seen):  # the repair restores the size
+        checkup.items.pop(ItemCode.EVEN_SIZE, None)
     findings += (f for code, f in checkup.items.items() if code not in _ABOUT_THE_PANEL)
     unchecked = (
         NotChecked(code.value, RULES[code].topic, reason)
@@ -43,6 +45,8 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
     what = summary.what
     if seen.serving and (seen.health.foreign or not seen.survey.members):
         what = say("The cluster has a quorum.")
+    if any(finding.code == SPLIT_BRAIN for finding in findings):
+        what = say("This is only one of the clusters at these endpoints.")
     return Report(
         summary=what,
         cluster_id=as_hex(seen.survey.cluster_id),

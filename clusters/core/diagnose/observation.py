@@ -18,6 +18,7 @@ from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import Findings
 from clusters.core.external.survey import Survey
+from clusters.core.health.alarms import space_commands
 from clusters.core.health.partitions import ActivePeers
 from clusters.core.health.space import NEARLY_FULL, SpaceUsage, get_space_usage
 from clusters.core.migration.options import read_options
@@ -138,12 +139,8 @@ def with_space_commands(
     """Add the commands that free space, and whether there is nothing to free."""
     has_history = history is None or history.oldest < revision
     is_compacted = not has_history and facts.in_use >= NEARLY_FULL * facts.size
-    # Without --physical, a defragmentation that follows at once frees only a part.
-    slow = [f"compact --physical {revision}"] * has_history + ["defrag"]
-    steps = [] if facts.has_only_alarm else [f"--command-timeout=60s {s}" for s in slow]
-    steps += ["alarm disarm"] * facts.has_alarm
     return replace(
         facts,
         is_compacted=is_compacted,
-        etcdctl=tuple(f"etcdctl {step}" for step in steps),
+        etcdctl=space_commands(facts, revision if has_history else 0, "etcdctl"),
     )

@@ -15,6 +15,7 @@ _ADDRESS = (
     r"(?<=://)(?:\[[^\]\s]+\]|\w(?:[\w.-]*\w)?)"
     r"|(?<![\d.])\d{1,3}(?:\.\d{1,3}){3}(?!\d)"
     r"|(?:\[|%5B)[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*(?:\]|%5D)"
+    r"|(?<![\w:])[0-9a-f:]{0,35}::[0-9a-f][0-9a-f:]*(?:%\w+)?"
 )
 # They identify nobody, and are also words of commands.
 _GENERIC = {"", "etcd", "default", "root"}
@@ -37,7 +38,7 @@ class Redactor:
         settings, members, evidence = seen.settings, seen.survey.members, seen.evidence
         self.add("member", (member.name for member in members))
         advertised = (url for m in members for url in (*m.client_urls, *m.peer_urls))
-        for url in (*settings.endpoints, *advertised):
+        for url in (*settings.endpoints, *advertised, *settings.metrics_urls.values()):
             with suppress(ValueError):
                 self.add("host", [urlsplit(url).hostname or url])
         self.add("host", [settings.server_name])

@@ -3,17 +3,26 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from clusters.core.diagnose.health import NO_QUORUM, find_down_members, is_silent
+from clusters.core.diagnose.health import (
+    NO_QUORUM,
+    SPLIT_BRAIN,
+    find_down_members,
+    find_unlisted,
+    is_silent,
+)
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import Repair, Report
 from clusters.core.errors import field_error
 from clusters.core.external.incidents import Incident, IncidentKind
+from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
+from clusters.core.external.manual_steps import OPENSHIFT_STEP, REPAIR_NOTE, digest
 from clusters.core.external.member_repair import MemberRepair
+from clusters.core.external.members import ExternalMember
 from clusters.core.external.quorum_repair import QuorumRepair
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import INSTALLERS, OTHER, RestoreTarget
-from clusters.core.external.snapshots import detect_application
+from clusters.core.external.snapshots import OPENSHIFT, detect_application
 from clusters.core.health.alarms import corrupt_members
 from clusters.core.text import say
 
@@ -35,9 +44,13 @@ def with_repairs(
     seen: Observation,
     target: RestoreTarget | None,
     members: Sequence[str],
+    client_setup: Sequence[str],
 ) -> Report:
     """Add the steps. `target` is None unless the user gave one; may raise SpecError."""
-    is_lost = any(finding.code == NO_QUORUM for finding in report.findings)
+    codes = {finding.code for finding in report.findings}
+    if SPLIT_BRAIN in codes:  # only the user knows which data to keep
+        return report
+    is_lost = NO_QUORUM in codes
     is_down = all(map(is_silent, seen.survey.answers))
     if seen.survey.is_proxied:
         notes = (_BEHIND_PROXY,) if is_lost or members else ()
@@ -46,24 +59,48 @@ def with_repairs(
         return replace(report, notes=(*report.notes, _IF_ALL_DOWN))
     source = RepairSource.from_survey(seen.survey, detect_application(seen.evidence))
     chosen = target or RestoreTarget.parse(OTHER, "")
-    plans: dict[Incident, MemberRepair | QuorumRepair] = {}
+    source = replace(source, client_setup=client_setup)
+    repairs = []
     if is_lost or is_down:
         kind = IncidentKind.NO_QUORUM if is_lost else IncidentKind.NO_ANSWER
-        plans[Incident(kind)] = QuorumRepair(source, chosen, members)
+        repairs = [_to_repair(Incident(kind), QuorumRepair(source, chosen, members))]
     elif seen.survey.members:
-        machines = Machines(source, chosen)
-        names = {machines.find(one, machines.members) for one in members}
-        if len(names) > 1:
-            text = say("The cluster has a quorum: repair one member at a time.")
-            raise field_error("member", "invalid", text)
-        for one in _list_incidents(seen, [machines.members[n].id for n in names]):
-            plans[one] = MemberRepair(source, chosen, one.member_id)
+        repairs = list(_repair_members(seen, source, chosen, members))
     first = () if target else (_CHOOSE_INSTALLER,)
-    repairs = (
-        Repair(incident.title, (*first, *plan.notes()), tuple(plan.steps()))
-        for incident, plan in plans.items()
-    )
-    return replace(report, repairs=tuple(repairs))
+    noted = (one._replace(notes=(*first, *one.notes)) for one in repairs)
+    return replace(report, repairs=tuple(noted))
+
+
+def _to_repair(incident: Incident, plan: MemberRepair | QuorumRepair) -> Repair:
+    return Repair(incident.title, tuple(plan.notes()), tuple(plan.steps()))
+
+
+def _repair_members(
+    seen: Observation,
+    source: RepairSource,
+    target: RestoreTarget,
+    members: Sequence[str],
+) -> Iterator[Repair]:
+    machines, urls = Machines(source, target), [a.url for a in find_unlisted(seen)]
+    machines.members |= {u: ExternalMember(id="", name="", endpoint=u) for u in urls}
+    names = {machines.find(one, machines.members) for one in members}
+    if len(names) > 1:
+        text = say("The cluster has a quorum: repair one member at a time.")
+        raise field_error("member", "invalid", text)
+    urls = [url for url in urls if url in names or not names]
+    # Joining also continues with a member that was added, but has not started.
+    added = {member.id for member in source.members if urls and not member.name}
+    for one in _list_incidents(seen, [machines.members[name].id for name in names]):
+        if one.member_id not in added:
+            yield _to_repair(one, MemberRepair(source, target, one.member_id))
+    title = Incident(IncidentKind.NOT_JOINED, ", ".join(urls)).title
+    if urls and source.application == OPENSHIFT:
+        yield Repair(title, (), (OPENSHIFT_STEP,))
+    elif urls:
+        connect = machines.connect(machines.ranked(), cluster_id=source.cluster_id)
+        token = f"rejoin-{digest([source.cluster_id, source.highest_revision])}"
+        steps = join_steps(machines, urls, connect, token)
+        yield Repair(title, (REPAIR_NOTE, KEEP_OFF_NOTE), tuple(steps))
 
 
 def _list_incidents(seen: Observation, wanted: Sequence[str]) -> Iterator[Incident]:

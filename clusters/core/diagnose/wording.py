@@ -24,7 +24,8 @@ REWORDED = {
         "Check etcd on that machine, and the network to it."
     ),
     "The other members are still connected to it. Check that its": say(
-        "The other members are still connected to it. Its process may be frozen."
+        "The other members are still connected to it. Its process may be frozen, or "
+        "its client port cannot be reached from here."
     ),
     "Names of containers and pods resolve only": say(
         "Names of containers and pods resolve only in their own network. Give an "

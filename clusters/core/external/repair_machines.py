@@ -67,7 +67,8 @@ class Machines:
         return list(dict.fromkeys(filter(_URL.fullmatch, urls)))
 
     def client(self, names: Iterable[str]) -> list[str]:
-        return client_scripts.client_lines(self.installer, self.urls(names))
+        lines = client_scripts.client_lines(self.installer, self.urls(names))
+        return [*self.source.client_setup, *lines]
 
     def connect(
         self, names: Iterable[str], *, cluster_id: str = "", old_id: str = ""

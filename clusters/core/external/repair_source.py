@@ -27,6 +27,8 @@ class RepairSource:
     cluster: str = ""
     backup_id: str = ""
     backup_revision: int = 0
+    # Shell lines that give etcdctl the user's own credentials
+    client_setup: Sequence[str] = ()
 
     @classmethod
     def from_survey(cls, survey: Survey, application: str = "") -> Self:

@@ -56,17 +56,25 @@ def corrupt_members(
     return found if len(found) < spec.size else []
 
 
+def space_commands(facts: SpaceState, revision: int, etcdctl: str) -> tuple[str, ...]:
+    """Return the commands that free space. With revision 0, none compacts."""
+    steps = [f"{_DEFRAG_TIMEOUT_FLAG} defrag"]
+    if revision:
+        # Without --physical, a defragmentation that follows at once frees only a part.
+        steps.insert(0, f"compact {revision} --physical {_DEFRAG_TIMEOUT_FLAG}")
+    if facts.has_alarm:
+        steps = [*([] if facts.has_only_alarm else steps), "alarm disarm"]
+    return tuple(f"{etcdctl} {step}" for step in steps)
+
+
 def _space_issue(facts: SpaceState, revision: int, etcdctl: str) -> HealthIssue:
     """Return the issue without advice, which readers take from `judge_space`."""
     code, state = describe_usage(facts)
-    steps = [f"compact {revision}", f"{_DEFRAG_TIMEOUT_FLAG} defrag"]
-    if facts.has_alarm:
-        steps = [*([] if facts.has_only_alarm else steps), "alarm disarm"]
     return HealthIssue(
         code=IssueCode(code),
         what=say("{action}.", action=state),
         brief=_WAS_FULL if facts.has_only_alarm else NOTHING,
-        commands=tuple(f"{etcdctl} {step}" for step in steps),
+        commands=space_commands(facts, revision, etcdctl),
     )
 
 

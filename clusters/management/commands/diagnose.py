@@ -20,7 +20,7 @@ from clusters.core.diagnose.report import Report
 from clusters.core.errors import PanelError, SpecError, field_error
 from clusters.core.external import etcdctl_flags as flags
 from clusters.core.external.request import ConnectRequest
-from clusters.core.external.restore_targets import NAME_PLACEHOLDER, RestoreTarget
+from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.validation import build_settings
 from clusters.core.text import Text, say
 from clusters.management.analysis_lines import measurement_lines
@@ -62,6 +62,7 @@ class Command(PanelCommand):
         )
         add_etcdctl_arguments(parser)
         parser.set_defaults(via=None)
+        parser.add_argument("--write-out", "-w", help=SUPPRESS)
         parser.add_argument("--url", action="store_true", help=SUPPRESS)
         parser.add_argument(
             "--cluster",
@@ -90,6 +91,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
+        args.json |= args.write_out == "json"
         redactor = Redactor()
         builder = DocumentBuilder(redactor if args.redact else None)
         if args.url:
@@ -118,8 +120,6 @@ class Command(PanelCommand):
         variables = self.terminal.etcdctl_variables()
         paths = _find_tls_files(args, variables)
         redactor.add("file", paths.values())
-        parts = args.data_dir.split(NAME_PLACEHOLDER)
-        redactor.add("folder", (part.strip("/ -_.") for part in parts))
         target = None
         if args.installer or args.data_dir:
             target = RestoreTarget.parse(args.installer, args.data_dir)
@@ -134,8 +134,9 @@ class Command(PanelCommand):
         report = judge_cluster(seen, facts)
         if args.analyze and report.is_read:
             report = self._analyze(args, seen, facts)
-        report = Cures(seen, paths, variables).complete(report)
-        return with_repairs(report, seen, target, args.member)
+        cures = Cures(seen, paths, variables)
+        setup = tuple(cures.export_lines())
+        return with_repairs(cures.complete(report), seen, target, args.member, setup)
 
     def _analyze(
         self, args: Namespace, seen: Observation, facts: ClusterFacts
@@ -186,4 +187,5 @@ def _timeout(text: str) -> float:
 def _find_tls_files(args: Namespace, variables: dict[str, str]) -> dict[str, str]:
     typed = {name: value for name, value in vars(args).items() if value is not None}
     given = flags.read_variables(variables) | typed
-    return {name: given[name] for name in flags.FILE_SETTINGS if given.get(name)}
+    names = filter(given.get, flags.FILE_SETTINGS)
+    return {name: str(Path(given[name]).absolute()) for name in names}

@@ -96,8 +96,8 @@ class DocumentBuilder:
                 "title": self.text(step.title),
                 "description": self.text(step.description),
                 "scripts": [
-                    {"member": self.plain(one.member), "text": self.plain(one.text)}
-                    for one in step.scripts
+                    {"member": one.member, "text": one.text}
+                    for one in (() if self.redactor else step.scripts)
                 ],
             }
             for step in repair.steps

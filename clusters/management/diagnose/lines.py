@@ -49,6 +49,11 @@ def _coverage(document: Document) -> Iterator[str]:
         yield from ("", _("Not checked:"), *_gap_lines(document["not_checked"]))
     if document["passed"]:
         yield from ("", *_wrap(_("Passed: %s") % _(", ").join(document["passed"])))
+    if document["repairs"]:  # their scripts have scrolled the findings away
+        yield ""
+        for finding in document["findings"]:
+            yield from _title_lines(finding)
+        yield _("The details and the repair steps are above. Save them to a file.")
 
 
 def _member_table(members: Sequence[Document]) -> list[str]:
@@ -72,10 +77,14 @@ def _member_row(member: Document) -> list[str]:
     return [str(cell or "-") for cell in cells]
 
 
-def _finding_lines(finding: Document) -> Iterator[str]:
+def _title_lines(finding: Document) -> Iterator[str]:
     labels = {"info": _("Info"), "warning": _("Warning"), "critical": _("Critical")}
     title = f"[{labels[finding['severity']]}] {finding['message']} ({finding['code']})"
     yield from _wrap(title, "", "  ")
+
+
+def _finding_lines(finding: Document) -> Iterator[str]:
+    yield from _title_lines(finding)
     for line in (finding["cause"], *finding["evidence"]):
         yield from _wrap(line, "  ", "  ")
     for remedy in finding["remedies"]:

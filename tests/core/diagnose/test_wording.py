@@ -41,6 +41,7 @@ def test_each_rewording_has_an_original_with_its_parameters():
         ("ipv4:10.0.0.1:2379, http://10.0.0.1.", "ipv4:host-1:2379, http://host-1."),
         ("ipv6:[fd00::1]:2379", "ipv6:host-1:2379"),
         ("ipv6:%5Bfd00::1%5D:2379", "ipv6:host-1:2379"),
+        ("2001:db8::5, [fe80::1%eth0]", "host-1, [host-2]"),
         ("etcd 3.5.36 at 10:30:00", "etcd 3.5.36 at 10:30:00"),
     ],
 )

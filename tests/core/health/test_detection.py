@@ -46,7 +46,7 @@ def test_full_database_issue_includes_repair_commands():
     assert full.code == "no_space"
     assert str(full.what) == "No writes: the database is full (15.3 of 16 MB)."
     assert full.commands == (
-        f"etcdctl --endpoints={ALL} compact 412",
+        f"etcdctl --endpoints={ALL} compact 412 --physical --command-timeout=60s",
         f"etcdctl --endpoints={ALL} --command-timeout=60s defrag",
         f"etcdctl --endpoints={ALL} alarm disarm",
     )

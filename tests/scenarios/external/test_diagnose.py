@@ -7,6 +7,7 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -139,10 +140,12 @@ def follow_repair(etcd, report):
     members, (repair,) = etcd.members, report["repairs"]
     for step in repair["steps"]:
         for script in () if step["name"] == "quorum" else step["scripts"]:
-            member = next(one for one in members if one.name == script["member"])
+            member = next(m for m in members if script["member"] in {m.name, m.url})
+            asked = {"MEMBER_NAME": member.name, "PEER_URLS": member.peer_url}
+            variables = asked if script["member"] == member.url else {}
             if step["name"] == "stop":
                 member.kill()
-            output = run_printed(etcd.line, script["text"], member.folder)
+            output = run_printed(etcd.line, script["text"], member.folder, **variables)
             if step["name"].startswith(("restore", "add-")):
                 member.flags += re.findall(r"--initial-cluster\S*=\S+", output)
                 member.start()
@@ -172,6 +175,25 @@ def test_a_lost_member_and_then_a_lost_quorum_are_repaired(tmp_path, line):
         report = diagnose(etcd)
         assert (problems(report), report["repairs"]) == (set(), [])
         assert "kept" in etcd.etcdctl("get", "key")
+
+
+def test_a_split_brain_and_then_a_removed_member_are_repaired_over_tls(tmp_path):
+    with running_etcd(tmp_path, 3, "3.7", tls=True) as etcd:
+        lost = etcd.members[2]
+        rest = replace(etcd, members=etcd.members[:2])
+        destroy(lost)
+        lost.flags.append(f"--initial-cluster={lost.name}={lost.peer_url}")
+        lost.start()
+        etcd.wait_healthy()
+        report = diagnose(etcd)
+        assert (problems(report), report["repairs"]) == ({"split_brain"}, [])
+        lost.kill()
+        assert "only copy" in str(diagnose(etcd)["found"]["member_down"])
+        rest.etcdctl("member", "remove", report["members"][2]["id"])
+        report = diagnose(etcd, f"--data-dir={lost.folder}/data")
+        assert problems(report) == {"not_a_member"}
+        follow_repair(etcd, report)
+        assert diagnose(etcd)["exit"] == 0
 
 
 @each_release
