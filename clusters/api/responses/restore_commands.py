@@ -50,8 +50,8 @@ class RepairCommandsAnswer(Answer):
     """The steps that repair an external cluster."""
 
     incident = described(
-        "member_down, member_damaged, not_joined, no_quorum or no_answer. Empty if "
-        "there are no steps."
+        "member_down, member_damaged, not_joined, no_quorum, no_answer, "
+        "two_clusters or data_reset. Empty if there are no steps."
     )
     member = described("The affected member; otherwise empty.")
     steps = RepairStepAnswer(many=True)

@@ -40,7 +40,12 @@ def find_warnings(
         )
     for endpoint in found.endpoints:
         yield from _endpoint_warnings(endpoint)
-    if missing := [m.name for m in member_specs(found.members) if not m.external_url]:
+    # A member that is down has the warning of its endpoint.
+    failing = {endpoint.url for endpoint in found.endpoints if endpoint.problem}
+    pairs = zip(member_specs(found.members), found.members, strict=True)
+    if missing := [
+        s.name for s, m in pairs if not m.endpoint and failing.isdisjoint(m.client_urls)
+    ]:
         yield _warning(
             "member_not_reachable",
             say(

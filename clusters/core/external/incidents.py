@@ -5,6 +5,7 @@ from enum import StrEnum
 
 from clusters.core.external.member_health import NEVER_STARTED
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState
 from clusters.core.spec import Role
@@ -27,6 +28,8 @@ class IncidentKind(StrEnum):
     NOT_JOINED = "not_joined"
     NO_QUORUM = "no_quorum"
     NO_ANSWER = "no_answer"
+    TWO_CLUSTERS = "two_clusters"
+    DATA_RESET = "data_reset"
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +49,8 @@ class Incident:
             IncidentKind.NOT_JOINED: say("Finish adding {member}", member=name),
             IncidentKind.NO_QUORUM: say("Bring back the quorum"),
             IncidentKind.NO_ANSWER: say("Bring back the members"),
+            IncidentKind.TWO_CLUSTERS: say("Decide which cluster to keep"),
+            IncidentKind.DATA_RESET: say("Save the members that are down"),
         }[self.kind]
 
 
@@ -55,6 +60,28 @@ def repair_command(cluster: str) -> str:
 
 
 def find_incident(state: str, facts: ClusterHealthFacts) -> Incident | None:
+    """Return the incident. No member is replaced while it may have the better data."""
+    return find_conflict(state, facts) or _find_outage(state, facts)
+
+
+def find_conflict(state: str, facts: ClusterHealthFacts) -> Incident | None:
+    """Return the incident if the machines may hold two histories of the data."""
+    if state not in {ClusterState.DEGRADED, ClusterState.NO_QUORUM}:
+        return None
+    codes = {facts.get("code"), *(note["code"] for note in facts.get("notes", ()))}
+    if IssueCode.FOREIGN_PROCESS in codes:
+        return Incident(IncidentKind.TWO_CLUSTERS)
+    outage = _find_outage(state, facts)
+    if (
+        IssueCode.DATA_RESET in codes
+        and outage
+        and outage.kind == IncidentKind.MEMBER_DOWN
+    ):
+        return Incident(IncidentKind.DATA_RESET)
+    return None
+
+
+def _find_outage(state: str, facts: ClusterHealthFacts) -> Incident | None:
     """Return what to repair first. Rebuilding a member needs the others to serve."""
     if state == ClusterState.NO_QUORUM:
         return Incident(IncidentKind.NO_QUORUM)

@@ -239,7 +239,11 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
         yield HealthIssue(
             code=IssueCode.FOREIGN_PROCESS,
             what=diagnose_endpoint(foreign[0]).why,
-            do=say("Correct the endpoints in the connection settings."),
+            do=say(
+                "If you restored this cluster, old and restored members now run side "
+                "by side, and both may accept writes: save both, then stop one side. "
+                "Otherwise correct the endpoints in the connection settings."
+            ),
         )
     assigned = {member.url for member in found.members}
     unused = [a for a in found.answers if not (a.report.reachable or a.url in assigned)]
@@ -248,8 +252,8 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
             code=IssueCode.ENDPOINT_FAILING,
             what=diagnose_endpoint(unused[0]).why,
             do=say(
-                "If a repair has left out its member, add that again. Otherwise remove "
-                "{urls} from the connection settings.",
+                "If its member was removed during a repair, add the member again. "
+                "Otherwise remove {urls} from the connection settings.",
                 urls=", ".join(answer.url for answer in unused),
             ),
             commands=(repair_command(found.name),) if found.name else (),

@@ -6,9 +6,11 @@ from functools import cached_property
 
 from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.errors import field_error
+from clusters.core.external.conflict_steps import conflict_steps
 from clusters.core.external.incidents import (
     Incident,
     IncidentKind,
+    find_conflict,
     find_incident,
 )
 from clusters.core.external.manual_steps import ManualStep
@@ -70,6 +72,7 @@ class RepairPlanner:
         self._facts = observed_facts(self._cluster)
         self._checked = self._facts.get("members", {})
         self._state = get_health_summary(self._cluster, None).state
+        self._conflict = find_conflict(self._state, self._facts)
         self._snapshots = Snapshot.objects.filter(
             cluster_uuid=str(self._cluster.pk), deleted_at=None
         )
@@ -100,9 +103,11 @@ class RepairPlanner:
         self, installer: str, data_dir: str, members: Sequence[str]
     ) -> RepairCommandsView:
         target = RestoreTarget.parse(installer, data_dir)
-        incident = self._choose(members)
+        incident = self._conflict or self._choose(members)
         if incident is None:
             notes, steps = self._without_incident()
+        elif self._conflict:
+            notes, steps = self._for_conflict(incident, target)
         elif incident.member:
             notes, steps = self._for_member(incident, target)
         else:
@@ -169,6 +174,11 @@ class RepairPlanner:
         )
         return (text, choose) if self.serves else (text,), ()
 
+    def _for_conflict(self, incident: Incident, target: RestoreTarget) -> _Plan:
+        source = replace(self._read_source(), members=list(self._members.values()))
+        notes = map(Text.from_json, (self._facts.get("what"), self._facts.get("do")))
+        return notes, conflict_steps(incident.kind, source, target)
+
     def _for_member(self, incident: Incident, target: RestoreTarget) -> _Plan:
         ids = {*self._checked, incident.member_id}
         members = [one for one in self._members.values() if one.id in ids]
@@ -206,7 +216,8 @@ class RepairPlanner:
     def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> _Plan:
         source = self._read_source()
         newest = list_newest(load_history(str(self._cluster.pk)))
-        backup = next(iter(newest), None)
+        # After a reset that nobody accepted, this includes the data from before it.
+        backup = max(newest, key=lambda one: one.revision, default=None)
         row = self._find_snapshot(backup) if backup else None
         known = KnownData(
             cluster=source.cluster,
@@ -219,7 +230,12 @@ class RepairPlanner:
             has_password=self._connection.has_password,
         )
         # Revisions of a replaced history say nothing about what is newer.
-        if backup and backup.is_replaced and source.answering:
+        if (
+            backup
+            and backup.is_replaced
+            and source.answering
+            and not known.reached.went_back
+        ):
             known = replace(known, backup=None, snapshot_id="")
         elif backup:
             source = replace(

@@ -93,6 +93,24 @@ def test_a_learner_that_the_panel_cannot_see_is_promoted_first(db):
     assert "remove" in names
 
 
+@pytest.mark.parametrize("incident", ["two_clusters", "data_reset"])
+def test_a_member_that_may_have_the_better_data_is_not_replaced(backup, incident):
+    *own, last = answers_of(NAMES, serving=3)
+    if incident == "two_clusters":
+        last = replace(last, report=replace(last.report, cluster_id=9))
+    else:
+        own = [replace(a, report=replace(a.report, revision=1)) for a in own]
+        last = answers_of(NAMES, serving=2, silent=1)[2]
+    check_with("a", [*own, last])
+    found = repair_commands("a", members=["cp3"])
+    assert found.incident == incident
+    assert [step.name for step in found.steps] == ["clients", "look", "save", "decide"]
+    assert queries.cluster_page("a").next_act.words == found.title
+
+    check_with("a", answers_of(NAMES, serving=0, silent=3))
+    assert str(backup.pk)[:8] in str(repair_commands("a").steps)
+
+
 @pytest.mark.parametrize("query", ["member=x", "member=cp1&member=cp2", "data_dir=x"])
 def test_bad_choices_are_refused(backup, admin_client, query):
     for prefix in ("", "/api/v1"):

@@ -154,3 +154,27 @@ def test_the_change_log_is_restored_if_no_member_survives(panel, name, tmp_path)
         for step in ("download", "prepare", "switch"):
             operator.run(step, on="node-1")
         operator.finish(keys)
+
+
+def test_old_members_that_return_after_a_restore_are_saved(panel, name, tmp_path):
+    with running_etcd(tmp_path / "etcd", 3) as etcd:
+        etcd.etcdctl("put", "key", "1")
+        operator = Operator(panel, name, etcd, tmp_path)
+        for member in etcd.members[1:]:
+            member.kill()
+        operator.await_step("Bring back the quorum")
+        operator.show("no_quorum")
+        operator.run("save", on="node-1")
+        etcd.members[0].kill()
+        for step in ("stop", "compare", "restore"):
+            operator.run(step, on="node-1")
+        for member in etcd.members:
+            member.start()
+        etcd.wait_healthy()
+        operator.await_step("Decide which cluster to keep")
+        operator.show("two_clusters")
+        for member in etcd.members:
+            operator.run("save", on=member.name)
+        for member in etcd.members[1:]:
+            member.kill()
+        operator.await_step("Accept the new cluster ID")
