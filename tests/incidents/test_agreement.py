@@ -371,7 +371,9 @@ def test_all_interfaces_lead_to_the_repair_of_an_external_cluster(
     assert json.loads(warned.command("show_repair_commands", "a", "--json")[1]) == found
     page = visitor.get("/clusters/a/repair-commands/")
     printed = warned.command("show_repair_commands", "a")[1]
-    assert found["steps"]
+    saved = admin_client.get("/clusters/a/repair-commands/?download=1").text
+    assert printed.endswith(saved)
+    assert found["steps"][-1]["title"] in saved
     for one in found["steps"]:
         assert one["title"] in page.text
         assert all(script["text"] in printed for script in one["scripts"])

@@ -9,6 +9,12 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex_or_empty
+from clusters.core.external.incidents import (
+    Incident,
+    IncidentKind,
+    find_conflict,
+    repair_command,
+)
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
@@ -44,7 +50,7 @@ def _accept(
         return  # already accepted
     if wanted != reported or not (found or reached.fell_to):
         raise ConflictError(
-            _format_mismatch(cluster.name, reported),
+            _format_mismatch(cluster, reported, observation),
             code="other_id_not_seen",
             advice=say("Reload the cluster, then try again."),
             extra={"found_id": found},
@@ -67,7 +73,15 @@ def _get_expected_id(cluster: Cluster) -> str:
     return cluster.etcd_id or as_hex_or_empty(cluster.to_spec().predicted_cluster_id())
 
 
-def _format_mismatch(name: str, found: str) -> Text:
+def _format_mismatch(cluster: Cluster, found: str, seen: Observation) -> Text:
+    name = cluster.name
+    conflict = find_conflict(seen.status, seen.cluster_facts)
+    if not cluster.is_managed and conflict == Incident(IncidentKind.TWO_CLUSTERS):
+        return say(
+            "Members with the old cluster ID still answer. Save and stop them first: "
+            "see “{command}”.",
+            command=repair_command(name),
+        )
     if not found:
         return say(
             "The members of {name} report neither a different cluster ID nor older "

@@ -10,7 +10,8 @@ from django.utils.translation import gettext_noop
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.manual_steps import add_target_arguments, step_lines
+from clusters.management.manual_steps import add_target_arguments
+from clusters.queries.backups.step_text import step_lines
 from clusters.queries.external.repair_commands import repair_commands
 
 

@@ -11,9 +11,10 @@ from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.manual_steps import add_target_arguments, step_lines
+from clusters.management.manual_steps import add_target_arguments
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.queries.backups.restore_commands import restore_commands
+from clusters.queries.backups.step_text import step_lines
 from clusters.queries.lookup import find_snapshot_to_restore
 
 

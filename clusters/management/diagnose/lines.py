@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 
 from clusters.core.external.manual_steps import Script
 from clusters.core.quantities import format_bytes
-from clusters.management.manual_steps import step_lines
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_commands import RestoreStepView
+from clusters.queries.backups.step_text import step_lines
 from clusters.queries.codes import translate_code
 
 Document = Mapping[str, Any]

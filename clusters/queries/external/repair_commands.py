@@ -190,6 +190,10 @@ class RepairPlanner:
             source, target, incident.member_id
         )
         notes = list(repair.notes())
+        if rejoins:
+            notes.append(
+                say("Then show these steps again for any other missing member.")
+            )
         is_named = incident.member in self._facts.get("corrupt", ())
         if incident.kind == IncidentKind.MEMBER_DAMAGED and not is_named:
             text = say(
@@ -248,7 +252,7 @@ class RepairPlanner:
         if source.application == OPENSHIFT:
             return repair.notes(), repair.steps()
         check, *rest = repair.steps()
-        return (*repair.notes(), *known.notes()), (check, *known.steps(), *rest)
+        return (*known.notes(), *repair.notes()), (check, *known.steps(), *rest)
 
     def _find_snapshot(self, backup: Choice) -> Snapshot | None:
         """Return the backup's snapshot. One from the change log must be verified."""

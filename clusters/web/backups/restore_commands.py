@@ -16,6 +16,7 @@ from clusters.queries.backups.restore_commands import (
     list_restore_members,
     restore_commands,
 )
+from clusters.queries.backups.step_text import step_lines
 from clusters.queries.external.repair_commands import RepairPlanner
 from clusters.queries.texts import translate
 from clusters.web.parameters import choice_param
@@ -60,4 +61,10 @@ def _render(
     except SpecError as error:
         context["notes"] = {p.field: translate(p.text) for p in error.problems}
         status = error_status(error)
+    if (found := context.get("found")) and "download" in request.GET:
+        return HttpResponse(
+            "\n".join(step_lines(found.notes, found.steps)) + "\n",
+            content_type="text/plain; charset=utf-8",
+            headers={"Content-Disposition": 'attachment; filename="etcd-steps.txt"'},
+        )
     return render(request, template, context, status=status)

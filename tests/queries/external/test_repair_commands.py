@@ -94,7 +94,9 @@ def test_a_learner_that_the_panel_cannot_see_is_promoted_first(db):
 
 
 @pytest.mark.parametrize("incident", ["two_clusters", "data_reset"])
-def test_a_member_that_may_have_the_better_data_is_not_replaced(backup, incident):
+def test_a_member_that_may_have_the_better_data_is_not_replaced(
+    backup, incident, admin_client
+):
     *own, last = answers_of(NAMES, serving=3)
     if incident == "two_clusters":
         last = replace(last, report=replace(last.report, cluster_id=9))
@@ -106,6 +108,11 @@ def test_a_member_that_may_have_the_better_data_is_not_replaced(backup, incident
     assert found.incident == incident
     assert [step.name for step in found.steps] == ["clients", "look", "save", "decide"]
     assert queries.cluster_page("a").next_act.words == found.title
+    if incident == "two_clusters":
+        refused = admin_client.post(
+            "/api/v1/clusters/a/accept-id/", {}, "application/json"
+        )
+        assert "old cluster ID still answer" in refused.text
 
     check_with("a", answers_of(NAMES, serving=0, silent=3))
     assert str(backup.pk)[:8] in str(repair_commands("a").steps)
