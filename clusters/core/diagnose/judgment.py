@@ -42,6 +42,8 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
     )
     gaps = (*_unseen_members(seen), *unchecked, *seen.not_checked, _NEEDS_HISTORY)
     skipped = _ABOUT_THE_PANEL | {gap.code for gap in gaps}
+    if ItemCode.QUOTA in checkup.items:  # a few large revisions can fill it too
+        skipped |= {ItemCode.NO_COMPACTION, ItemCode.FRAGMENTATION}
     what = summary.what
     if seen.serving and (seen.health.foreign or not seen.survey.members):
         what = say("The cluster has a quorum.")

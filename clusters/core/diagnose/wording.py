@@ -114,6 +114,9 @@ REWORDED = {
         "Add a new CA to the files of --trusted-ca-file and of all clients, then "
         "replace all certificates."
     ),
+    "Give the name and password of an etcd user with the root": say(
+        "Give an etcd user with the root role as --user, and its password."
+    ),
     "Then run etcdctl alarm disarm": say("Then disarm the alarm."),
 }
 

@@ -36,6 +36,13 @@ from clusters.management.external.connection_arguments import (
 from clusters.management.manual_steps import add_target_arguments
 
 _TIMEOUT_VARIABLE, _MAX_TIMEOUT = "ETCDCTL_COMMAND_TIMEOUT", 3600
+_FLAG_OF_FIELD = {field: spellings[0] for field, spellings in flags.FLAGS.items()} | {
+    "metrics_urls": "--metrics-url",
+    "server_name": "--server-name",
+    "installer": "--installer",
+    "data_dir": "--data-dir",
+    "member": "--member",
+}
 
 
 class Command(PanelCommand):
@@ -171,7 +178,11 @@ class Command(PanelCommand):
 
         if isinstance(error, SpecError):
             problems = (hide_input(error) if args.redact else error).problems
-            shown = SpecError(replace(p, text=show(p.text)) for p in problems)
+            names = {} if args.json else _FLAG_OF_FIELD
+            shown = SpecError(
+                replace(p, field=names.get(p.field, p.field), text=show(p.text))
+                for p in problems
+            )
             return self.report_error(args, shown)
         text, advice = show(error.text), show(error.advice)
         self.report_error(args, PanelError(text, code=error.code, advice=advice))

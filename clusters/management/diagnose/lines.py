@@ -4,10 +4,10 @@ import textwrap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters.core.external.manual_steps import Script
-from clusters.core.quantities import format_bytes
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_commands import RestoreStepView
 from clusters.queries.backups.step_text import step_lines
@@ -71,7 +71,7 @@ def _member_row(member: Document) -> list[str]:
         translate_code(member["status"]),
         _("leader") if member["is_leader"] else translate_code(member["role"]),
         member["version"],
-        *(size and format_bytes(size) for size in sizes),
+        *(size and filesizeformat(size) for size in sizes),
         member["revision"],
     )
     return [str(cell or "-") for cell in cells]
