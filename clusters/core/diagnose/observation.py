@@ -127,6 +127,8 @@ def _build_space(seen: Observation) -> SpaceFacts:
         voters=len(seen.health.voters) or 1,
         is_managed=False,
         may_maintain=False,
+        has_member_down=bool(seen.health.failing)
+        or any(map(seen.is_disconnected, seen.health.voters)),
         is_kubernetes=bool(seen.evidence.has_kubernetes),
         risk=describe_risk((r.version for r in reports), len(seen.survey.members)),
     )

@@ -1,4 +1,6 @@
-"""Which repair steps `diagnose` offers after a restore onto one member."""
+"""Which repair steps `diagnose` offers."""
+
+from dataclasses import replace
 
 import pytest
 
@@ -54,3 +56,12 @@ def test_old_members_that_serve_are_a_split_brain_without_steps(order):
     report = diagnose(*[serving(1, 7, 1), serving(2, 8, 3), serving(3, 8, 3)][::order])
     assert [finding.code for finding in report.findings] == ["split_brain"]
     assert report.repairs == ()
+
+
+def test_a_full_database_is_cured_only_after_a_member_is_back():
+    one, url = serving(1, 7, 3), "http://127.0.0.3:2379"
+    full = replace(one.report, db_size=2**30, quota=2**30, alarms=("NOSPACE",))
+    silent = MemberReport(endpoint="", reachable=False)
+    down = EndpointAnswer(url=url, report=silent, problem=refused_error(url))
+    report = diagnose(replace(one, report=full), down)
+    assert str(report.findings[0].advice).startswith("Bring back all members first")
