@@ -25,6 +25,7 @@ from clusters.models import (
     Cluster,
     ClusterMigration,
     Event,
+    Observation,
     Operation,
     Snapshot,
     SnapshotSchedule,
@@ -87,6 +88,11 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     is_recording = now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
     is_same = recorder.log and get_etcd_id(recorder.log) == cluster.etcd_id
     if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
+        return False
+    # After a new ID is accepted, the recorder can precede the health check that stores
+    # the new members.
+    seen = Observation.objects.filter(cluster=cluster).values_list("facts", flat=True)
+    if not cluster.is_managed and any(facts.get("found_id") for facts in seen):
         return False
     recent = _past_operations(cluster, now).filter(
         request__has_key="base_of", created_at__gt=now - _HISTORY_LIFETIME / 2

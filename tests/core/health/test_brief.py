@@ -104,6 +104,7 @@ def test_foreign_process_on_a_port_is_reported_once():
 NO_THREATS = {
     IssueCode.AUTH_ON,
     IssueCode.LOGGED_IN,
+    IssueCode.LEARNER,
     IssueCode.ENDPOINT_FAILING,
     IssueCode.NOT_REACHABLE,
 }

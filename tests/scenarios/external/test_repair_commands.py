@@ -97,6 +97,8 @@ class Operator:
         assert (page["verdict"]["state"], page["serving"]) == ("healthy", 3)
         assert keys_of(self.etcd.etcdctl(*READ_ALL)) == keys
         self.show("")
+        operations = self.panel.get(f"/operations/?cluster={self.name}")["results"]
+        assert not [one for one in operations if one["state"] in {"failed", "rejected"}]
         self.panel.manage("snapshot", "save", self.name, "--wait")
         newest = self.panel.get(f"/clusters/{self.name}/snapshots/")["results"][0]
         assert newest["revision"] > 10**9
@@ -154,6 +156,7 @@ def test_the_change_log_is_restored_if_no_member_survives(panel, name, tmp_path)
         for step in ("download", "prepare", "switch"):
             operator.run(step, on="node-1")
         operator.finish(keys)
+        until(lambda: panel.get(window)["ranges"][-1]["last_revision"] > 10**9)
 
 
 def test_old_members_that_return_after_a_restore_are_saved(panel, name, tmp_path):
