@@ -12,17 +12,24 @@ from clusters.core.analysis.finding import (
     CAUSE_UNKNOWN,
     FREE_PAGES,
     NOTHING_STANDS_OUT,
+    OLD_REVISIONS,
     find_cause,
 )
 from clusters.core.analysis.redaction import hide_keys
 from clusters.core.analysis.results import AnalysisResult
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import ItemCode
+from clusters.core.checkup.rules import RULES
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.diagnose.redaction import hide_strings
 from clusters.core.diagnose.report import NotChecked, Report
 from clusters.core.text import NOTHING, say
 
+# A rule below its own threshold has not passed if its subject is the cause.
+_RULE_OF_CAUSE = {
+    OLD_REVISIONS: RULES[ItemCode.NO_COMPACTION],
+    FREE_PAGES: RULES[ItemCode.FRAGMENTATION],
+}
 _TOPICS = {"writes": say("Writes"), "history": say("Stored data")}
 
 
@@ -61,8 +68,10 @@ def report_analysis(
         NotChecked(gap.code, _TOPICS[gap.part], join_sentences(gap.message, gap.advice))
         for gap in result.gaps
     )
+    rule = _RULE_OF_CAUSE.get(result.finding.code if result.finding else "")
     return replace(
         report,
+        passed=tuple(one for one in report.passed if not rule or one != rule.topic),
         findings=tuple(_add_cause(report.findings, result, space)),
         not_checked=(*gaps, *report.not_checked),
         analysis=result,

@@ -5,6 +5,9 @@ from clusters.core.text import NOTHING, Text, say
 
 # By the beginning of a template. The replacement gets the same parameters.
 REWORDED = {
+    "Compaction would free {size}, by": say(
+        "Beyond the free pages, compaction would free {size} of old revisions."
+    ),
     "The panel can do this once": NOTHING,
     "Or run these commands one at a time": NOTHING,
     "The panel has seen no regular compaction": NOTHING,

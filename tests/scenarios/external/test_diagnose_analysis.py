@@ -82,7 +82,8 @@ def test_a_full_database_has_the_same_cause_live_and_in_its_files(tmp_path, line
     for report in (live, packed, in_use):
         assert f"old revisions of {KEY}" in report["found"]["no_space"]["cause"]
         assert "--analyze" not in json.dumps(report["findings"])
-        assert report["exit"] == 5
+        assert "Beyond the free pages" in report["found"]["no_space"]["evidence"][-1]
+        assert (report["exit"], "Compaction" in report["passed"]) == (5, False)
     assert "no writes to measure" in gaps(live)["no_space"]
     assert gaps(in_use).keys() - gaps(packed) == {
         "member_database",
