@@ -50,6 +50,11 @@ def repair(etcd, lost):
             if step["name"] == "join":
                 member.machine.power_on()
                 etcd.install(member)
+            elif step["name"] == "restart":
+                healthy = etcd.members[-1].machine
+                said = healthy.run("bash 2>&1", stdin=script["text"], check=False)
+                assert f"Run this on {member.name}" in said
+                continue
             elif member in lost:
                 continue
             for _ in range(2 if step["name"] in {"remove", "restore", "join"} else 1):

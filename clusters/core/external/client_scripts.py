@@ -4,7 +4,7 @@ A linearizable read proves a quorum. `endpoint health` would also fail under an 
 """
 
 from collections.abc import Sequence
-from shlex import quote
+from shlex import join, quote
 
 from clusters.core.external.restore_scripts import certificate_lines, subshell
 from clusters.core.external.restore_targets import Installer
@@ -19,19 +19,41 @@ RETRY = (
     "}",
 )
 _READ = 'ETCDCTL_ENDPOINTS="$url" etcdctl get health --keys-only -w fields'
-# etcd rejects a user only when it has a quorum.
-_SIGNS_OF_QUORUM = (
-    "ClusterID|user name is empty|authentication failed|etcdserver: permission denied"
-)
-_HAS_QUORUM = f"{_READ} 2>&1 |\n    grep -Eq '{_SIGNS_OF_QUORUM}'"
+# etcd rejects a user only when it has a quorum. Members without data form an empty
+# cluster with the same ID, which only its revision gives away.
+_HAS_QUORUM = rf"""has_quorum() {{
+  if read=$({_READ} 2>&1); then
+    at=$(echo "$read" | sed -n 's/^"Revision" : //p')
+    [ "$at" -lt "${{MIN_REVISION:-$least}}" ] || return 0
+    fail "$url has lost data: revision $at, not $least. Stop its etcd, then repeat."
+  fi
+  case "$url $read" in
+    *"name is empty"* | *"authentication failed"* | *"server: permission"*) ;;
+    *x509:* | *tls:* | *"no such file"* | https*"connection closed"*)
+      fail "Check the certificates for $url: $read" ;;
+    *"deadline exceeded"* | *etcdserver:* | *Unavailable*) false ;;
+    *) fail "Cannot check $url: $read" ;;
+  esac
+}}""".splitlines()
 
 
 def client_lines(installer: Installer, urls: Sequence[str]) -> list[str]:
     """Set $urls and the certificates. MEMBER_URLS replaces unreachable addresses."""
     return [
         'command -v etcdctl >/dev/null || fail "Install etcdctl first."',
+        "unset ETCDCTL_WRITE_OUT",
         f"urls=${{MEMBER_URLS:-{quote(' '.join(urls))}}}",
         *certificate_lines(installer, max(urls, default="")),
+    ]
+
+
+def _serves_lines(test: str) -> list[str]:
+    return [
+        """field() { printf %x "$(echo "$read" | sed -n "s/^.$1. : //p")"; }""",
+        "serves() {",
+        f"  read=$({_READ}) &&",
+        f'    [ "$(field ClusterID)" {test} ]',
+        "}",
     ]
 
 
@@ -39,22 +61,30 @@ def connect_lines(cluster_id: str, old_id: str) -> list[str]:
     """Choose a URL with a quorum in the cluster, or else in any but the old one."""
     test = f"= {quote(cluster_id)}" if cluster_id else f"!= {quote(old_id)}"
     return [
-        """field() { printf %x "$(echo "$read" | sed -n "s/^.$1. : //p")"; }""",
-        "serves() {",
-        f"  read=$({_READ}) &&",
-        f'    [ "$(field ClusterID)" {test} ]',
-        "}",
+        *_serves_lines(test),
         "found=",
         'for url in $urls; do if serves; then found="$url"; break; fi; done',
-        '[ -n "$found" ] || fail "The expected cluster has no quorum at: $urls"',
+        '[ -n "$found" ] ||',
+        '  fail "The expected cluster has no quorum, or refuses the login: $urls"',
         'export ETCDCTL_ENDPOINTS="$found"',
     ]
 
 
-def refuse_quorum_lines() -> list[str]:
+def refuse_restored_lines(cluster_id: str) -> list[str]:
     return [
+        *_serves_lines(f"!= {quote(cluster_id)}"),
         "for url in $urls; do",
-        f"  if {_HAS_QUORUM}; then",
+        '  ! serves 2>/dev/null || fail "$url is a new cluster. Start no old member."',
+        "done",
+    ]
+
+
+def refuse_quorum_lines() -> list[str]:
+    """Fail if a URL has a quorum. $least is the revision that it must have reached."""
+    return [
+        *_HAS_QUORUM,
+        "for url in $urls; do",
+        "  if has_quorum; then",
         '    fail "$url has a quorum. Restore nothing while it serves your data."',
         "  fi",
         "done",
@@ -65,9 +95,10 @@ def quorum_script(client: Sequence[str]) -> str:
     """Wait for an election, and say whether a restore is needed."""
     return subshell(
         *client,
+        *_HAS_QUORUM,
         "end=$(($(date +%s) + 30))",
         'while [ "$(date +%s)" -lt "$end" ]; do for url in $urls; do',
-        f"  if {_HAS_QUORUM}; then",
+        "  if has_quorum; then",
         '    echo "The quorum is back. Restore nothing."; exit 0',
         "  fi",
         "done; sleep 1; done",
@@ -86,8 +117,11 @@ def await_script(connect: Sequence[str]) -> str:
     )
 
 
-def remove_script(connect: Sequence[str], member_id: str) -> str:
-    """Remove the member if a majority of the other voters answers, counted by ID."""
+def remove_script(connect: Sequence[str], member_id: str, own: Sequence[str]) -> str:
+    """Remove the member if a majority of the other voters answers, counted by ID.
+
+    `own` has the URLs of a member that was down, and may have recovered since.
+    """
     return subshell(
         *connect,
         *RETRY,
@@ -97,6 +131,11 @@ def remove_script(connect: Sequence[str], member_id: str) -> str:
         '  { echo "The member is already removed."; exit 0; }',
         """voters=$(printf '%s\\n' "$list" | grep -v -e "^$id," -e ', true$' | cut """
         """-d, -f1)""",
+        f"for url in {join(own)}; do",
+        '  if serves 2>/dev/null && [ "$(field MemberID)" = "$id" ]; then',
+        '    fail "The member serves again. Nothing was removed."',
+        "  fi",
+        "done",
         "serving=; total=0; up=0",
         'for url in $urls; do if serves; then serving="$serving $(field MemberID)"; '
         "fi; done",

@@ -35,19 +35,29 @@ _INITIAL_CLUSTER = (
 def _require_plain(text: str) -> list[str]:
     return [
         f'case "{text}" in *[!]A-Za-z0-9._:/,=@[-]*)',
-        '  fail "A name or URL has special characters. Choose the installer other." ;;',
+        '  fail "A name or URL has special characters. Use --installer=other." ;;',
         "esac",
     ]
 
 
 def opening_lines(machine: Machine, connect: Sequence[str]) -> list[str]:
-    return [*machine.locate(), *machine.identify(), *connect, *RETRY, *_FIND_ROW]
+    return [
+        *machine.locate(),
+        *machine.identify(),
+        *connect,
+        *RETRY,
+        *_FIND_ROW,
+        f'[ "$id" != {quote(machine.member.id or "none")} ] ||',
+        '  fail "Remove the old member first."',
+    ]
 
 
 def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
     """Add the member; configure and start it, or else print its settings."""
     learner = " --learner" if as_learner else ""
-    check: list[str] = []
+    check = machine.confirm()
+    # A start with the old settings leaves the data of another cluster.
+    is_misstarted = '[ -e "$data/member" ]'
     configure = [
         (
             r"printf '%s\n' "
@@ -55,15 +65,19 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
         )
     ]
     if machine.installer.config:
+        is_misstarted += ' && ! grep -qi "state=existing" "$config"'
         check = _require_plain("$name$peers")
         configure = [*_require_plain("$cluster"), "stop", *machine.configure()]
     return [
-        f'[ "$id" != {quote(machine.member.id or "none")} ] ||',
-        '  fail "Remove the old member first."',
         *check,
         "stop() {",
         *indent(machine.stop()),
         "}",
+        'case "$row" in *unstarted*)',
+        f"  if {is_misstarted}; then",
+        '    stop; retry 15 etcdctl member remove "$id"; row=',
+        "  fi",
+        "esac",
         'if [ -z "$row" ]; then',
         "  stop",
         f'  old="$data/before-{token}"',

@@ -5,13 +5,16 @@ from collections.abc import Iterator, Sequence
 from clusters.core.etcd.releases import Version
 from clusters.core.external import join_scripts as scripts
 from clusters.core.external.machine_scripts import Machine
-from clusters.core.external.manual_steps import ManualStep
+from clusters.core.external.manual_steps import ManualStep, sentences
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.restore_scripts import subshell
 from clusters.core.external.restore_targets import Installer
 from clusters.core.text import Text, say
 
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)
+KILLS_PODS_NOTE = say(
+    "To stop etcd, the script runs rke2-killall.sh, which kills all Pods on the node."
+)
 KEEP_OFF_NOTE = say(
     "After a restore, keep etcd off on the other machines until you add them again, "
     "also if they come back later. Old members could form a second cluster and accept "
@@ -40,7 +43,9 @@ def join_steps(
 
     if names and installer.start:
         title = say("Add each missing member again")
-        description = _describe(installer, f"before-{token}")
+        description = sentences(
+            _describe(installer, f"before-{token}"), *_notes(installer)
+        )
         yield ManualStep("join", title, description, machines.each(names, build))
         return
     for number, name in enumerate(names, 1):
@@ -64,6 +69,15 @@ def join_steps(
         )
 
 
+def _notes(installer: Installer) -> Iterator[Text]:
+    if installer.reset_program == "rke2":
+        yield KILLS_PODS_NOTE
+    if installer.reset_program or installer.is_static_pod:
+        yield say(
+            "Before a new machine joins, delete the old Node with kubectl delete node."
+        )
+
+
 def _describe(installer: Installer, folder: str) -> Text:
     if program := installer.reset_program:
         return say(
@@ -82,11 +96,14 @@ def _describe(installer: Installer, folder: str) -> Text:
         config=installer.config,
     )
     then = (
-        say("On a new machine, run kubeadm join --control-plane instead.")
+        say(
+            "On a new machine, run kubeadm join --control-plane instead, with the "
+            "--certificate-key from kubeadm init phase upload-certs --upload-certs."
+        )
         if installer.is_static_pod
         else say(
             "On a new machine, first install etcd with its settings and certificates, "
             "but do not start it."
         )
     )
-    return say("{first} {then}", first=first, then=then)
+    return sentences(first, then)

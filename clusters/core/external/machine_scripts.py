@@ -1,8 +1,11 @@
 """Shell lines that inspect, stop, configure and start etcd on a member's machine."""
 
+import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from shlex import quote
 
+from clusters.core.external.client_scripts import indent
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.restore_scripts import (
     REQUIRE_STOPPED,
@@ -33,11 +36,7 @@ sed -E -i.before-join --follow-symlinks \
   -e '/^ *ETCD_(INITIAL_CLUSTER(_STATE)?|DISCOVERY\w*|FORCE_NEW_CLUSTER)=/d' \
   -e "s|^ *ETCD_INITIAL_ADVERTISE_PEER_URLS=|$flags\n&|" "$config"
 """
-# Without its data, a member may start an empty cluster that looks healthy.
-SKIP_WITHOUT_DATA = (
-    '[ -d "$data/member/wal" ] ||',
-    '  { echo "$data has no WAL. Unless it is elsewhere, keep etcd off."; exit 0; }',
-)
+_HOST = re.compile(r"://(?:\[([\w:.]+)\]|(\w[\w.-]*))", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +58,19 @@ class Machine:
         is_path = "/" in self.member.name or self.member.name in {".", ".."}
         parts = (part and quote(part) for part in self.data_dir.split(NAME_PLACEHOLDER))
         return [f"data={(_ASK_NAME if is_path else self._name).join(parts)}"]
+
+    def confirm(self) -> list[str]:
+        """Fail on a machine that has none of the member's addresses."""
+        urls = " ".join(self.member.peer_urls) or self.member.endpoint
+        hosts = " ".join(ipv6 or host for ipv6, host in _HOST.findall(urls))
+        return [
+            f"member={quote(self.label)}",
+            "own=$({ hostname -I; echo 127.0.0.1 127.0.1.1 ::1; } | xargs -n 1)",
+            '[ "${THIS_MEMBER:-}" = "$member" ] ||',
+            f'  for host in {hosts}; do echo "$host"; getent ahosts "$host"; done |',
+            """  cut -d' ' -f1 | grep -Fxq "$own" ||""",
+            '  fail "Run this on $member. If this is it, set THIS_MEMBER=$member."',
+        ]
 
     def identify(self) -> list[str]:
         """Set $name and $peers, and make sure of the data directory.
@@ -152,6 +164,26 @@ def look_script(machine: Machine) -> str:
     return subshell(*machine.locate(), *(f"{line} || true" for line in lines))
 
 
-def start_script(machine: Machine, *, restart: bool = False) -> str:
-    stop = machine.stop() if restart else []
-    return subshell(*machine.locate(), *SKIP_WITHOUT_DATA, *stop, *machine.start())
+def start_script(machine: Machine, guard: Sequence[str]) -> str:
+    return subshell(*_require_data(machine), *guard, *machine.start())
+
+
+def restart_script(machine: Machine) -> str:
+    # Stopping RKE2 completely would also kill the node's workloads.
+    unit = machine.installer.unit
+    stop = [f"systemctl stop {unit}"] if unit else machine.stop()
+    return subshell(
+        *machine.confirm(), *_require_data(machine), *stop, *machine.start()
+    )
+
+
+def _require_data(machine: Machine) -> list[str]:
+    """Keep a member without data off: it may start an empty cluster."""
+    stop = [*machine.identify(), *machine.stop()] if machine.installer.config else []
+    return [
+        *machine.locate(),
+        'if [ ! -d "$data/member/wal" ]; then',
+        *indent(stop),
+        '  echo "$data has no WAL. Unless it is elsewhere, keep etcd off."; exit 0',
+        "fi",
+    ]

@@ -52,6 +52,12 @@ class ManualStep:
     scripts: tuple[Script, ...] = ()
 
 
+def sentences(first: Text, *others: Text) -> Text:
+    return (
+        say("{first} {then}", first=first, then=sentences(*others)) if others else first
+    )
+
+
 def digest(*inputs: object) -> str:
     return hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
 

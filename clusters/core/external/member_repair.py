@@ -9,7 +9,7 @@ from clusters.core.external.client_scripts import (
     remove_script,
 )
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
-from clusters.core.external.machine_scripts import look_script, start_script
+from clusters.core.external.machine_scripts import look_script, restart_script
 from clusters.core.external.manual_steps import (
     OPENSHIFT_STEP,
     REPAIR_NOTE,
@@ -71,12 +71,10 @@ class MemberRepair:
             "restart",
             say("Restart it if it has its data"),
             say(
-                "If it is healthy afterwards, you are done. Continue only if its "
-                "machine or data is lost, or its data is damaged."
+                "If it serves afterwards and no CORRUPT alarm names it, you are done. "
+                "Continue only if its machine or data is lost, or its data is damaged."
             ),
-            machines.each(
-                [name] if can_stop else [], lambda m: start_script(m, restart=True)
-            ),
+            machines.each([name] if can_stop else [], restart_script),
         )
         yield from self._replace()
 
@@ -88,10 +86,15 @@ class MemberRepair:
             yield ManualStep(
                 "restore",
                 say("Otherwise, restore a snapshot"),
-                say("It is the only voter, so no other member can replace its data."),
+                say(
+                    "It is the only voter, so no other member can replace its data. "
+                    "Stop it and get the steps again: they then restore a backup or "
+                    "your own snapshot."
+                ),
             )
             return
         connect = machines.connect(others, cluster_id=self._source.cluster_id)
+        own = [] if member_id in self._source.answering else machines.urls([name])
         yield ManualStep(
             "remove",
             say("Otherwise, remove {name} from the cluster", name=name),
@@ -100,7 +103,7 @@ class MemberRepair:
                 "no acknowledged write is lost. Keep the old member off afterwards. If "
                 "several members are lost, remove them all before you add one."
             ),
-            (Script(others[0], remove_script(connect, member_id)),),
+            (Script(others[0], remove_script(connect, member_id, own)),),
         )
         yield from join_steps(machines, [name], connect, f"rejoin-{digest(member_id)}")
         yield ManualStep(

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from clusters.core.backups.revisions import FIRST_WITH_BUMP
 from clusters.core.etcd.releases import Version
 from clusters.core.external import client_scripts, manual_steps, survivor_scripts
-from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
+from clusters.core.external.join_steps import KEEP_OFF_NOTE, KILLS_PODS_NOTE, join_steps
 from clusters.core.external.machine_scripts import look_script, start_script
-from clusters.core.external.manual_steps import ManualStep, Script
+from clusters.core.external.manual_steps import ManualStep, Script, sentences
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_scripts import subshell
@@ -39,6 +39,8 @@ class QuorumRepair:
         self._digest = manual_steps.digest(
             source.cluster_id or sorted(source.endpoints)
         )
+        self._is_guess = not (chosen or source.answering)
+        self._best = max([source.backup_revision, *source.answering.values()])
         self._prefix = f"etcd-{self._digest}"
         self._is_kubernetes = self._installer.is_kubernetes or bool(source.application)
 
@@ -51,6 +53,18 @@ class QuorumRepair:
             "member answers no requests."
         )
         yield manual_steps.REPAIR_NOTE
+        yield say(
+            "First install etcd, etcdctl and etcdutl on the machines, from the "
+            "archive of the members' etcd release. If that is older than {version}, "
+            "take etcdutl from the latest 3.5 release.",
+            version=str(FIRST_WITH_BUMP),
+        )
+        if self._is_guess:
+            yield say(
+                "No member answers, so a restore would go onto the first one, {name}. "
+                "If its machine is gone, choose another (--member).",
+                name=", ".join(self._chosen),
+            )
         if not self._machines.are_known:
             yield say(
                 "The members could not be listed, so each endpoint stands for a "
@@ -106,10 +120,17 @@ class QuorumRepair:
             machines.each(
                 machines.members,
                 lambda m: survivor_scripts.save_script(
-                    m, machines.client([m.label]), self._prefix
+                    m,
+                    machines.client([m.label]),
+                    self._prefix,
+                    answers=m.member.id in self._source.answering,
                 ),
             ),
         )
+        guard = []
+        if old_id := self._source.cluster_id:
+            guard = machines.client(self._chosen)
+            guard += client_scripts.refuse_restored_lines(old_id)
         yield ManualStep(
             "start",
             say("Start the members that have their data"),
@@ -117,9 +138,9 @@ class QuorumRepair:
                 "First correct what stopped or separated them. Leave running members "
                 "alone, and start none without its data."
             ),
-            machines.each(machines.voters, start_script),
+            machines.each(machines.voters, lambda m: start_script(m, guard)),
         )
-        check = client_scripts.quorum_script(machines.client(machines.ranked()))
+        check = client_scripts.quorum_script(self._client(machines.ranked()))
         yield ManualStep(
             "quorum",
             say("If a majority has its data, restore nothing"),
@@ -128,8 +149,21 @@ class QuorumRepair:
                 "here, and replace any member that is still down. Continue only if the "
                 "data of a majority cannot be brought back."
             ),
-            machines.each(self._chosen[:1], lambda _: check),
+            machines.each(machines.voters, lambda _: check),
         )
+
+    def _client(self, names: Sequence[str]) -> list[str]:
+        least = survivor_scripts.least_revision_lines(self._prefix, self._best)
+        return [*self._machines.client(names), *least]
+
+    def _guard(self) -> list[str]:
+        """Refuse older data, and a second cluster if the others have come back."""
+        others = [name for name in self._machines.voters if name not in self._chosen]
+        return [
+            *self._client(others),
+            *survivor_scripts.REQUIRE_NEWEST,
+            *client_scripts.refuse_quorum_lines(),
+        ]
 
     def _stop(self) -> ManualStep:
         machines, installer = self._machines, self._installer
@@ -142,14 +176,24 @@ class QuorumRepair:
             texts.append(manual_steps.KUBERNETES_NOTES[0])
         if installer.is_kubernetes:
             texts.append(installer.note)
+        if installer.reset_program == "rke2":
+            texts.append(KILLS_PODS_NOTE)
+        elif not (self._is_kubernetes or installer.reset_program):
+            texts.append(
+                say(
+                    "If Patroni uses the cluster, note which node was the primary, and "
+                    "stop Patroni on the other nodes until the quorum is back, so that "
+                    "none is promoted."
+                )
+            )
         guard = [
-            *machines.client(machines.ranked()),
+            *self._client(machines.ranked()),
             *client_scripts.refuse_quorum_lines(),
         ]
         return ManualStep(
             "stop",
             say("Otherwise, stop all members"),
-            _sentences(*texts),
+            sentences(*texts),
             machines.each(
                 machines.members, lambda m: subshell(*m.locate(), *guard, *m.stop())
             ),
@@ -160,12 +204,10 @@ class QuorumRepair:
             "compare",
             say("Find the most advanced survivor"),
             say(
-                "This prints a file and its revision for each survivor. It needs "
-                "etcdutl of the members' release, but at least {version}. For a "
-                "copied data directory, it also needs etcd of the members' release, "
-                "to apply the write-ahead log: the database alone may lack recent "
-                "writes.",
-                version=str(FIRST_WITH_BUMP),
+                "This prints a file and its revision for each survivor. For a copied "
+                "data directory, it first applies the write-ahead log. If a CORRUPT "
+                "alarm named a member, move its file out of the working directory and "
+                "use another."
             ),
             self._machines.each(
                 self._machines.members,
@@ -194,10 +236,7 @@ class QuorumRepair:
 
     def _restore(self) -> ManualStep:
         source, machines = self._source, self._machines
-        best = max([source.backup_revision, *source.answering.values()])
-        bump = manual_steps.rounded_bump(best, source.highest_revision)
-        # A cluster without writes reports revision 1, and its database 0.
-        required = best if best > 1 else 0
+        bump = manual_steps.rounded_bump(self._best, source.highest_revision)
         initial_cluster = ",".join(
             f"{name}={url}"
             for name in self._chosen
@@ -219,11 +258,11 @@ class QuorumRepair:
         return ManualStep(
             "restore",
             say("Restore the most advanced data"),
-            _sentences(*texts),
+            sentences(*texts),
             machines.each(
                 self._chosen,
                 lambda m: survivor_scripts.restore_script(
-                    m, self._prefix, initial_cluster, required, bump
+                    m, self._prefix, initial_cluster, self._guard(), bump
                 ),
             ),
         )
@@ -239,9 +278,18 @@ class QuorumRepair:
         return ManualStep(
             "reset",
             say("Reset the cluster to one member"),
-            _sentences(text, _MISSING_WRITES),
+            sentences(
+                text,
+                say(
+                    "Set SERVER_FLAGS to the other flags of its service, such as "
+                    "--node-ip. The data has the revision that this server printed "
+                    "above."
+                ),
+                _MISSING_WRITES,
+            ),
             self._machines.each(
-                self._chosen, lambda m: survivor_scripts.reset_script(m, self._prefix)
+                self._chosen,
+                lambda m: survivor_scripts.reset_script(m, self._prefix, self._guard()),
             ),
         )
 
@@ -255,15 +303,7 @@ class QuorumRepair:
             text = manual_steps.KUBERNETES_NOTES[1]
         elif self._is_kubernetes:
             start = say("Then start the Kubernetes API servers that you stopped.")
-            text = _sentences(start, manual_steps.KUBERNETES_NOTES[1])
+            text = sentences(start, manual_steps.KUBERNETES_NOTES[1])
         script = client_scripts.await_script(connect)
         each = self._machines.each(self._chosen[:1], lambda _: script)
         return ManualStep("verify", say("Wait for the new quorum"), text, each)
-
-
-def _sentences(first: Text, *others: Text) -> Text:
-    return (
-        say("{first} {then}", first=first, then=_sentences(*others))
-        if others
-        else first
-    )

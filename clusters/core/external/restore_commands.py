@@ -265,7 +265,9 @@ class ManualRestore:
         )
         yield ManualStep(
             "start",
-            say("Start all members"),
+            say("Start only {names}", names=", ".join(self._chosen))
+            if self._chosen
+            else say("Start all members"),
             start,
             self._each(lambda _, _data: scripts.start_script(installer)),
         )

@@ -19,6 +19,13 @@ _READ_FILE = (
     """revision=$(echo "$status" | sed -n 's/^"Revision" : //p')""",
     'sum=$(sha256sum <"$file" | cut -c1-8)',
 )
+REQUIRE_NEWEST = (
+    # A cluster without writes reports revision 1, and its database 0.
+    '[ "$least" -le 1 ] || [ "$revision" -ge "${MIN_REVISION:-$least}" ] || {',
+    '  echo "A survivor or backup has revision $least." >&2',
+    '  fail "Use that, or set MIN_REVISION=$revision to give up the later writes."',
+    "}",
+)
 # A copied database may lack writes that its WAL has. etcd applies them to a
 # second copy, where only root can reach it.
 _REPLAY_WAL = (
@@ -36,22 +43,35 @@ _REPLAY_WAL = (
     '    fail "etcd cannot apply the WAL; see $work/log. $otherwise"',
     "  sleep 0.2",
     "done",
-    'sleep 0.5; kill "$pid"; wait "$pid" || true; trap - EXIT',
+    'sleep 0.5; kill "$pid"; wait "$pid" 2>/dev/null || true; trap - EXIT',
     'mv "$work/member/snap/db" "$file"',
 )
 
 
-def save_script(machine: Machine, client: Sequence[str], prefix: str) -> str:
+def save_script(
+    machine: Machine, client: Sequence[str], prefix: str, *, answers: bool
+) -> str:
     """Save into a new folder, so that one of an earlier incident is never reused.
 
     A snapshot counts only if the URL leads to this member.
     """
+    missing = (
+        'fail "The member answered, but $data has no data. Check --data-dir."'
+        if answers
+        else 'echo "$data has no etcd data to save."; exit 0'
+    )
     return subshell(
         *machine.locate(),
         *client,
         "umask 077",
         'db="$data/member/snap/db"',
-        '[ -d "$data/member" ] || { echo "$data has no etcd data to save."; exit 0; }',
+        'if [ ! -d "$data/member" ]; then',
+        '  ! ls -d "$data"/*/member 2>/dev/null || fail "Check --data-dir: see above."',
+        f"  {missing}",
+        "fi",
+        'need=$((2 * $(du -skH "$data/member" | cut -f1)))',
+        '[ "$(df -k --output=avail . | tail -n 1)" -gt "$need" ] ||',
+        '  fail "Work in a directory with $need KiB of free space."',
         f"saved=$(mktemp -d {prefix}.saved.XXXXXX)",
         'runs() { [ -f "$db" ] && ! flock -n "$db" true; }',
         f"id={quote(machine.member.id)}",
@@ -72,6 +92,19 @@ def save_script(machine: Machine, client: Sequence[str], prefix: str) -> str:
         f'ln -sfn "$saved" {prefix}.saved',
         'echo "Saved in $PWD/$saved"',
     )
+
+
+def least_revision_lines(prefix: str, known: int) -> list[str]:
+    """Set $least to a revision that the cluster had: the known or the saved one."""
+    return [
+        'command -v etcdutl >/dev/null || fail "Install etcdutl first."',
+        f"least={known}; saved={prefix}.saved",
+        'for copy in "$saved/snapshot.db" "$saved/member/snap/db"; do',
+        '  [ -f "$copy" ] || continue',
+        '  at=$(etcdutl snapshot status "$copy" -w simple | cut -d, -f2)',
+        '  [ "$((${at:-0}))" -le "$least" ] || least=$(($at))',
+        "done",
+    ]
 
 
 def compare_script(machine: Machine, prefix: str) -> str:
@@ -103,9 +136,9 @@ def compare_script(machine: Machine, prefix: str) -> str:
 
 
 def restore_script(
-    machine: Machine, prefix: str, initial_cluster: str, revision: int, bump: int
+    machine: Machine, prefix: str, initial_cluster: str, guard: Sequence[str], bump: int
 ) -> str:
-    """Restore the most advanced file, which must have `revision`, and start etcd.
+    """Restore the most advanced file, unless the `guard` fails, and start etcd.
 
     The token depends on the file, so members with different data cannot join. Without
     an `initial_cluster`, the member is the only one.
@@ -120,6 +153,7 @@ def restore_script(
     )
     return subshell(
         *machine.locate(),
+        *machine.confirm(),
         *machine.identify(),
         known if initial_cluster else alone,
         f"file=${{RESTORE_FILE:-$(printf '%s\\n' {prefix}-*.db | sort -V | tail -n "
@@ -127,10 +161,8 @@ def restore_script(
         """[ -f "$file" ] || fail "$file is missing. Copy the survivors' files """
         """here.\"""",
         *_READ_FILE,
-        f'[ "$revision" -ge "${{MIN_REVISION:-{revision}}}" ] ||',
-        f'  fail "A survivor or backup has revision {revision}. Use that, or set '
-        'MIN_REVISION=$revision to give up the later writes."',
-        f'token=restore-$(echo "$sum $cluster {bump}" | sha256sum | cut -c1-8)',
+        f'inputs="$sum $cluster {prefix} {bump}"',
+        'token=restore-$(echo "$inputs" | sha256sum | cut -c1-8)',
         'new="$data/$token"; old="$data/before-$token"',
         'if [ ! -e "$old" ]; then',
         *indent(REQUIRE_STOPPED),
@@ -143,24 +175,31 @@ def restore_script(
         '  if [ ! -e "$new" ]; then',
         *indent(indent("\n".join(restore_lines('"$file"', command)).splitlines())),
         "  fi",
+        *indent(guard),
         '  mv -T "$data/member" "$old"',
+        '  echo "Restored $file. The old data is in $old."',
+        "else",
+        '  echo "An earlier run restored this file. To do it again, rename $old."',
         "fi",
         '[ -e "$data/member" ] && [ ! -e "$new" ] || mv -T "$new" "$data/member"',
-        'echo "Restored $file. The old data is in $old."',
         *machine.start(),
     )
 
 
-def reset_script(machine: Machine, prefix: str) -> str:
+def reset_script(machine: Machine, prefix: str, guard: Sequence[str]) -> str:
     """Let k3s or RKE2 continue alone with this server's data, once for each save."""
     return subshell(
         *machine.locate(),
+        *machine.confirm(),
         f"saved={prefix}.saved",
         '[ -d "$saved" ] || fail "$saved is missing. Save this member first."',
         'if [ ! -e "$saved/reset" ]; then',
         *indent(REQUIRE_STOPPED),
+        '  file="$saved/snapshot.db"',
+        *indent([*_READ_FILE, *guard]),
         '  cp -a "$data" "$(mktemp -d "$saved/before-reset.XXXXXX")"',
-        f"  {machine.installer.reset_program} server --cluster-reset",
+        f"  {machine.installer.reset_program} server --cluster-reset \\",
+        "    ${SERVER_FLAGS:-}",
         '  touch "$saved/reset"',
         "fi",
         *machine.start(),

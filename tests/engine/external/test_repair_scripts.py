@@ -90,6 +90,11 @@ def operator(etcd, tmp_path):
     return Operator(etcd, tmp_path)
 
 
+def only_answering(source, member):
+    (key,) = (each.id for each in source.members if each.name == member.name)
+    return replace(source, answering={key: source.answering[key]})
+
+
 def kill(*members):
     for member in members:
         member.kill()
@@ -100,6 +105,7 @@ def test_member_is_removed_only_if_the_others_keep_a_quorum(etcd, operator):
     first, damaged, other = etcd.members
     operator.follow(MemberRepair(survey(etcd), operator.target, damaged.name))
     operator.run("add-1", "Remove the old member first")
+    operator.run("promote-1", "Remove the old member first")
     other.kill()
     replace(etcd, members=[first]).wait_healthy()
     operator.run("remove", "They would have no quorum")
@@ -173,6 +179,7 @@ def test_crashed_survivor_gives_the_writes_that_only_its_wal_has(etcd, operator)
     assert b"only-in-the-wal" not in (best.folder / "data/member/snap/db").read_bytes()
     shutil.rmtree(lost.folder / "data/member")
 
+    source = only_answering(source, best)
     operator.follow(QuorumRepair(source, operator.target, [behind.name, lost.name]))
     operator.run("save")
     assert operator.run("compare") == operator.run("compare")
@@ -184,6 +191,11 @@ def test_crashed_survivor_gives_the_writes_that_only_its_wal_has(etcd, operator)
     for member in (behind, lost):
         member.start()
     operator.run("verify")
+    operator.run("start", "Start no old member")
+    operator.run("add-1")
+    best.start()  # by mistake, with its old flags
+    until((best.folder / "data/member/snap/db").exists)
+    best.kill()
     operator.join()
     assert read_keys(etcd) == keys
     assert min(survey(etcd).answering.values()) > 10**9
@@ -201,6 +213,7 @@ def test_running_survivor_that_cannot_check_a_password_keeps_every_write(
     for member in lost:
         member.kill()
         shutil.rmtree(member.folder / "data/member")
+    source = only_answering(source, survivor)
     operator.follow(QuorumRepair(source, operator.target, [survivor.name]))
     assert "Copying its data directory" in operator.run("save")
     survivor.kill()
@@ -238,3 +251,41 @@ def test_backup_is_restored_onto_one_member_and_can_be_undone(etcd, operator):
         member.start()
     etcd.wait_healthy()
     assert read_keys(etcd) == later
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.7"])
+@pytest.mark.parametrize(
+    ("tls", "error"), [(True, "Check the certificates"), (False, "has a quorum")]
+)
+def test_missing_credentials_do_not_pass_for_a_lost_quorum(tmp_path, line, tls, error):
+    with running_etcd(tmp_path / "members", line=line, tls=tls) as etcd:
+        etcd.enable_auth()
+        operator = Operator(replace(etcd, login={}), tmp_path)
+        operator.follow(QuorumRepair(survey(etcd), operator.target))
+        operator.run("stop", error)
+
+
+@pytest.mark.parametrize("line", ["3.6"])
+def test_other_quorum_stops_a_restore_and_an_empty_one_is_named(etcd, operator):
+    survivor, *others = etcd.members
+    source = survey(etcd)
+    wrong = RestoreTarget.parse("", str(survivor.folder))
+    operator.follow(QuorumRepair(source, wrong))
+    operator.run("save", "Check --data-dir")
+    source = replace(source, answering={})
+    operator.follow(MemberRepair(source, operator.target, survivor.name))
+    operator.run("remove", "serves again")
+    operator.follow(QuorumRepair(source, operator.target, [survivor.name]))
+    operator.run("save")
+    kill(*etcd.members)
+    operator.run("compare")
+    for member in others:
+        member.start()
+    replace(etcd, members=others).wait_healthy()
+    operator.run("restore", "has a quorum")
+    kill(*others)
+    for member in others:
+        shutil.rmtree(member.folder / "data/member")
+        member.start()
+    replace(etcd, members=others).wait_healthy()
+    operator.run("quorum", "has lost data")

@@ -106,8 +106,9 @@ def test_commands_restore_the_keys_and_can_be_undone(
 
         until(sees_new_id)
         accept = next(s for s in found["steps"] if s["name"] == "accept")
-        _, command, *arguments = accept["scripts"][0]["text"].split()
-        call_command(command.replace("-", "_"), *arguments)
+        _, noun, verb, *arguments = accept["scripts"][0]["text"].split()
+        assert (noun, verb) == ("cluster", "accept-id")
+        call_command("accept_cluster_id", *arguments)
         full_check.observe_cluster(Cluster.objects.get())
         assert take().manifest["cluster_id"] == found["cluster_id"]
 
