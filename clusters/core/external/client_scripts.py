@@ -20,7 +20,8 @@ RETRY = (
 )
 _READ = 'ETCDCTL_ENDPOINTS="$url" etcdctl get health --keys-only -w fields'
 # etcd rejects a user only when it has a quorum. Members without data form an empty
-# cluster with the same ID, which only its revision gives away.
+# cluster with the same ID, which only its revision gives away. etcdctl 3.4 names a TLS
+# error only in its debug output, which also has the password and is never shown.
 _HAS_QUORUM = rf"""has_quorum() {{
   if read=$({_READ} 2>&1); then
     at=$(echo "$read" | sed -n 's/^"Revision" : //p')
@@ -31,6 +32,9 @@ _HAS_QUORUM = rf"""has_quorum() {{
     *"name is empty"* | *"authentication failed"* | *"server: permission"*) ;;
     *x509:* | *tls:* | *"no such file"* | https*"connection closed"*)
       fail "Check the certificates for $url: $read" ;;
+    https*"deadline exceeded"*)
+      ETCDCTL_ENDPOINTS="$url" timeout 2 etcdctl --debug get health 2>&1 |
+        grep -Eq 'x509:|tls:' && fail "Check the certificates for $url." ;;
     *"deadline exceeded"* | *etcdserver:* | *Unavailable*) false ;;
     *) fail "Cannot check $url: $read" ;;
   esac
