@@ -14,6 +14,14 @@ from clusters.core.health.status import ClusterState
 from clusters.core.text import say
 
 _ABOUT_THE_PANEL = {ItemCode.BACKUP_PROBLEM, ItemCode.NO_OFFSITE_BACKUP}
+_NOT_COMPARED = NotChecked(
+    "consistency",
+    say("Whether the members have the same data"),
+    say(
+        "Hashing reads each whole database. To compare them, run etcdctl endpoint "
+        "hashkv --cluster --rev=N, where N is a recent revision."
+    ),
+)
 _NEEDS_HISTORY = NotChecked(
     "trends",
     say("Disk and peer latency, elections, growth and backups"),
@@ -41,6 +49,7 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
         if code not in _ABOUT_THE_PANEL
     )
     gaps = (*_unseen_members(seen), *unchecked, *seen.not_checked, _NEEDS_HISTORY)
+    gaps += (_NOT_COMPARED,) * (len(seen.survey.members) > 1)
     skipped = _ABOUT_THE_PANEL | {gap.code for gap in gaps}
     if ItemCode.QUOTA in checkup.items:  # a few large revisions can fill it too
         skipped |= {ItemCode.NO_COMPACTION, ItemCode.FRAGMENTATION}

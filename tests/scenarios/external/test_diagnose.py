@@ -75,7 +75,8 @@ def test_a_healthy_default_cluster_exits_with_0(tmp_path):
         text = run_diagnose("--cluster", ETCDCTL_ENDPOINTS=etcd.urls[0])
         with tcp_balancer(etcd.urls) as balancer:
             balanced = read_report(f"--endpoints={balancer.url}")
-    assert (report["exit"], report["findings"], [*gaps(report)]) == (0, [], ["trends"])
+    assert (report["exit"], report["findings"]) == (0, [])
+    assert [*gaps(report)] == ["trends", "consistency"]
     assert [member["serves"] for member in one["members"]] == [True, False, False]
     assert "node-2, node-3" in gaps(one)["members"]
     assert all(url in text.stdout for url in etcd.urls)
