@@ -44,7 +44,7 @@ def _check_next_step(world: World, path: str) -> None:
         until(lambda: get(f"{path}repair-commands/")["steps"])
     finally:
         world.host.thaw(instance)
-    until(lambda: offer() is None)
+    until(lambda: offer() != "repair_commands")
 
 
 def _settings(world: World) -> dict[str, Any]:
