@@ -18,6 +18,14 @@ RETRY = (
     "  done",
     "}",
 )
+# With authentication, a follower may forward a promotion without its user.
+PROMOTE = (
+    "promote() {",
+    "  for url in $urls; do",
+    '    if ETCDCTL_ENDPOINTS="$url" etcdctl member promote "$id"; then return; fi',
+    "  done; false",
+    "}",
+)
 _READ = 'ETCDCTL_ENDPOINTS="$url" etcdctl get health --keys-only -w fields'
 # etcd rejects a user only when it has a quorum. Members without data form an empty
 # cluster with the same ID, which only its revision gives away. etcdctl 3.4 names a TLS
@@ -160,8 +168,9 @@ def promote_script(connect: Sequence[str], member_id: str) -> str:
         *connect,
         *RETRY,
         f"id={quote(member_id)}",
+        *PROMOTE,
         'etcdctl member list -w simple | grep "^$id,.*, false$" ||',
-        '  retry 300 etcdctl member promote "$id"',
+        "  retry 300 promote",
     )
 
 

@@ -7,7 +7,7 @@ is not a member.
 from collections.abc import Sequence
 from shlex import quote
 
-from clusters.core.external.client_scripts import RETRY, indent
+from clusters.core.external.client_scripts import PROMOTE, RETRY, indent
 from clusters.core.external.machine_scripts import Machine
 from clusters.core.external.restore_scripts import subshell
 
@@ -93,14 +93,16 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
     ]
 
 
-def finish_lines(*, promote: bool) -> list[str]:
+def finish_lines(voter_urls: Sequence[str], *, promote: bool) -> list[str]:
     """Wait until the member has started, and promote it once it has caught up."""
     return [
         '[ -n "$row" ] || fail "Add the member first."',
+        f"urls=${{MEMBER_URLS:-{quote(' '.join(voter_urls))}}}",
+        *PROMOTE,
         "joined() {",
         "  find_row",
         '  case "$row" in',
-        *(['    *" started true") etcdctl member promote "$id" ;;'] if promote else []),
+        *(['    *" started true") promote ;;'] if promote else []),
         '    *" started "*) ;;',
         (
             '    *) fail "The member has not started. Read its log, then repeat this '

@@ -38,7 +38,8 @@ def join_steps(
             lines += scripts.add_lines(machine, token, as_learner=as_learner)
         if finish:
             stays_learner = machine.member.is_learner and machine.member.client_urls
-            lines += scripts.finish_lines(promote=not stays_learner)
+            urls = machines.urls(n for n in machines.ranked() if n != machine.label)
+            lines += scripts.finish_lines(urls, promote=not stays_learner)
         return subshell(*lines)
 
     if names and installer.start:

@@ -289,3 +289,27 @@ def test_other_quorum_stops_a_restore_and_an_empty_one_is_named(etcd, operator):
         member.start()
     replace(etcd, members=others).wait_healthy()
     operator.run("quorum", "has lost data")
+
+
+def test_learner_is_promoted_by_certificate_if_the_first_url_is_a_follower(tmp_path):
+    with running_etcd(tmp_path / "members", 3, tls=True) as etcd:
+        follower, _, lost = etcd.members
+        etcd.etcdctl("move-leader", survey(etcd).members[1].id)
+        etcd.enable_auth()
+        etcd.etcdctl("user", "add", "client", "--no-password")
+        etcd.etcdctl("user", "grant-role", "client", "root")
+        etcd.login = {}
+        lost.kill()
+        pairs = (flag[2:].split("=", 1) for flag in etcd.files.etcdctl_flags)
+        setup = [f"export ETCDCTL_{name.upper()}={file}" for name, file in pairs]
+        source = replace(survey(etcd), client_setup=setup)
+        operator = Operator(etcd, tmp_path)
+        operator.follow(MemberRepair(source, operator.target, lost.name))
+        operator.run("remove")
+        lost.flags += [x for x in operator.run("add-1").splitlines() if x[:2] == "--"]
+        lost.start()
+        (learner,) = (each for each in survey(etcd).members if each.is_learner)
+        with pytest.raises(AssertionError, match=r"deadline|timed out|user name"):
+            replace(etcd, members=[follower]).etcdctl("member", "promote", learner.id)
+        operator.run("promote-1")
+        assert_three_voters(etcd)
