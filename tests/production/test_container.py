@@ -25,9 +25,7 @@ def shell(tmp_path):
 
     def run_script(script):
         script = re.sub(r"\bpanel\b", project.project, script)
-        script = script.replace(
-            " etcdpanel etcdpanel", f" {offline} {stack.IMAGE} etcdpanel"
-        )
+        script = script.replace("etcdpanel:local", f"{offline} {stack.IMAGE}")
         return in_folder(script.replace("127.0.0.1:8000", f"127.0.0.1:{project.port}"))
 
     yield run_script

@@ -99,9 +99,11 @@ class MemberRepair:
             "remove",
             say("Otherwise, remove {name} from the cluster", name=name),
             say(
-                "The script first checks that the remaining voters keep a quorum, so "
-                "no acknowledged write is lost. Keep the old member off afterwards. If "
-                "several members are lost, remove them all before you add one."
+                "First check that the cluster still has your keys. If not, the others "
+                "have started without their data, and this member may have the only "
+                "copy: do not remove it. The script checks that the remaining voters "
+                "keep a quorum. Keep the old member off afterwards. If several members"
+                " are lost, remove them all before you add one."
             ),
             (Script(others[0], remove_script(connect, member_id, own)),),
         )

@@ -135,6 +135,13 @@ def compare_script(machine: Machine, prefix: str) -> str:
     )
 
 
+# At equal revisions, each member would choose its own file, and no quorum would form.
+_REQUIRE_FILE = (
+    '[ -n "${RESTORE_FILE:-}" ] || fail "Copy one file to all chosen members, even if '
+    'revisions are equal, and export its path as RESTORE_FILE."'
+)
+
+
 def restore_script(
     machine: Machine, prefix: str, initial_cluster: str, guard: Sequence[str], bump: int
 ) -> str:
@@ -145,6 +152,7 @@ def restore_script(
     """
     alone = """name=restored; cluster="$name=$(echo "$peers" | sed "s/,/,$name=/g")\""""
     known = f"name={quote(machine.label)}; cluster={quote(initial_cluster)}"
+    names = {entry.partition("=")[0] for entry in initial_cluster.split(",")}
     command = (
         "etcdutl",
         '--name="$name" --initial-advertise-peer-urls="$peers"',
@@ -156,6 +164,7 @@ def restore_script(
         *machine.confirm(),
         *machine.identify(),
         known if initial_cluster else alone,
+        *([_REQUIRE_FILE] if len(names) > 1 else []),
         f"file=${{RESTORE_FILE:-$(printf '%s\\n' {prefix}-*.db | sort -V | tail -n "
         f"1)}}",
         """[ -f "$file" ] || fail "$file is missing. Copy the survivors' files """

@@ -10,6 +10,7 @@ from django.core.management import call_command
 from django.db.models.functions import Now
 
 from clusters import actions, queries
+from clusters.core.command_lookup import get_module, resolve_words
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest
@@ -382,8 +383,8 @@ def test_a_delete_can_skip_unreachable_hosts(spanning, world, finish):
 def test_the_advised_replacement_runs_as_it_is_printed(spanning, world):
     lose(world, "m3")
     advised = queries.cluster_page("a").next_act.fallback_request.command
-    _, command, *arguments = advised.split()
-    call_command(command.replace("-", "_"), *arguments, stdout=StringIO())
+    command, *arguments = resolve_words(advised.split()[1:])
+    call_command(get_module(command), *arguments, stdout=StringIO())
     assert Operation.objects.filter(kind="replace").exists()
 
 
