@@ -3,7 +3,6 @@
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
-from os.path import relpath
 from pathlib import Path
 from textwrap import indent
 
@@ -100,7 +99,7 @@ class Command(ProvisioningCommand):
             accept=args.accept,
             discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",
-            env_path=relpath(env_file, Path(args.file).parent) if env_file else ".env",
+            env_path=_relative_path(env_file, args.file) if env_file else ".env",
         )
         if args.dry_run:
             return self._dry_run(args, view)
@@ -155,3 +154,9 @@ def _section_lines(heading: str, lines: Sequence[ImportLine]) -> Iterator[str]:
         yield heading
     for line in lines:
         yield f"  {line.place}: {line.text}" if line.place else f"  {line.text}"
+
+
+def _relative_path(env_file: str, compose_file: str) -> str:
+    """Compare only the text, since the user's current folder may be elsewhere."""
+    path, folder = Path(env_file), Path(compose_file).parent
+    return str(path.relative_to(folder) if path.is_relative_to(folder) else path)

@@ -43,7 +43,7 @@ class Operator:
         by_name = {member.name: member for member in self.etcd.members}
         return [by_name[script.member] for script in self.steps[step].scripts]
 
-    def run(self, step, error=""):
+    def run(self, step, error="", **variables):
         output = ""
         for member, script in zip(
             self.members(step), self.steps[step].scripts, strict=True
@@ -52,7 +52,7 @@ class Operator:
                 ["sh"],
                 input=script.text,
                 cwd=member.folder,
-                env={"PATH": self.path, **login_variables(self.etcd)},
+                env={"PATH": self.path, **login_variables(self.etcd), **variables},
                 capture_output=True,
                 text=True,
                 check=False,
@@ -183,11 +183,10 @@ def test_crashed_survivor_gives_the_writes_that_only_its_wal_has(etcd, operator)
     operator.follow(QuorumRepair(source, operator.target, [behind.name, lost.name]))
     operator.run("save")
     assert operator.run("compare") == operator.run("compare")
-    shutil.copy(*behind.folder.glob("*.db"), lost.folder)
-    operator.run("restore", "give up the later writes")
-    for member in (behind, lost):
-        shutil.copy(*best.folder.glob("*.db"), member.folder)
-    operator.run("restore")
+    operator.run("restore", "Copy one file to all")
+    (older,), (newer,) = behind.folder.glob("*.db"), best.folder.glob("*.db")
+    operator.run("restore", "give up the later writes", RESTORE_FILE=str(older))
+    operator.run("restore", RESTORE_FILE=str(newer))
     for member in (behind, lost):
         member.start()
     operator.run("verify")
