@@ -17,6 +17,7 @@ from clusters.api.responses.restore_commands import (
     RepairCommandsAnswer,
     RestoreCommandsAnswer,
 )
+from clusters.api.views.changes import ClusterApiView
 from clusters.queries.backups.restore_commands import restore_commands
 from clusters.queries.external.repair_commands import repair_commands
 
@@ -40,7 +41,7 @@ class RestoreCommands(ApiView):
         return Response(serialize(RestoreCommandsAnswer, found))
 
 
-class RepairCommands(ApiView):
+class RepairCommands(ClusterApiView):
     """The steps for the incident that the last health check found."""
 
     token_scope = TokenScope.CLUSTER
