@@ -473,3 +473,15 @@ class ClusterSpec:
             "server_names": tuple(stored.get("server_names", ())),
         }
         return cls(**{**stored, **enums, "members": members})
+
+
+def unnamed_external_spec(size: int, members: tuple[MemberSpec, ...]) -> ClusterSpec:
+    """Describe an external cluster that is not connected to a panel."""
+    return ClusterSpec(
+        name="",
+        size=size,
+        version="",
+        token="",
+        host_kind=HostKind.EXTERNAL,
+        members=members,
+    )

@@ -47,5 +47,4 @@ def test_host_kinds_are_named_only_in_the_table_the_wiring_and_the_default_hosts
         if re.search(r"HostKind\.[A-Z]", path.read_text())
     }
     parsers = {"fields.py", "settings.py"}  # they read the kind of a new host
-    parsers |= {"observation.py"}  # it stands in for the cluster's row in `diagnose`
     assert naming == {"spec.py", "wiring.py", "host.py", "cluster.py", *parsers}

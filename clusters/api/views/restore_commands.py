@@ -44,7 +44,6 @@ class RestoreCommands(ApiView):
 class RepairCommands(ClusterApiView):
     """The steps for the incident that the last health check found."""
 
-    token_scope = TokenScope.CLUSTER
     reads_can_conflict = True
 
     @extend_schema(

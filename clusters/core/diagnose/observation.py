@@ -23,7 +23,7 @@ from clusters.core.health.partitions import ActivePeers
 from clusters.core.health.space import NEARLY_FULL, SpaceUsage, get_space_usage
 from clusters.core.migration.options import read_options
 from clusters.core.observed import MemberReport
-from clusters.core.spec import ClusterSpec, HostKind
+from clusters.core.spec import ClusterSpec, unnamed_external_spec
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,13 +61,8 @@ class Observation:
 
     @property
     def spec(self) -> ClusterSpec:
-        return ClusterSpec(
-            name="",
-            size=len(self.health.voters),
-            version="",
-            token="",
-            host_kind=HostKind.EXTERNAL,
-            members=member_specs(self.survey.members),
+        return unnamed_external_spec(
+            len(self.health.voters), member_specs(self.survey.members)
         )
 
     def is_disconnected(self, member: CheckedMember) -> bool:
