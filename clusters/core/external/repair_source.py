@@ -29,6 +29,10 @@ class RepairSource:
     backup_revision: int = 0
     # Shell lines that give etcdctl the user's own credentials
     client_setup: Sequence[str] = ()
+    # The IDs of members that an alarm or a comparison of hashes names
+    damaged: Sequence[str] = ()
+    # The IDs of members that last ran with another history of the data
+    given_up: Sequence[str] = ()
 
     @classmethod
     def from_survey(cls, survey: Survey, application: str = "") -> Self:
