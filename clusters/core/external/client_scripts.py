@@ -77,7 +77,8 @@ def connect_lines(cluster_id: str, old_id: str) -> list[str]:
         "found=",
         'for url in $urls; do if serves; then found="$url"; break; fi; done',
         '[ -n "$found" ] ||',
-        '  fail "The expected cluster has no quorum, or refuses the login: $urls"',
+        '  fail "The expected cluster has no quorum at $urls,',
+        'or another cluster answers there, or the certificates or password are wrong."',
         'export ETCDCTL_ENDPOINTS="$found"',
     ]
 
@@ -129,10 +130,13 @@ def await_script(connect: Sequence[str]) -> str:
     )
 
 
-def remove_script(connect: Sequence[str], member_id: str, own: Sequence[str]) -> str:
+def remove_script(
+    connect: Sequence[str], member_id: str, own: Sequence[str], reached: int
+) -> str:
     """Remove the member if a majority of the other voters answers, counted by ID.
 
-    `own` has the URLs of a member that was down, and may have recovered since.
+    `own` has the URLs of a member that was down, and may have recovered since. The
+    cluster must still have the revision that it had `reached`.
     """
     return subshell(
         *connect,
@@ -141,6 +145,9 @@ def remove_script(connect: Sequence[str], member_id: str, own: Sequence[str]) ->
         "list=$(etcdctl member list -w simple)",
         """printf '%s\\n' "$list" | grep -q "^$id," ||""",
         '  { echo "The member is already removed."; exit 0; }',
+        f'[ "$((0x$(field Revision)))" -ge "${{MIN_REVISION:-{reached}}}" ] ||',
+        f'  fail "The cluster is below revision {reached}, so it may have lost data.',
+        'Get the steps again. To remove the member anyway, export MIN_REVISION=0."',
         """voters=$(printf '%s\\n' "$list" | grep -v -e "^$id," -e ', true$' | cut """
         """-d, -f1)""",
         f"for url in {join(own)}; do",
@@ -174,11 +181,26 @@ def promote_script(connect: Sequence[str], member_id: str) -> str:
     )
 
 
-def disarm_script(connect: Sequence[str]) -> str:
+def disarm_script(connect: Sequence[str], member_id: str) -> str:
+    """Disarm once this member and all that an alarm names are gone.
+
+    etcdctl cannot leave NOSPACE armed, and no space can be freed under CORRUPT.
+    """
     return subshell(
         *connect,
         "alarms=$(etcdctl alarm list -w simple)",
-        'case "$alarms" in *CORRUPT*) etcdctl alarm disarm ;; esac',
+        'case "$alarms" in *CORRUPT*) ;; *) echo "No CORRUPT alarm."; exit 0 ;; esac',
+        "list=$(etcdctl member list -w simple)",
+        """named=$(echo "$alarms" | grep CORRUPT | tr -cd '0-9\\n')""",
+        f"for id in {quote(member_id)} $(printf '%x ' $named); do",
+        """  ! printf '%s\\n' "$list" | grep "^$id," ||""",
+        '    fail "The damaged member $id is still in the cluster. Rebuild it first."',
+        "done",
+        "etcdctl alarm disarm >/dev/null",
+        'echo "The CORRUPT alarm is disarmed."',
+        'case "$alarms" in *NOSPACE*)',
+        '  echo "So is NOSPACE. Free space now, or etcd raises it again."',
+        "esac",
     )
 
 

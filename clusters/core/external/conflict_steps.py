@@ -2,9 +2,12 @@
 
 from collections.abc import Iterator
 
+from clusters.core.external.data_scripts import database_script, sides_script
 from clusters.core.external.incidents import IncidentKind
 from clusters.core.external.manual_steps import OPENSHIFT_STEP, ManualStep
+from clusters.core.external.members import ExternalMember
 from clusters.core.external.quorum_repair import QuorumRepair
+from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.snapshots import OPENSHIFT
@@ -24,6 +27,7 @@ def conflict_steps(
     )
     steps = QuorumRepair(source, target).steps()
     yield from (step for step in steps if step.name in {"look", "save"})
+    yield from _compare(Machines(source, target))
     if kind == IncidentKind.TWO_CLUSTERS:
         text = say(
             "Each cluster may have writes that the other lacks, and etcd cannot merge "
@@ -40,3 +44,25 @@ def conflict_steps(
             name=source.cluster,
         )
     yield ManualStep("decide", say("Stop the members whose data you give up"), text)
+
+
+def _compare(machines: Machines) -> Iterator[ManualStep]:
+    source = machines.source
+    silent = [n for n, m in machines.members.items() if m.id not in source.answering]
+    # The other cluster's machines may not be members of this one.
+    for url in source.endpoints:
+        machines.members.setdefault(url, ExternalMember(id="", name="", endpoint=url))
+    script = sides_script(machines.client(machines.members))
+    yield ManualStep(
+        "sides",
+        say("Compare the members that run"),
+        say("This prints the cluster ID, the revision and the key count of each."),
+        machines.each(machines.ranked()[:1], lambda _: script),
+    )
+    if silent:
+        yield ManualStep(
+            "stopped",
+            say("Compare the members that are stopped"),
+            say("Before etcdutl 3.6, the key count includes old revisions."),
+            machines.each(silent, database_script),
+        )

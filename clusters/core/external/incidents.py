@@ -93,7 +93,7 @@ def _find_outage(state: str, facts: ClusterHealthFacts) -> Incident | None:
         return None
     down, kind = list(filter(is_voter_down, members)), IncidentKind.MEMBER_DOWN
     if not down:
-        down = [one for one in members if one["name"] in facts.get("corrupt", ())]
+        down = [one for one in members if one["name"] in damaged_names(facts)]
         kind = IncidentKind.MEMBER_DAMAGED
     down.sort(key=lambda one: one["name"])
     return Incident(kind, down[0]["name"], down[0]["id"]) if down else None
@@ -102,3 +102,26 @@ def _find_outage(state: str, facts: ClusterHealthFacts) -> Incident | None:
 def is_voter_down(member: MemberHealthFacts) -> bool:
     is_down = not member["serves"] and member["cause"] in _DOWN_CAUSES
     return is_down and member["role"] == Role.VOTER
+
+
+def damaged_names(facts: ClusterHealthFacts) -> set[str]:
+    """Return the members that an alarm or the newest snapshot's comparison names."""
+    return {*facts.get("corrupt", ()), *facts.get("odd", ())}
+
+
+def track_given_up(
+    state: str, facts: ClusterHealthFacts, previous: ClusterHealthFacts
+) -> list[str]:
+    """Return the IDs of the members whose machines last ran with other data.
+
+    Once stopped, they look like any member that is down, but must not be restarted.
+    """
+    if facts.get("found_id"):  # the other cluster is the one that was kept
+        return []
+    is_reset = find_conflict(state, facts) == Incident(IncidentKind.DATA_RESET)
+    return [
+        key
+        for key, one in facts["members"].items()
+        if one["cause"] == IssueCode.FOREIGN_PROCESS
+        or (is_reset if one["serves"] else key in previous.get("given_up", ()))
+    ]

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from shlex import quote
 
 from clusters.core.external.client_scripts import PROMOTE, RETRY, indent
+from clusters.core.external.data_scripts import REFUSE_ONLY_COPY
 from clusters.core.external.machine_scripts import Machine
 from clusters.core.external.restore_scripts import subshell
 
@@ -29,6 +30,12 @@ _INITIAL_CLUSTER = (
     '  if ($1 "" == ENVIRON["id"]) n = ENVIRON["name"]',
     '  count = split($(NF-2), urls, ",")',
     """  for (i = 1; i <= count; i++) print n "=" urls[i] }' | paste -sd, -)""",
+)
+# Stopping a healthy member instead could take the quorum away.
+_REQUIRE_EXITED = (
+    '[ ! -f "$data/member/snap/db" ] || flock -n "$data/member/snap/db" true ||',
+    '  fail "etcd still uses $data. Is this $member? A removed member exits by itself.',
+    'Stop only $member, never another member, then repeat this step."',
 )
 
 
@@ -71,7 +78,7 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
     return [
         *check,
         "stop() {",
-        *indent(machine.stop()),
+        *indent(machine.stop() if machine.installer.stop else _REQUIRE_EXITED),
         "}",
         'case "$row" in *unstarted*)',
         f"  if {is_misstarted}; then",
@@ -80,6 +87,7 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
         "esac",
         'if [ -z "$row" ]; then',
         "  stop",
+        *indent(REFUSE_ONLY_COPY),
         f'  old="$data/before-{token}"',
         '  [ ! -e "$old" ] || old="$old.$(date +%s)"',
         '  [ ! -e "$data/member" ] || mv -T "$data/member" "$old"',
@@ -88,6 +96,7 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
         "fi",
         'case "$row" in *unstarted*)',
         *indent([*_INITIAL_CLUSTER, *configure]),
+        '  ;; *) echo "This machine is already the member $name, and keeps its data."',
         "esac",
         *machine.start(),
     ]
@@ -96,7 +105,8 @@ def add_lines(machine: Machine, token: str, *, as_learner: bool) -> list[str]:
 def finish_lines(voter_urls: Sequence[str], *, promote: bool) -> list[str]:
     """Wait until the member has started, and promote it once it has caught up."""
     return [
-        '[ -n "$row" ] || fail "Add the member first."',
+        '[ -n "$row" ] || fail "No member has the peer URL $peers.',
+        'Add the member first, or export the PEER_URLS that you added it with."',
         f"urls=${{MEMBER_URLS:-{quote(' '.join(voter_urls))}}}",
         *PROMOTE,
         "joined() {",
@@ -131,8 +141,8 @@ def rejoin_server_script(machine: Machine, connect: Sequence[str], token: str) -
         f"    /etc/rancher/{program}/config.yaml "
         f"/etc/rancher/{program}/config.yaml.d/*.yaml \\",
         f"    /etc/systemd/system/{unit}.service* /etc/default/{unit} ||",
-        '    fail "Set server: and token: first, or this server starts a new cluster."',
-        *indent(machine.stop()),
+        """    fail "Set 'server' and 'token' first, or a new cluster starts.\"""",
+        *indent([*machine.stop(), *REFUSE_ONLY_COPY]),
         f'  [ ! -e "$data" ] || mv -T "$data" "$data.before-{token}.$(date +%s)"',
         "fi",
         *machine.start(),

@@ -82,10 +82,10 @@ def _notes(installer: Installer) -> Iterator[Text]:
 def _describe(installer: Installer, folder: str) -> Text:
     if program := installer.reset_program:
         return say(
-            "In {config}, set server: to a running server and token: to its token, "
-            "and remove cluster-init. This moves the old etcd data aside; {program} "
-            "then adds and promotes the member. Wait until the node is ready before "
-            "you add the next.",
+            "In {config}, set “server” to the URL of a running server and “token” to "
+            "its token, and remove “cluster-init”. The script moves the old etcd data "
+            "aside; {program} then adds and promotes the member. Wait until the node "
+            "is ready before you add the next.",
             config=f"/etc/rancher/{program}/config.yaml",
             program=program,
         )

@@ -1,6 +1,6 @@
 """The steps for a member of an external cluster that is down, lost or damaged."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from clusters.core.external.client_scripts import (
@@ -8,6 +8,7 @@ from clusters.core.external.client_scripts import (
     promote_script,
     remove_script,
 )
+from clusters.core.external.data_scripts import check_script, snapshot_script
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.machine_scripts import look_script, restart_script
 from clusters.core.external.manual_steps import (
@@ -34,6 +35,10 @@ class MemberRepair:
         self._target = target
         listed = (name for name, m in self._machines.members.items() if m.id)
         self._name = self._machines.find(member, listed)
+        self._others = [name for name in self._machines.ranked() if name != self._name]
+
+    def _connect(self, names: Sequence[str]) -> list[str]:
+        return self._machines.connect(names, cluster_id=self._source.cluster_id)
 
     def notes(self) -> Iterator[Text]:
         """Yield what the operator must know before the first step."""
@@ -47,9 +52,7 @@ class MemberRepair:
         machines, name = self._machines, self._name
         member = machines.members[name]
         if member.is_learner and member.id in self._source.answering:
-            connect = machines.connect(
-                machines.ranked(), cluster_id=self._source.cluster_id
-            )
+            connect = self._connect(machines.ranked())
             yield ManualStep(
                 "promote",
                 say("Promote {name}", name=name),
@@ -66,6 +69,19 @@ class MemberRepair:
             ),
             machines.each([name], look_script),
         )
+        if self._others:
+            yield self._check()
+        wrong = {*self._source.damaged, *self._source.given_up}
+        good = [one for one in self._others if machines.members[one].id not in wrong]
+        if member.id in wrong and good:
+            yield ManualStep(
+                "snapshot",
+                say("Save a snapshot of a healthy member"),
+                say("The file contains all keys and secrets."),
+                (Script(good[0], snapshot_script(self._connect(good))),),
+            )
+            yield from self._replace(say("Remove {name} from the cluster", name=name))
+            return
         can_stop = bool(machines.installer.stop)
         yield ManualStep(
             "restart",
@@ -76,12 +92,25 @@ class MemberRepair:
             ),
             machines.each([name] if can_stop else [], restart_script),
         )
-        yield from self._replace()
+        title = say("Otherwise, remove {name} from the cluster", name=name)
+        yield from self._replace(title)
 
-    def _replace(self) -> Iterator[ManualStep]:
-        machines, name = self._machines, self._name
+    def _check(self) -> ManualStep:
+        connect, own = self._connect(self._others), self._machines.urls([self._name])
+        return ManualStep(
+            "check",
+            say("Check that {name} does not have the only copy", name=self._name),
+            say(
+                "Members that lost their data can form an empty cluster with the same "
+                "ID. The script fails if this member's revision is higher than the "
+                "cluster's. Skip it only if the machine is gone."
+            ),
+            self._machines.each([self._name], lambda m: check_script(m, connect, own)),
+        )
+
+    def _replace(self, title: Text) -> Iterator[ManualStep]:
+        machines, name, others = self._machines, self._name, self._others
         member_id = machines.members[name].id
-        others = [other for other in machines.ranked() if other != name]
         if not others:
             yield ManualStep(
                 "restore",
@@ -93,11 +122,11 @@ class MemberRepair:
                 ),
             )
             return
-        connect = machines.connect(others, cluster_id=self._source.cluster_id)
+        connect, reached = self._connect(others), self._source.highest_revision
         own = [] if member_id in self._source.answering else machines.urls([name])
         yield ManualStep(
             "remove",
-            say("Otherwise, remove {name} from the cluster", name=name),
+            title,
             say(
                 "First check that the cluster still has your keys. If not, the others "
                 "have started without their data, and this member may have the only "
@@ -105,14 +134,14 @@ class MemberRepair:
                 "keep a quorum. Keep the old member off afterwards. If several members"
                 " are lost, remove them all before you add one."
             ),
-            (Script(others[0], remove_script(connect, member_id, own)),),
+            (Script(others[0], remove_script(connect, member_id, own, reached)),),
         )
         yield from join_steps(machines, [name], connect, f"rejoin-{digest(member_id)}")
         yield ManualStep(
             "disarm",
             say("Disarm a CORRUPT alarm, if there is one"),
             say("The alarm outlasts its member. First replace every damaged member."),
-            (Script(others[0], disarm_script(connect)),),
+            (Script(others[0], disarm_script(connect, member_id)),),
         )
 
 
@@ -125,6 +154,14 @@ class MemberRejoin(MemberRepair):
     def notes(self) -> Iterator[Text]:
         yield from super().notes()
         yield KEEP_OFF_NOTE
+        if not (member := self._machines.members[self._name]).name:
+            yield say(
+                "{id} was added with the peer URL {urls}, but has not started. Run the "
+                "steps on that machine. If the URL is wrong, run “etcdctl member "
+                "remove {id}” instead.",
+                id=member.id,
+                urls=", ".join(filter(str.isprintable, member.peer_urls)),
+            )
 
     def steps(self) -> Iterator[ManualStep]:
         if self._source.application == OPENSHIFT:
@@ -134,6 +171,5 @@ class MemberRejoin(MemberRepair):
         member = machines.members[name]
         if member.is_learner:  # its ID is the new one, which needs no removal
             machines.members[name] = replace(member, id="", is_learner=False)
-        others = [other for other in machines.ranked() if other != name]
-        connect = machines.connect(others, cluster_id=self._source.cluster_id)
+        connect = self._connect(self._others)
         yield from join_steps(machines, [name], connect, f"rejoin-{digest(member.id)}")

@@ -30,7 +30,7 @@ def find_health_issues(
     serving = {n: r for n, r in checked.reports.items() if r.serves}
     found = [
         *find_alarm_issues(spec, serving),
-        *_divergence_issues(divergent),
+        *find_divergence_issues(divergent),
         *_data_removed_issues(emptied),
         *find_data_reset_issues(watermark),
         *_cluster_id_issues(checked, known_id),
@@ -43,7 +43,7 @@ def most_severe_first(issues: Iterable[HealthIssue]) -> tuple[HealthIssue, ...]:
     return tuple(sorted(issues, key=lambda one: list(IssueCode).index(one.code)))
 
 
-def _divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
+def find_divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
     if names:
         yield HealthIssue(
             code=IssueCode.DIFFERS,

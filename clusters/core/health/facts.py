@@ -95,6 +95,8 @@ class ClusterHealthFacts(TypedDict, total=False):
     found_id: str  # an unexpected cluster ID
     broken_links: list[list[str]]
     confirmed_broken_links: list[list[str]]
+    odd: Sequence[str]  # members whose data diverges
+    corrupt: Sequence[str]
     # Only for managed clusters.
     drift: list[Serialized]
     by_hand: ManualChanges
@@ -102,10 +104,9 @@ class ClusterHealthFacts(TypedDict, total=False):
     disk_room: int | None  # the least free disk space for one member
     instances: int  # a checksum
     no_restart: list[str]  # members without a restart policy
-    odd: Sequence[str]  # members whose data diverges
-    corrupt: Sequence[str]
     # Only for external clusters.
     members: dict[str, MemberHealthFacts]  # by member ID
+    given_up: list[str]  # IDs of members that last ran with other data
     unchecked: int
     revision: int | None
     is_quota_known: bool

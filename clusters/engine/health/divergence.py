@@ -6,6 +6,8 @@ from uuid import UUID
 from django.db.models import QuerySet
 
 from clusters.core.backups.manifest import Manifest, get_divergent_members
+from clusters.core.external.members import member_specs
+from clusters.core.external.snapshots import recorded_members
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind, OperationState
@@ -37,6 +39,16 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
         finished_at__gt=taken_at,
     )
     return () if since.exists() else divergent
+
+
+def find_divergent_ids(cluster: Cluster) -> set[str]:
+    """Return the same for an external cluster, by ID: a rebuilt member has another."""
+    for stored, _ in _newest(cluster.pk):
+        manifest = Manifest.from_json(stored)
+        names = get_divergent_members(manifest)
+        members = member_specs(recorded_members(manifest.external))
+        return {member.etcd_id for member in members if member.name in names}
+    return set()
 
 
 @compiled_once

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.cluster_finding import build_warning
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
+from clusters.core.external.incidents import track_given_up
 from clusters.core.external.member_health import check_members
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import (
@@ -19,7 +20,11 @@ from clusters.core.external.summary import (
 )
 from clusters.core.health.alarms import corrupt_members, find_alarm_issues
 from clusters.core.health.authentication import find_auth_issues
-from clusters.core.health.detection import find_data_reset_issues, most_severe_first
+from clusters.core.health.detection import (
+    find_data_reset_issues,
+    find_divergence_issues,
+    most_severe_first,
+)
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.partitions import link_facts
@@ -32,6 +37,7 @@ from clusters.engine.external.membership import store_survey
 from clusters.engine.external.survey import survey_cluster
 from clusters.engine.health import external_metrics, results
 from clusters.engine.health.compaction import is_compacted
+from clusters.engine.health.divergence import find_divergent_ids
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.etcd.channels import ChannelPool
@@ -105,7 +111,11 @@ def _evaluate(
     serving = [report for report in found.reports.values() if report.serves]
     revision = max((report.revision for report in serving), default=0)
     reached = RevisionWatermark.from_facts(start.previous).advance(revision, now)
-    issues = most_severe_first(_find_issues(spec, settings, found, reached))
+    divergent = find_divergent_ids(cluster)
+    odd = [member.name for member in found.members if member.id in divergent]
+    issues = most_severe_first(
+        [*_find_issues(spec, settings, found, reached), *find_divergence_issues(odd)]
+    )
     summary = summarize_external(found, issues)
     space = get_space_usage(spec, {k: r for k, r in found.reports.items() if r.version})
     facts = summary.as_json() | {
@@ -124,7 +134,9 @@ def _evaluate(
         ],
         "corrupt": corrupt_members(spec, found.reports),
         "members": _member_facts(found, start, now),
+        "odd": odd,
     }
+    facts["given_up"] = track_given_up(summary.state, facts, start.previous)
     return CheckResult(
         cluster=cluster,
         start=start,

@@ -1,6 +1,6 @@
 """The steps that repair an external cluster, from its last health check."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -10,8 +10,10 @@ from clusters.core.external.conflict_steps import conflict_steps
 from clusters.core.external.incidents import (
     Incident,
     IncidentKind,
+    damaged_names,
     find_conflict,
     find_incident,
+    is_voter_down,
 )
 from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.member_repair import MemberRejoin, MemberRepair
@@ -112,6 +114,8 @@ class RepairPlanner:
             notes, steps = self._for_member(incident, target)
         else:
             notes, steps = self._for_quorum(target, members)
+        if incident and not self._conflict:
+            notes = (*self._name_other_members(incident), *notes)
         return RepairCommandsView(
             cluster=self._cluster.name,
             incident=incident.kind.value if incident else "",
@@ -122,6 +126,21 @@ class RepairPlanner:
             notes=tuple(map(translate, notes)),
             steps=step_views(steps),
         )
+
+    def _name_other_members(self, incident: Incident) -> Iterator[Text]:
+        if ids := self._facts.get("given_up"):
+            yield say(
+                "Keep etcd off on {names} until a step adds it again: it last ran "
+                "there with other data than this cluster's.",
+                names=", ".join(self._checked[key]["name"] for key in ids),
+            )
+        down = {one["name"] for one in self._checked.values() if is_voter_down(one)}
+        if incident.member and (others := down - {incident.member}):
+            yield say(
+                "Also down: {names}. Choose each (--member) for its own steps. Restart "
+                "or remove all of them before you add a member.",
+                names=", ".join(sorted(others)),
+            )
 
     def _choose(self, wanted: Sequence[str]) -> Incident | None:
         if self.serves and wanted:
@@ -185,7 +204,8 @@ class RepairPlanner:
         source = replace(self._read_source(), members=members)
         member = self._members[incident.member]
         is_former = member not in self._cluster.external.members
-        rejoins = is_former and incident.kind == IncidentKind.NOT_JOINED
+        is_unstarted = is_former or not member.name
+        rejoins = is_unstarted and incident.kind == IncidentKind.NOT_JOINED
         repair = (MemberRejoin if rejoins else MemberRepair)(
             source, target, incident.member_id
         )
@@ -194,7 +214,14 @@ class RepairPlanner:
             notes.append(
                 say("Then show these steps again for any other missing member.")
             )
-        is_named = incident.member in self._facts.get("corrupt", ())
+        damaged = damaged_names(self._facts)
+        if incident.kind == IncidentKind.MEMBER_DAMAGED and damaged:
+            text = say(
+                "The data of {names} differs from that of the other members.",
+                names=", ".join(sorted(damaged)),
+            )
+            notes.insert(0, text)
+        is_named = incident.member in damaged
         if incident.kind == IncidentKind.MEMBER_DAMAGED and not is_named:
             text = say(
                 "{name} is serving. Continue only if you know that its data is "
@@ -265,7 +292,7 @@ class RepairPlanner:
         )
 
     def _read_source(self) -> RepairSource:
-        cluster = self._cluster
+        cluster, damaged = self._cluster, damaged_names(self._facts)
         return RepairSource(
             members=cluster.external.members,
             answering={
@@ -279,4 +306,6 @@ class RepairPlanner:
             highest_revision=RevisionWatermark.from_facts(self._facts).revision,
             application=find_application(str(cluster.pk), cluster),
             cluster=cluster.name,
+            damaged=[k for k, one in self._checked.items() if one["name"] in damaged],
+            given_up=self._facts.get("given_up", ()),
         )

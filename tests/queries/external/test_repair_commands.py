@@ -7,12 +7,14 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from clusters import queries
+from clusters.core.backups.manifest import DataComparison
 from clusters.core.errors import BackendError
 from clusters.core.external.snapshots import describe_source
 from clusters.core.observed import NO_LEADER
 from clusters.core.text import say
 from clusters.models import Cluster
 from clusters.queries.external.repair_commands import repair_commands
+from tests.alert_evaluation import Evaluations
 from tests.engine.external.surveys import NAMES as ODD_NAMES
 from tests.engine.external.surveys import answers_of, check_with
 from tests.stored_snapshots import store_snapshot
@@ -106,7 +108,8 @@ def test_a_member_that_may_have_the_better_data_is_not_replaced(
     check_with("a", [*own, last])
     found = repair_commands("a", members=["cp3"])
     assert found.incident == incident
-    assert [step.name for step in found.steps] == ["clients", "look", "save", "decide"]
+    names = " ".join(step.name for step in found.steps)
+    assert names == "clients look save sides stopped decide"
     assert queries.cluster_page("a").next_act.words == found.title
     if incident == "two_clusters":
         refused = admin_client.post(
@@ -150,3 +153,74 @@ def test_the_list_needs_no_query_per_incident(db):
         counts.append(len(captured))
     assert {row.next_act.member for row in rows} == {"cp3"}
     assert counts[1] == counts[2]
+
+
+def test_the_other_cluster_is_not_restarted_once_it_is_stopped(backup):
+    *own, last = answers_of(NAMES, serving=3)
+    check_with("a", [*own, replace(last, report=replace(last.report, cluster_id=9))])
+    for _ in range(2):
+        check_with("a", answers_of(NAMES, serving=2, silent=1))
+    found = repair_commands("a")
+    assert "Keep etcd off on cp3 " in found.notes[0]
+    assert "restart" not in [step.name for step in found.steps]
+
+    check_with("a", [*own, last])
+    check_with("a", answers_of(NAMES, serving=2, silent=1))
+    assert "restart" in [step.name for step in repair_commands("a").steps]
+
+
+def test_the_empty_cluster_is_not_restarted_once_it_is_stopped(backup):
+    *own, last = answers_of(NAMES, serving=2, silent=1)
+    own = [replace(a, report=replace(a.report, revision=2)) for a in own]
+    check_with("a", [*own, last])
+    check_with("a", answers_of(NAMES, serving=0, silent=3))
+    found = repair_commands("a")
+    assert "Keep etcd off on cp1, cp2 " in found.notes[0]
+    (start,) = (step for step in found.steps if step.name == "start")
+    assert [script.member for script in start.scripts] == ["cp3"]
+
+
+def test_every_member_that_is_down_is_named(db):
+    names = (*NAMES, "cp4", "cp5")
+    check_with("a", answers_of(names, serving=5))
+    check_with("a", answers_of(names, serving=3, silent=2))
+    assert "Also down: cp5." in repair_commands("a").notes[0]
+    assert "Also down: cp4." in repair_commands("a", members=["cp5"]).notes[0]
+
+
+def with_last_member(answers, **changes):
+    *others, last = answers[0].report.members
+    members = (*others, replace(last, **changes))
+    return [
+        replace(a, report=replace(a.report, members=members, member_id=member.id))
+        for a, member in zip(answers, members, strict=False)
+    ]
+
+
+def test_a_learner_at_a_new_address_is_started_and_not_removed(backup):
+    new = {"id": 5, "name": "", "peer_urls": ("http://new:2380",), "client_urls": ()}
+    check_with("a", with_last_member(answers_of(NAMES, 2), is_learner=True, **new))
+    found = repair_commands("a")
+    assert [step.name for step in found.steps] == ["add-1", "promote-1"]
+    assert "peer URL http://new:2380," in " ".join(found.notes)
+
+
+def test_a_member_that_differed_in_a_snapshot_is_rebuilt(
+    transactional_db, backup, monkeypatch
+):
+    alerts, answers = Evaluations(monkeypatch), answers_of(NAMES, serving=3)
+    alerts.after()
+    backup.manifest["members"] = dict.fromkeys(NAMES, DataComparison.SAME)
+    backup.manifest["members"]["cp3"] = DataComparison.OTHER
+    backup.save()
+    check_with("a", answers)
+    found = repair_commands("a")
+    assert queries.cluster_page("a").next_act.words == found.title == "Rebuild cp3"
+    assert "cp3 differs" in found.notes[0]
+    assert [step.name for step in found.steps[1:4]] == ["check", "snapshot", "remove"]
+    alerts.lasting(900)
+    (alert,) = (one for one in alerts.events if one.rule == "data_at_risk")
+    assert "Rebuild cp3" in str(alert.next_step)
+
+    check_with("a", with_last_member(answers, id=5))
+    assert queries.cluster_page("a").next_act is None
