@@ -63,6 +63,9 @@ def _compare(machines: Machines) -> Iterator[ManualStep]:
         yield ManualStep(
             "stopped",
             say("Compare the members that are stopped"),
-            say("Before etcdutl 3.6, the key count includes old revisions."),
+            say(
+                "This prints the revision and the key count. Older releases of etcdutl "
+                "also count old revisions as keys."
+            ),
             machines.each(silent, database_script),
         )
