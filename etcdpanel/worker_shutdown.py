@@ -20,6 +20,8 @@ from clusters.engine.backups.background_process import stop_background_processes
 from etcdpanel.celery import app
 
 _POLL_SECONDS = 0.05
+# With the soft shutdown timeout, less than the 30 s that the files in deploy/ allow.
+_EXIT_SECONDS = 8
 _NEVER = threading.Event()
 
 # One byte signals shutdown, followed by one busy flag per child.
@@ -36,6 +38,7 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
         while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < deadline:
             _NEVER.wait(_POLL_SECONDS)
         stop_background_processes(os.getpid())
+        _set_exit_deadline()
 
     def stop(self, in_sighandler: bool = False, exitcode: int | None = None) -> None:  # noqa: FBT001, FBT002 (Celery's signature)
         """Exit after an unrecoverable error, so that the worker can be restarted.
@@ -47,6 +50,17 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
             self.wait_for_soft_shutdown()
             os._exit(EX_FAILURE)
         super().stop(in_sighandler, exitcode)
+
+
+def _set_exit_deadline() -> None:
+    """Exit even if the pool does not stop. The children end with this process.
+
+    Celery joins the pool inside its signal handler. If the signal interrupted the start
+    of a child, the pool's state is incomplete, and the join may never return.
+    """
+    timer = threading.Timer(_EXIT_SECONDS, os._exit, [EX_FAILURE])
+    timer.daemon = True
+    timer.start()
 
 
 def _set_busy(*, busy: bool) -> None:

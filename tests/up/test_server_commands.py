@@ -19,6 +19,14 @@ from tests.up.remote_client import RemoteClient
 ETCDPANEL = (str(ROOT / "manage.py"),)
 LINK = "/accounts/set-password/MQ/"
 TOKEN = "d0a1b2-0123456789abcdef"
+WORKER_WHOSE_POOL_HANGS = """
+import os, threading
+os.environ["REMAP_SIGTERM"] = "SIGQUIT"
+from billiard.pool import Pool
+from etcdpanel import worker
+Pool.join = lambda _: threading.Event().wait()
+worker.main()
+"""
 
 
 @pytest.fixture
@@ -81,6 +89,20 @@ def test_a_worker_beside_a_scheduler_gets_tasks_and_both_stop(panel, start):
             process.terminate()
             assert process.wait(TIMEOUT_SECONDS) in {0, 1, -signal.SIGTERM}
     finally:
+        broker.stop()
+
+
+@pytest.mark.extended
+def test_a_worker_exits_although_its_pool_does_not_stop(panel, start):
+    broker = Broker().start()
+    variables = {"ETCDPANEL_REDIS_URL": broker.url, "PYTHONPATH": str(ROOT)}
+    worker = start("-c", WORKER_WHOSE_POOL_HANGS, **variables)
+    try:
+        until(panel.home.worker_heartbeat.exists)
+        worker.terminate()
+        assert worker.wait(TIMEOUT_SECONDS) == 1
+    finally:
+        worker.kill()
         broker.stop()
 
 

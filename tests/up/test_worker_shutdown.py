@@ -23,6 +23,7 @@ def page(monkeypatch):
 def worker(monkeypatch):
     conf = SimpleNamespace(worker_soft_shutdown_timeout=600)
     monkeypatch.setattr(worker_shutdown, "app", SimpleNamespace(conf=conf))
+    monkeypatch.setattr(worker_shutdown, "_set_exit_deadline", lambda: None)
     return worker_shutdown.Worker.__new__(worker_shutdown.Worker)
 
 
