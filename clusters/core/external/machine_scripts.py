@@ -36,7 +36,15 @@ sed -E -i.before-join --follow-symlinks \
   -e '/^ *ETCD_(INITIAL_CLUSTER(_STATE)?|DISCOVERY\w*|FORCE_NEW_CLUSTER)=/d' \
   -e "s|^ *ETCD_INITIAL_ADVERTISE_PEER_URLS=|$flags\n&|" "$config"
 """
+# Each WAL file begins with its cluster ID: the tenth varint from byte 24 on.
+READ_CLUSTER_ID = r"""n=0; bits=0; wal_id=0  # the cluster ID in the WAL's header
+for byte in $(od -An -v -tu1 -j24 -N40 "$data"/member/wal/*.wal 2>/dev/null); do
+  [ "$n" != 9 ] || { wal_id=$((wal_id | (byte & 127) << bits)); bits=$((bits + 7)); }
+  n=$((n + (byte < 128)))
+done
+wal_id=$(printf %x "$wal_id")""".splitlines()
 _HOST = re.compile(r"://(?:\[([\w:.]+)\]|(\w[\w.-]*))", re.ASCII)
+_PLAIN_URL = re.compile(r"[\w.:/\[\]%-]+", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,14 +136,14 @@ class Machine:
             '[ ! -f "$db" ] || flock -w 120 "$db" true || fail "etcd still runs."',
         ]
 
-    def start(self) -> list[str]:
+    def start(self, *, enable: bool = True) -> list[str]:
         installer = self.installer
         if installer.is_static_pod:
             return [f"[ ! -f {_STOPPED_POD} ] || {line}" for line in installer.start]
         if not installer.unit:
             return ['echo "Start etcd on this machine now, unless it runs."']
         reset = f"systemctl reset-failed {installer.unit} 2>/dev/null || true"
-        return [reset, *installer.start]
+        return [reset, *(installer.enable if enable else ()), *installer.start]
 
     def configure(self) -> list[str]:
         """Make the stopped member join $cluster, and keep a copy of its settings."""
@@ -164,8 +172,59 @@ def look_script(machine: Machine) -> str:
     return subshell(*machine.locate(), *(f"{line} || true" for line in lines))
 
 
-def start_script(machine: Machine, guard: Sequence[str]) -> str:
-    return subshell(*_require_data(machine), *guard, *machine.start())
+def if_other_cluster(cluster_id: str, command: str) -> list[str]:
+    """Run the command if $data is known to belong to another cluster, $wal_id."""
+    if not cluster_id:
+        return []
+    case = f'case "$wal_id" in 0 | {quote(cluster_id)}) ;; *)'
+    return [*READ_CLUSTER_ID, case, f"  {command}", "esac"]
+
+
+def start_survivor_script(
+    machine: Machine, cluster_id: str, guard: Sequence[str]
+) -> str:
+    skip = 'echo "$data belongs to another cluster, $wal_id: keep etcd off."; exit 0'
+    return subshell(
+        *_require_data(machine),
+        *guard,
+        *if_other_cluster(cluster_id, skip),
+        *machine.start(),
+    )
+
+
+def start_added_script(
+    machine: Machine, cluster_id: str, members: Sequence[ExternalMember]
+) -> str:
+    """Start a member for the first time. etcd knows the others by their peer URLs."""
+    cluster = ",".join(
+        f"{'$name' if member == machine.member else member.id}={url}"
+        for member in members
+        for url in member.peer_urls
+    )
+    if not all(_PLAIN_URL.fullmatch(url) for m in members for url in m.peer_urls):
+        return ""
+    configure = [
+        'echo "--initial-cluster=$cluster"; echo --initial-cluster-state=existing'
+    ]
+    if machine.installer.config:
+        configure = [*machine.stop(), *machine.configure()]
+    refuse = 'fail "Stop etcd and move $data/member aside: it is of another cluster."'
+    return subshell(
+        *machine.locate(),
+        *machine.confirm(),
+        *machine.identify(),
+        *if_other_cluster(cluster_id, refuse),
+        f'cluster="{cluster}"',
+        *configure,
+        *machine.start(),
+    )
+
+
+def keep_off_script(machine: Machine) -> str:
+    """Stop etcd and disable its unit. A static Pod stays off without its manifest."""
+    unit = machine.installer.unit
+    disable = [f"systemctl disable {unit}"] if unit else []
+    return subshell(*machine.locate(), *machine.confirm(), *disable, *machine.stop())
 
 
 def restart_script(machine: Machine) -> str:
@@ -173,7 +232,7 @@ def restart_script(machine: Machine) -> str:
     unit = machine.installer.unit
     stop = [f"systemctl stop {unit}"] if unit else machine.stop()
     return subshell(
-        *machine.confirm(), *_require_data(machine), *stop, *machine.start()
+        *machine.confirm(), *_require_data(machine), *stop, *machine.start(enable=False)
     )
 
 

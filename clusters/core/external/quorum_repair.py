@@ -7,7 +7,12 @@ from clusters.core.backups.revisions import FIRST_WITH_BUMP
 from clusters.core.etcd.releases import Version
 from clusters.core.external import client_scripts, manual_steps, survivor_scripts
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, KILLS_PODS_NOTE, join_steps
-from clusters.core.external.machine_scripts import look_script, start_script
+from clusters.core.external.keep_off_step import keep_off_steps
+from clusters.core.external.machine_scripts import (
+    look_script,
+    start_added_script,
+    start_survivor_script,
+)
 from clusters.core.external.manual_steps import ManualStep, Script, sentences
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
@@ -17,7 +22,7 @@ from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.text import Text, say
 
 _MISSING_WRITES = say(
-    "Writes after that revision are lost, even if they were acknowledged: those that "
+    "Writes that this data lacks are lost, even if they were acknowledged: those that "
     "only the lost members had applied and, if the survivor crashed, possibly its last "
     "ones."
 )
@@ -36,11 +41,14 @@ class QuorumRepair:
         self._machines = machines = Machines(source, target)
         self._installer = machines.installer
         self._chosen = machines.choose(chosen) or machines.ranked()[:1]
+        self._others = [name for name in machines.voters if name not in self._chosen]
         self._digest = manual_steps.digest(
             source.cluster_id or sorted(source.endpoints)
         )
-        self._is_guess = not (chosen or source.answering)
-        self._best = max([source.backup_revision, *source.answering.values()])
+        unfit = {*source.damaged, *source.given_up}
+        revisions = [n for key, n in source.answering.items() if key not in unfit]
+        self._is_guess = not (chosen or revisions)
+        self._best = max([source.backup_revision, *revisions])
         self._prefix = f"etcd-{self._digest}"
         self._is_kubernetes = self._installer.is_kubernetes or bool(source.application)
 
@@ -61,8 +69,8 @@ class QuorumRepair:
         )
         if self._is_guess:
             yield say(
-                "No member answers, so a restore would go onto the first one, {name}. "
-                "If its machine is gone, choose another (--member).",
+                "No member answers with usable data, so a restore would go onto "
+                "{name}. If its machine is gone, choose another (--member).",
                 name=", ".join(self._chosen),
             )
         if not self._machines.are_known:
@@ -85,17 +93,18 @@ class QuorumRepair:
         yield self._compare()
         if source.backup_id:
             yield self._backup()
+        yield from keep_off_steps(machines, self._others)
         program = self._installer.reset_program
         yield self._reset(program) if program else self._restore()
         # A reset keeps the cluster ID.
         old_id = "" if program else source.cluster_id
         connect = machines.connect(self._chosen, old_id=old_id)
         yield self._verify(connect)
+        yield self._alarms(connect)
         if source.cluster and not program:
             yield manual_steps.accept_step(source.cluster)
-        others = [name for name in machines.voters if name not in self._chosen]
         token = manual_steps.digest([member.id for member in source.members])
-        yield from join_steps(machines, others, connect, f"rejoin-{token}")
+        yield from join_steps(machines, self._others, connect, f"rejoin-{token}")
 
     def _try_without_restore(self) -> Iterator[ManualStep]:
         machines = self._machines
@@ -120,14 +129,11 @@ class QuorumRepair:
             machines.each(
                 machines.members,
                 lambda m: survivor_scripts.save_script(
-                    m,
-                    machines.client([m.label]),
-                    self._prefix,
-                    answers=m.member.id in self._source.answering,
+                    m, machines.client([m.label]), self._prefix, self._source
                 ),
             ),
         )
-        guard = []
+        guard, given_up = [], self._source.given_up
         if old_id := self._source.cluster_id:
             guard = machines.client(self._chosen)
             guard += client_scripts.refuse_restored_lines(old_id)
@@ -138,8 +144,12 @@ class QuorumRepair:
                 "First correct what stopped or separated them. Leave running members "
                 "alone, and start none without its data."
             ),
-            machines.each(machines.voters, lambda m: start_script(m, guard)),
+            machines.each(
+                (name for name, m in machines.voters.items() if m.id not in given_up),
+                lambda m: start_survivor_script(m, old_id, guard),
+            ),
         )
+        yield from self._start_added()
         check = client_scripts.quorum_script(self._client(machines.ranked()))
         yield ManualStep(
             "quorum",
@@ -152,15 +162,40 @@ class QuorumRepair:
             machines.each(machines.voters, lambda _: check),
         )
 
+    def _start_added(self) -> Iterator[ManualStep]:
+        source, machines = self._source, self._machines
+        added = {
+            name: member.peer_urls
+            for name, member in machines.members.items()
+            if member.peer_urls and not (member.name or member.is_learner)
+        }
+        if not added or self._installer.reset_program:
+            return
+        urls = (url for each in added.values() for url in each if url.isprintable())
+        yield ManualStep(
+            "start-added",
+            say("Start the voter that was added but never started"),
+            say(
+                "It counts toward the quorum, and needs no data. Run this on the "
+                "machine of {urls}. If the script prints flags, start etcd with them "
+                "and that peer URL. If no machine can have that address, go on.",
+                urls=", ".join(urls),
+            ),
+            machines.each(
+                added,
+                lambda m: start_added_script(m, source.cluster_id, source.members),
+            ),
+        )
+
     def _client(self, names: Sequence[str]) -> list[str]:
         least = survivor_scripts.least_revision_lines(self._prefix, self._best)
-        return [*self._machines.client(names), *least]
+        expected = f"cluster_id={shlex.quote(self._source.cluster_id)}"
+        return [*self._machines.client(names), expected, *least]
 
     def _guard(self) -> list[str]:
         """Refuse older data, and a second cluster if the others have come back."""
-        others = [name for name in self._machines.voters if name not in self._chosen]
         return [
-            *self._client(others),
+            *self._client(self._others),
             *survivor_scripts.REQUIRE_NEWEST,
             *client_scripts.refuse_quorum_lines(),
         ]
@@ -205,9 +240,10 @@ class QuorumRepair:
             say("Find the most advanced survivor"),
             say(
                 "This prints a file and its revision for each survivor. For a copied "
-                "data directory, it first applies the write-ahead log. If a CORRUPT "
-                "alarm named a member, move its file out of the working directory and "
-                "use another."
+                "data directory, it first applies the write-ahead log. Compare "
+                "revisions only within one cluster ID: an abandoned restore has a "
+                "higher revision, but older data. Use no file of a member that a "
+                "CORRUPT alarm has named."
             ),
             self._machines.each(
                 self._machines.members,
@@ -237,9 +273,10 @@ class QuorumRepair:
     def _restore(self) -> ManualStep:
         source, machines = self._source, self._machines
         bump = manual_steps.rounded_bump(self._best, source.highest_revision)
+        several = self._chosen if len(self._chosen) > 1 else []
         initial_cluster = ",".join(
             f"{name}={url}"
-            for name in self._chosen
+            for name in several
             for url in machines.voters[name].peer_urls
         )
         texts = [
@@ -249,6 +286,15 @@ class QuorumRepair:
                 "RESTORE_FILE to its path. The script raises the revision, so that "
                 "clients notice the restore.",
                 names=", ".join(self._chosen),
+            ),
+            say(
+                "Set RESTORE_FILE to a copy of the same file on each of them, even if "
+                "revisions are equal. With different files, they form no quorum."
+            )
+            if several
+            else say(
+                "On a new address, set PEER_URLS unless the installer's settings have "
+                "it, and in the later steps MEMBER_URLS to the new client URL."
             ),
             _MISSING_WRITES,
         ]
@@ -271,7 +317,7 @@ class QuorumRepair:
         text = say(
             "{program} continues with this server's own data, and does not raise the "
             "revision. If another survivor is more advanced, choose that member "
-            "instead. Remove server: from {config} until the reset is done.",
+            "instead. Remove the “server:” line from {config} until the reset is done.",
             program=program,
             config=f"/etc/rancher/{program}/config.yaml",
         )
@@ -291,6 +337,22 @@ class QuorumRepair:
                 self._chosen,
                 lambda m: survivor_scripts.reset_script(m, self._prefix, self._guard()),
             ),
+        )
+
+    def _alarms(self, connect: Sequence[str]) -> ManualStep:
+        machines = self._machines
+        names = {m.id: name for name, m in machines.members.items() if m.id}
+        script = survivor_scripts.alarms_script(connect, names)
+        return ManualStep(
+            "alarms",
+            say("Disarm the alarms that came with the data"),
+            say(
+                "They block writes. If CORRUPT names the member whose data you "
+                "restored, stop etcd and restore other data instead. NOSPACE returns "
+                "if the database is still full; etcdpanel diagnose then shows how to "
+                "free space."
+            ),
+            machines.each(self._chosen[:1], lambda _: script),
         )
 
     def _verify(self, connect: Sequence[str]) -> ManualStep:

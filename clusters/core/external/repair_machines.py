@@ -53,9 +53,15 @@ class Machines:
         return [name for name in self.voters if name in found]
 
     def ranked(self) -> list[str]:
-        """Return the voters, the most advanced first and the silent ones last."""
-        revisions = self.source.answering
-        return sorted(self.voters, key=lambda n: -revisions.get(self.voters[n].id, -1))
+        """Return the voters: the most advanced, then the silent, then the damaged."""
+        source = self.source
+        unfit = {*source.damaged, *source.given_up}
+
+        def rank(name: str) -> tuple[bool, int]:
+            key = self.voters[name].id
+            return key in unfit, -source.answering.get(key, -1)
+
+        return sorted(self.voters, key=rank)
 
     def urls(self, names: Iterable[str]) -> list[str]:
         """Return the members' client URLs, but none that would give up TLS."""

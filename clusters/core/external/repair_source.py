@@ -50,4 +50,7 @@ class RepairSource:
             version=next(filter(None, versions), ""),
             highest_revision=max(revisions.values(), default=0),
             application=application,
+            damaged=sorted(
+                {as_hex(n) for one in survey.reports.values() for n in one.corrupt if n}
+            ),
         )

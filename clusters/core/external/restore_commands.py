@@ -11,6 +11,7 @@ from clusters.core.etcd import ids
 from clusters.core.etcd.releases import Version
 from clusters.core.external import restore_scripts as scripts
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
+from clusters.core.external.keep_off_step import keep_off_steps
 from clusters.core.external.manual_steps import (
     FIRST_WITHOUT_V2,
     KUBERNETES_NOTES,
@@ -80,6 +81,7 @@ class ManualRestore:
         self._chosen = self._machines.choose(chosen)
         if self._chosen:
             self._voters = {name: self._all_voters[name] for name in self._chosen}
+        self._others = [name for name in self._all_voters if name not in self._voters]
         self._initial_cluster = ",".join(
             f"{name}={url}" for name, m in self._voters.items() for url in m.peer_urls
         )
@@ -120,7 +122,7 @@ class ManualRestore:
             "Everything written after the snapshot is lost. Take a snapshot first if "
             "the cluster still answers."
         )
-        if len(self._voters) < len(self._all_voters):
+        if self._others:
             yield KEEP_OFF_NOTE
         if self._installer.reset_program:
             return
@@ -155,6 +157,7 @@ class ManualRestore:
     def steps(self) -> Iterator[ManualStep]:
         yield self._download()
         if program := self._installer.reset_program:
+            yield from keep_off_steps(self._machines, self._others)
             yield _reset_step(program, self._file)
             yield from self._accept()
             yield from self._join()
@@ -163,6 +166,7 @@ class ManualRestore:
         yield from self._replace_data()
         yield from self._accept()
         yield from self._join()
+        enable = self._installer.enable if self._others else ()
         yield ManualStep(
             "undo",
             say("Only to undo: go back to the old data"),
@@ -172,14 +176,14 @@ class ManualRestore:
                 "accepted the new cluster ID, the panel shows those of another restore."
             ),
             self._each(
-                lambda _, data: scripts.undo_script(data, self._token), everywhere=True
+                lambda _, data: scripts.undo_script(data, self._token, enable),
+                everywhere=True,
             ),
         )
 
     def _join(self) -> Iterator[ManualStep]:
-        others = [name for name in self._all_voters if name not in self._voters]
         connect = self._machines.connect(self._chosen, cluster_id=self.new_cluster_id)
-        return join_steps(self._machines, others, connect, self._token)
+        return join_steps(self._machines, self._others, connect, self._token)
 
     def _download(self) -> ManualStep:
         source = self._source
@@ -253,6 +257,7 @@ class ManualRestore:
                 lambda _, data: scripts.stop_script(installer, data), everywhere=True
             ),
         )
+        yield from keep_off_steps(self._machines, self._others)
         yield ManualStep(
             "switch",
             say("Switch to the restored data"),
@@ -269,7 +274,11 @@ class ManualRestore:
             if self._chosen
             else say("Start all members"),
             start,
-            self._each(lambda _, _data: scripts.start_script(installer)),
+            self._each(
+                lambda _, _data: scripts.start_script(
+                    installer, enable=bool(self._chosen)
+                )
+            ),
         )
         yield ManualStep(
             "verify",

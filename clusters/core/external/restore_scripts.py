@@ -31,10 +31,11 @@ def _check_file(file: str, sha256: str) -> str:
 
 def download_script(file: str, sha256: str, panel_url: str, path: str) -> str:
     """Download the file unless it is there; the token stays out of the arguments."""
-    origin = quote(panel_url) if panel_url else '"${ETCDPANEL_URL:?}"'
+    origin = quote(panel_url) if panel_url else '"${ETCDPANEL_URL%/}"'
     return subshell(
         "umask 077",
         f"if [ ! -f {file} ]; then",
+        *([] if panel_url else ['  : "${ETCDPANEL_URL:?}"']),
         "  printf 'Authorization: Bearer %s\\n' \"${ETCDPANEL_TOKEN:?}\" |",
         f"    curl -fgsS -H @- -o {file}.part {origin}{quote(path)}",
         f"  mv {file}.part {file}",
@@ -92,13 +93,16 @@ def switch_script(data_dir: str, token: str) -> str:
     return _swap(data_dir, incoming=token, outgoing=f"before-{token}")
 
 
-def undo_script(data_dir: str, token: str) -> str:
-    return _swap(data_dir, incoming=f"before-{token}", outgoing=f"undone-{token}")
+def undo_script(data_dir: str, token: str, first: Sequence[str]) -> str:
+    return _swap(
+        data_dir, *first, incoming=f"before-{token}", outgoing=f"undone-{token}"
+    )
 
 
-def _swap(data_dir: str, *, incoming: str, outgoing: str) -> str:
+def _swap(data_dir: str, *first: str, incoming: str, outgoing: str) -> str:
     """Rename both directories; a second run finishes one that ended in between."""
     return subshell(
+        *first,
         f"data={quote(data_dir)}",
         f'new="$data/{incoming}"',
         f'old="$data/{outgoing}"',
@@ -112,8 +116,9 @@ def _swap(data_dir: str, *, incoming: str, outgoing: str) -> str:
     )
 
 
-def start_script(installer: Installer) -> str:
-    return subshell(*installer.start) if installer.start else ""
+def start_script(installer: Installer, *, enable: bool) -> str:
+    lines = [*(installer.enable if enable else ()), *installer.start]
+    return subshell(*lines) if lines else ""
 
 
 def certificate_lines(installer: Installer, url: str) -> list[str]:

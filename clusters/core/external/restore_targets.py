@@ -46,6 +46,11 @@ class Installer:
     def is_static_pod(self) -> bool:
         return bool(self.config) and not self.unit
 
+    @property
+    def enable(self) -> tuple[str, ...]:
+        """Return the lines that let etcd start at boot again."""
+        return (f"systemctl enable --quiet {self.unit}",) if self.unit else ()
+
 
 INSTALLERS = {
     OTHER: Installer(title=""),

@@ -3,11 +3,16 @@
 `prefix` starts the names of one cluster's files in the working directory.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from shlex import quote
 
 from clusters.core.external.client_scripts import indent
-from clusters.core.external.machine_scripts import Machine
+from clusters.core.external.machine_scripts import (
+    READ_CLUSTER_ID,
+    Machine,
+    if_other_cluster,
+)
+from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_scripts import (
     REQUIRE_STOPPED,
     restore_lines,
@@ -49,15 +54,22 @@ _REPLAY_WAL = (
 
 
 def save_script(
-    machine: Machine, client: Sequence[str], prefix: str, *, answers: bool
+    machine: Machine, client: Sequence[str], prefix: str, source: RepairSource
 ) -> str:
     """Save into a new folder, so that one of an earlier incident is never reused.
 
-    A snapshot counts only if the URL leads to this member.
+    A snapshot counts only if the URL leads to this member. If the data must not be
+    restored, the file `unfit` has the reason.
     """
+    mark = 'echo "{}" >"$saved/unfit"'.format
+    unfit = if_other_cluster(source.cluster_id, mark("It belongs to another cluster."))
+    if machine.member.id in source.damaged:
+        unfit = [mark("Its data is damaged.")]
+    elif machine.member.id in source.given_up:
+        unfit = [mark("It last ran with another history of the data.")]
     missing = (
         'fail "The member answered, but $data has no data. Check --data-dir."'
-        if answers
+        if machine.member.id in source.answering
         else 'echo "$data has no etcd data to save."; exit 0'
     )
     return subshell(
@@ -78,7 +90,11 @@ def save_script(
         "answers() {",
         "  for url in $urls; do",
         '    export ETCDCTL_ENDPOINTS="$url"',
-        '    if etcdctl endpoint status -w simple | grep ", $id, "; then return; fi',
+        '    if row=$(etcdctl endpoint status -w simple | grep ", $id, "); then',
+        '      ! echo "$row" | grep -q "ID: *$(printf %u "0x$id") *alarm: *CORRUPT" ||',
+        f"        {mark('A CORRUPT alarm names it.')}",
+        "      return 0",
+        "    fi",
         "  done; false",
         "}",
         'if ! { [ -n "$id" ] && runs && answers &&',
@@ -88,6 +104,7 @@ def save_script(
         '  ! runs || cmp "$db" "$saved/member/snap/db" ||',
         '    fail "The data still changes. Repeat this step."',
         "fi",
+        *unfit,
         'sync -f "$saved"',
         f'ln -sfn "$saved" {prefix}.saved',
         'echo "Saved in $PWD/$saved"',
@@ -100,7 +117,7 @@ def least_revision_lines(prefix: str, known: int) -> list[str]:
         'command -v etcdutl >/dev/null || fail "Install etcdutl first."',
         f"least={known}; saved={prefix}.saved",
         'for copy in "$saved/snapshot.db" "$saved/member/snap/db"; do',
-        '  [ -f "$copy" ] || continue',
+        '  [ -f "$copy" ] && [ ! -f "$saved/unfit" ] || continue',
         '  at=$(etcdutl snapshot status "$copy" -w simple | cut -d, -f2)',
         '  [ "$((${at:-0}))" -le "$least" ] || least=$(($at))',
         "done",
@@ -108,7 +125,7 @@ def least_revision_lines(prefix: str, known: int) -> list[str]:
 
 
 def compare_script(machine: Machine, prefix: str) -> str:
-    """Turn what was saved into a file that has its revision in its name."""
+    """Turn what was saved into a file that is named by its revision and cluster."""
     return subshell(
         *machine.locate(),
         *REQUIRE_STOPPED,
@@ -130,8 +147,14 @@ def compare_script(machine: Machine, prefix: str) -> str:
         'now=$(etcdutl snapshot status "$data/member/snap/db" -w simple | cut -d, -f2)',
         '[ "$((${now:-0}))" -le "$revision" ] ||',
         '  fail "It has newer writes than $saved. Save this member again."',
-        f'ln -f "$file" "{prefix}-$revision-$sum.db"',
-        f'echo "Revision $revision: $PWD/{prefix}-$revision-$sum.db"',
+        *READ_CLUSTER_ID,
+        'if [ -f "$saved/unfit" ]; then',
+        '  echo "Do not restore this member (cluster $wal_id). $(cat "$saved/unfit")"',
+        '  echo "To use it anyway, delete $saved/unfit and repeat this step."; exit 0',
+        "fi",
+        f'named="$PWD/{prefix}-$revision-$sum.$wal_id.db"',
+        'ln -f "$file" "$named"',
+        'echo "Revision $revision of cluster $wal_id: $named"',
     )
 
 
@@ -142,17 +165,37 @@ _REQUIRE_FILE = (
 )
 
 
+def _choose_file_lines(prefix: str) -> list[str]:
+    return [
+        f"files=$(printf '%s\\n' {prefix}-*.db | sort -V)",
+        'ids=$(echo "$files" | cut -d. -f2 | sort -u | wc -l)',
+        '[ -n "${RESTORE_FILE:-}" ] || [ "$ids" = 1 ] ||',
+        '  fail "These are of different clusters. Set RESTORE_FILE to one: $files"',
+        'file=${RESTORE_FILE:-$(echo "$files" | tail -n 1)}',
+    ]
+
+
 def restore_script(
     machine: Machine, prefix: str, initial_cluster: str, guard: Sequence[str], bump: int
 ) -> str:
     """Restore the most advanced file, unless the `guard` fails, and start etcd.
 
     The token depends on the file, so members with different data cannot join. Without
-    an `initial_cluster`, the member is the only one.
+    an `initial_cluster`, the member is the only one, and may have a new address.
     """
-    alone = """name=restored; cluster="$name=$(echo "$peers" | sed "s/,/,$name=/g")\""""
-    known = f"name={quote(machine.label)}; cluster={quote(initial_cluster)}"
-    names = {entry.partition("=")[0] for entry in initial_cluster.split(",")}
+    choose = [
+        """name=restored; cluster="$name=$(echo "$peers" | sed "s/,/,$name=/g")\"""",
+        *_choose_file_lines(prefix),
+    ]
+    if initial_cluster:
+        choose = [
+            f"name={quote(machine.label)}; cluster={quote(initial_cluster)}",
+            'case "$cluster," in *"$name=${peers%%,*},"*) ;; *)',
+            '  fail "For a new address, choose one member only and add the others."',
+            "esac",
+            _REQUIRE_FILE,
+            'file="$RESTORE_FILE"',
+        ]
     command = (
         "etcdutl",
         '--name="$name" --initial-advertise-peer-urls="$peers"',
@@ -163,10 +206,7 @@ def restore_script(
         *machine.locate(),
         *machine.confirm(),
         *machine.identify(),
-        known if initial_cluster else alone,
-        *([_REQUIRE_FILE] if len(names) > 1 else []),
-        f"file=${{RESTORE_FILE:-$(printf '%s\\n' {prefix}-*.db | sort -V | tail -n "
-        f"1)}}",
+        *choose,
         """[ -f "$file" ] || fail "$file is missing. Copy the survivors' files """
         """here.\"""",
         *_READ_FILE,
@@ -195,6 +235,22 @@ def restore_script(
     )
 
 
+def alarms_script(connect: Sequence[str], names: Mapping[str, str]) -> str:
+    """Disarm restored alarms. `names` has the old members by hexadecimal ID."""
+    legend = ", ".join(f"{name} was {int(key, 16)}" for key, name in names.items())
+    return subshell(
+        *connect,
+        "alarms=$(etcdctl alarm list -w simple)",
+        '[ -n "$alarms" ] || { echo "There are no alarms."; exit 0; }',
+        f"printf '%s\\n' \"$alarms\" {quote(legend)}",
+        'case "$alarms" in *CORRUPT*) [ "${DISARM:-}" = yes ] ||',
+        '  fail "If you restored the data of an undamaged member, set DISARM=yes."',
+        "esac",
+        "etcdctl alarm disarm >/dev/null",
+        'echo "The alarms are disarmed."',
+    )
+
+
 def reset_script(machine: Machine, prefix: str, guard: Sequence[str]) -> str:
     """Let k3s or RKE2 continue alone with this server's data, once for each save."""
     return subshell(
@@ -204,6 +260,8 @@ def reset_script(machine: Machine, prefix: str, guard: Sequence[str]) -> str:
         '[ -d "$saved" ] || fail "$saved is missing. Save this member first."',
         'if [ ! -e "$saved/reset" ]; then',
         *indent(REQUIRE_STOPPED),
+        '  [ ! -f "$saved/unfit" ] ||',
+        '    fail "Choose another member. $(cat "$saved/unfit")"',
         '  file="$saved/snapshot.db"',
         *indent([*_READ_FILE, *guard]),
         '  cp -a "$data" "$(mktemp -d "$saved/before-reset.XXXXXX")"',

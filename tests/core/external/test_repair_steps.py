@@ -51,8 +51,28 @@ def test_scripts_are_valid_shell_and_remove_no_files(installer):
 
 def test_survivors_are_saved_first_and_the_most_advanced_one_is_restored():
     steps = scripts(QuorumRepair(SEEN, DEBIAN))
-    assert " ".join(steps) == "look save start quorum stop compare restore verify join"
+    assert " ".join(steps) == (
+        "look save start quorum stop compare keep-off restore verify alarms join"
+    )
     assert (list(steps["restore"]), list(steps["join"])) == (["c"], ["a", "it's"])
+
+
+@pytest.mark.parametrize("reason", ["damaged", "given_up"])
+def test_member_with_unusable_data_does_not_rank_first(reason):
+    steps = scripts(QuorumRepair(replace(SEEN, **{reason: ["3f"]}), DEBIAN))
+    assert "least=7;" in steps["restore"]["a"]
+    assert ("c" in steps["start"]) == (reason == "damaged")
+
+
+@pytest.mark.parametrize("installer", [k for k, v in INSTALLERS.items() if v.unit])
+def test_unit_is_disabled_until_its_member_joins(installer):
+    target, unit = RestoreTarget.parse(installer, ""), INSTALLERS[installer].unit
+    for plan in (QuorumRepair(SEEN, target), ManualRestore(SOURCE, target, ["a"])):
+        steps = scripts(plan)
+        assert steps["keep-off"].keys() == steps["join"].keys()
+        assert f"systemctl disable {unit}" in steps["keep-off"]["it's"]
+        assert f"systemctl enable --quiet {unit}" in steps["join"]["it's"]
+    assert "systemctl enable" not in all_text(ManualRestore(SOURCE, target))
 
 
 def test_members_that_are_not_chosen_are_stopped_and_join_afterwards():

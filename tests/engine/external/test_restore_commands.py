@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+from dataclasses import asdict
 from functools import partial
 from urllib.parse import urlencode
 
@@ -85,6 +86,11 @@ def test_commands_restore_the_keys_and_can_be_undone(
         step = partial(run, found["steps"], folder=work, environment=environment)
 
         succeed(step("download"))
+        next(work.iterdir()).unlink()
+        environment["ETCDPANEL_URL"] = f"{live_server.url}/"
+        without_url = asdict(restore_commands(str(row.pk)))["steps"]
+        assert "ETCDPANEL_URL" in without_url[0]["scripts"][0]["text"]
+        succeed(run(without_url, "download", work, environment))
         (file,) = work.iterdir()
         content = file.read_bytes()
         file.write_bytes(content[:-1])
