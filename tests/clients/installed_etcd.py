@@ -28,6 +28,8 @@ EnvironmentFile={config}
 ExecStart=/usr/local/bin/etcd
 Restart=always
 RestartSec=2
+[Install]
+WantedBy=multi-user.target
 """
 _KUBELET = r"""pod=/etc/kubernetes/manifests/etcd.yaml
 while sleep 1; do
@@ -78,7 +80,7 @@ class InstalledEtcd(ExternalEtcd):
         start = (
             "mv /etc/kubernetes/stopped-manifests/* /etc/kubernetes/manifests/"
             if installer == "kubeadm"
-            else "systemctl start --no-block etcd"
+            else "systemctl enable --now --no-block etcd"
         )
         for machine in machines:
             machine.run(start)

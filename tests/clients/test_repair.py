@@ -5,11 +5,13 @@ import shlex
 
 import pytest
 
+from clusters.core.external.quorum_repair import QuorumRepair
+from clusters.core.external.restore_targets import RestoreTarget
 from tests.clients.installed_etcd import InstalledEtcd
 from tests.clients.kubernetes import api_server
 from tests.clients.patroni import assert_setting_reaches_all, patroni
 from tests.diagnose import connection_flags, run_diagnose
-from tests.external_repair import assert_three_voters, login_variables
+from tests.external_repair import assert_three_voters, login_variables, survey
 from tests.machines.private import start_machines
 from tests.up.panels import until
 
@@ -125,3 +127,23 @@ def test_kubernetes_keeps_every_object(etcd, tmp_path):
         assert until(kubernetes.listed) == before
         (name,) = kubernetes.create("third", 1)
         assert until(kubernetes.listed)[name] > 10**9
+
+
+@pytest.mark.parametrize(("installer", "line"), [("debian", "3.6")])
+def test_old_member_stays_off_across_a_reboot_until_it_joins(etcd):
+    machines = {member.name: member.machine for member in etcd.members}
+    chosen, old, _ = machines
+    plan = QuorumRepair(survey(etcd), RestoreTarget.parse("debian", ""), [chosen])
+    steps = {step.name: step.scripts for step in plan.steps()}
+
+    def run(*names):
+        for script in (script for name in names for script in steps[name]):
+            machines[script.member].run("cd; bash", stdin=script.text)
+
+    run("save", "keep-off")
+    machines[old].reboot()
+    assert machines[old].run("systemctl is-active etcd || :").strip() == "inactive"
+    machines[chosen].run("systemctl stop etcd")
+    run("compare", "restore", "verify", "alarms", "join")
+    machines[old].reboot()
+    assert_three_voters(etcd)

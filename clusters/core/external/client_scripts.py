@@ -32,6 +32,9 @@ _READ = 'ETCDCTL_ENDPOINTS="$url" etcdctl get health --keys-only -w fields'
 # error only in its debug output, which also has the password and is never shown.
 _HAS_QUORUM = rf"""has_quorum() {{
   if read=$({_READ} 2>&1); then
+    its=$(printf %x "$(echo "$read" | sed -n 's/^"ClusterID" : //p')")
+    [ "$its" = "${{cluster_id:-$its}}" ] ||
+      fail "$url is another cluster, $its. Unless you restored it, stop its etcd."
     at=$(echo "$read" | sed -n 's/^"Revision" : //p')
     [ "$at" -lt "${{MIN_REVISION:-$least}}" ] || return 0
     fail "$url has lost data: revision $at, not $least. Stop its etcd, then repeat."
@@ -93,7 +96,7 @@ def refuse_restored_lines(cluster_id: str) -> list[str]:
 
 
 def refuse_quorum_lines() -> list[str]:
-    """Fail if a URL has a quorum. $least is the revision that it must have reached."""
+    """Fail if a URL has a quorum. It must have $cluster_id and the revision $least."""
     return [
         *_HAS_QUORUM,
         "for url in $urls; do",
@@ -109,11 +112,13 @@ def quorum_script(client: Sequence[str]) -> str:
     return subshell(
         *client,
         *_HAS_QUORUM,
+        'echo "Waiting about 30 seconds for an election."',
         "end=$(($(date +%s) + 30))",
         'while [ "$(date +%s)" -lt "$end" ]; do for url in $urls; do',
         "  if has_quorum; then",
         '    echo "The quorum is back. Restore nothing."; exit 0',
         "  fi",
+        '  echo "No quorum at $url"',
         "done; sleep 1; done",
         'echo "No member answers with a quorum."',
     )

@@ -78,7 +78,9 @@ def test_corrupt_survivor_is_left_out_and_its_alarm_is_disarmed(etcd, operator):
     replace(etcd, members=others).wait_healthy()
     damaged.start()
     until(lambda: etcd.etcdctl("endpoint", "status").count("CORRUPT") == 3)
-    kill(*others)
+    for member in others:  # a crash could lose the alarm
+        member.process.terminate()
+        member.process.wait()
     operator.follow(QuorumRepair(survey(etcd), operator.target))
     assert operator.members("restore") != [damaged]
 
