@@ -253,7 +253,9 @@ class RepairPlanner:
         known = KnownData(
             cluster=source.cluster,
             survivors={
-                self._checked[k]["name"]: n for k, n in source.answering.items()
+                self._checked[k]["name"]: n
+                for k, n in source.answering.items()
+                if k not in {*source.damaged, *source.given_up}
             },
             backup=backup,
             snapshot_id=str(row.pk) if row else "",
