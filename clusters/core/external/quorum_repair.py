@@ -349,7 +349,7 @@ class QuorumRepair:
             say(
                 "They block writes. If CORRUPT names the member whose data you "
                 "restored, stop etcd and restore other data instead. NOSPACE returns "
-                "if the database is still full; etcdpanel diagnose then shows how to "
+                "if the database is still full; “etcdpanel diagnose” then shows how to "
                 "free space."
             ),
             machines.each(self._chosen[:1], lambda _: script),

@@ -286,7 +286,7 @@ class ManualRestore:
             say(
                 "If etcdctl needs other certificates or a password, set its ETCDCTL_* "
                 "variables first. Users and passwords are those of the snapshot. So "
-                "are alarms, which fail this check: etcdpanel diagnose explains them."
+                "are alarms, which fail this check: “etcdpanel diagnose” explains them."
             ),
             self._each(lambda name, _: self._verify_script(self._voters[name])),
         )
