@@ -57,7 +57,16 @@ def choose_remedies(facts: SpaceFacts, forecast: Forecast) -> Iterator[Remedy]:
     if facts.has_only_alarm:
         yield _maintain(facts, RemedyKind.CLEAR_ALARMS, say("Disarm the alarm."))
         return
-    if facts.has_member_down:
+    if facts.has_member_down and not facts.is_managed:
+        yield Remedy(
+            text=say(
+                "Bring back all members first, if that is quick. Otherwise go on "
+                "without the missing one. If it cannot come back, replace it after you "
+                "have freed the space. Once it or its replacement runs, defragment "
+                "that too, and disarm any new alarm."
+            )
+        )
+    elif facts.has_member_down:
         yield Remedy(
             text=say("Bring back all members first: freeing space needs them.")
         )

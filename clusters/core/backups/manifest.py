@@ -394,12 +394,13 @@ def _not_compared(manifest: Manifest) -> Text:
 
 def get_divergent_members(manifest: Manifest) -> tuple[str, ...]:
     """Return the members whose data differs from the majority's; none on a tie."""
-    others = tuple(
-        n for n, result in manifest.members.items() if result == DataComparison.OTHER
-    )
-    same = [
-        n for n, result in manifest.members.items() if result == DataComparison.SAME
-    ]
+    return find_minority(manifest.members)
+
+
+def find_minority(results: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the smaller side of the `DataComparison` values by name; none on a tie."""
+    others = tuple(n for n, result in results.items() if result == DataComparison.OTHER)
+    same = [n for n, result in results.items() if result == DataComparison.SAME]
     if len(others) < len(same):
         return others
     return tuple(same) if len(same) < len(others) else ()

@@ -140,7 +140,7 @@ class Cures:
             is_balanced = sum(m.url == one.url for m in seen.health.members) > 1
             if one.serves and not is_balanced:
                 urls.append(one.url)
-            elif one.serves or (one.is_unchecked and not seen.is_disconnected(one)):
+            elif one.serves or (one.is_unchecked and not one.is_disconnected):
                 urls += [*filter(can_be_endpoint, advertised[one.id])][-1:]
         urls = urls or [a.url for a in seen.survey.answers if not a.problem]
         secure = [url for url in urls if url.startswith("https:")]  # it cannot mix

@@ -5,9 +5,8 @@ from collections.abc import Iterator
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.observation import Observation
 from clusters.core.etcd.ids import as_hex
-from clusters.core.external.incidents import find_incident
 from clusters.core.external.member_health import CheckedMember
-from clusters.core.external.summary import LEARNERS_ONLY
+from clusters.core.external.summary import KEEP_LEFT_OUT_OFF, LEARNERS_ONLY, is_silent
 from clusters.core.external.survey import EndpointAnswer
 from clusters.core.health.alarms import SPACE_CODES, find_alarm_issues
 from clusters.core.health.issue import HealthIssue, IssueCode
@@ -23,12 +22,12 @@ _ABOUT_ENDPOINTS = {
     IssueCode.ENDPOINT_FAILING,
     IssueCode.NOT_REACHABLE,
 }
-_SEE_STEPS = Remedy(text=say("Follow the repair steps below."))
+SEE_STEPS = Remedy(text=say("Follow the repair steps below."))
 
 
 def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]:
     """Yield all but the findings about space, which the check-up has."""
-    if any(_shares_members(seen, answer) for answer in seen.health.foreign):
+    if seen.health.split:
         yield _split_brain(seen)
         return
     down, unlisted = find_down_members(seen), find_unlisted(seen)
@@ -38,7 +37,7 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
             severity=Severity.CRITICAL,
             text=summary.what,
             cause=summary.why,
-            remedies=(Remedy(text=summary.do), _SEE_STEPS),
+            remedies=(Remedy(text=summary.do), SEE_STEPS),
         )
     else:
         yield from (_member_finding(member, seen) for member in down)
@@ -53,15 +52,8 @@ def judge_health(seen: Observation, summary: HealthSummary) -> Iterator[Finding]
     explained = {one.url for one in down} | {one.url for one in unlisted}
     spare = set(seen.advertised) - {member.url for member in seen.health.members}
     rest = [a for a in seen.survey.answers if a.url not in explained | spare]
-    # login_without_quorum says to start members, but survivors must be saved first.
+    # The advice of login_without_quorum starts members before survivors are saved.
     yield from (f for f in _endpoint_findings(rest) if f.code != "login_without_quorum")
-
-
-def is_silent(answer: EndpointAnswer) -> bool:
-    """Return whether its problem calls for a repair, rather than other settings."""
-    if answer.problem is None:
-        return False
-    return bool(find_incident(ClusterState.UNREACHABLE, {"code": answer.problem.code}))
 
 
 def find_down_members(seen: Observation) -> list[CheckedMember]:
@@ -71,41 +63,24 @@ def find_down_members(seen: Observation) -> list[CheckedMember]:
     def is_down(member: CheckedMember) -> bool:
         if member.report is None and member.url in problems:
             return is_silent(problems[member.url])
-        return bool(member.diagnosis.why) or seen.is_disconnected(member)
+        return bool(member.diagnosis.why)
 
     return list(filter(is_down, seen.health.members))
 
 
 def find_unlisted(seen: Observation) -> list[EndpointAnswer]:
-    """Return the silent endpoints that no member has, as in an unfinished repair."""
-    members = seen.health.members
-    if not seen.health.serving or any(member.is_unchecked for member in members):
-        return []
-    listed = {url for member in seen.survey.members for url in member.client_urls}
-    listed |= {*seen.advertised, *(member.url for member in members)}
-    return [a for a in seen.survey.answers if is_silent(a) and a.url not in listed]
+    """Return the endpoints of former members; --cluster adds only current ones."""
+    return [a for a in seen.health.left_out if a.url not in seen.advertised]
 
 
 def _unlisted_finding(answer: EndpointAnswer) -> Finding:
     do = say(
-        "If it was removed, or left out of a restore, keep its etcd off: with its old "
-        "data, it could form a second cluster. The steps below add it again. "
-        "Otherwise, correct --endpoints."
+        "The steps below add it again. If it never was a member, correct --endpoints."
     )
     return Finding(
         code="not_a_member",
         text=say("{url} does not answer, and belongs to no member.", url=answer.url),
-        remedies=(Remedy(text=do),),
-    )
-
-
-def _shares_members(seen: Observation, foreign: EndpointAnswer) -> bool:
-    own, other = seen.survey.members, foreign.report.members
-    if max(len(own), len(other)) <= 1:  # single members often have the default URLs
-        return False
-    peers = {url for member in own for url in member.peer_urls}
-    return any(not peers.isdisjoint(member.peer_urls) for member in other) or (
-        sum(foreign.url in member.client_urls for member in own) == 1
+        remedies=(Remedy(text=KEEP_LEFT_OUT_OFF), Remedy(text=do)),
     )
 
 
@@ -137,8 +112,6 @@ def _split_brain(seen: Observation) -> Finding:
 def _member_finding(member: CheckedMember, seen: Observation) -> Finding:
     text = say("The member {name} is down or cut off.", name=member.name)
     why, advice = member.diagnosis.why, member.diagnosis.advice
-    if member.is_unchecked:
-        why = say("No member that answered is connected to it.")
     if {report.revision for report in seen.serving.values()} == {1}:
         advice = say(
             "The serving members have never stored a key. If the cluster had keys, "
@@ -147,9 +120,7 @@ def _member_finding(member: CheckedMember, seen: Observation) -> Finding:
             "member's endpoint."
         )
     first = (Remedy(text=advice),) if advice else ()
-    return Finding(
-        code=MEMBER_DOWN, text=text, cause=why, remedies=(*first, _SEE_STEPS)
-    )
+    return Finding(code=MEMBER_DOWN, text=text, cause=why, remedies=(*first, SEE_STEPS))
 
 
 def _issue_finding(issue: HealthIssue) -> Finding:

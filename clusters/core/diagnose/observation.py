@@ -9,11 +9,15 @@ from clusters.core.advice.certificates import CertificateFacts, judge_certificat
 from clusters.core.advice.evidence import Evidence, History
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.backups.manifest import DataComparison, find_minority
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
 from clusters.core.diagnose.report import NotChecked
 from clusters.core.etcd.defragmentation import describe_risk
-from clusters.core.etcd.ids import as_hex
-from clusters.core.external.member_health import CheckedMember, check_members
+from clusters.core.external.member_health import (
+    CheckedMember,
+    check_members,
+    judge_connections,
+)
 from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import Findings
@@ -24,13 +28,33 @@ from clusters.core.health.space import NEARLY_FULL, SpaceUsage, get_space_usage
 from clusters.core.migration.options import read_options
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec, unnamed_external_spec
+from clusters.core.text import NOTHING, Text
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Comparison:
+    """By name, how each voter's hash at `revision` compares with the most common."""
+
+    revision: int = 0
+    members: Mapping[str, str] = field(default_factory=dict)
+    failure: Text = NOTHING
+
+    def names(self, result: DataComparison) -> tuple[str, ...]:
+        return tuple(name for name, one in self.members.items() if one == result)
+
+    @property
+    def divergent(self) -> tuple[str, ...]:
+        """The members that differ, if the most common hash is the majority's."""
+        others = self.names(DataComparison.OTHER)
+        return others if find_minority(self.members) == others else ()
 
 
 @dataclass(frozen=True, kw_only=True)
 class Observation:
     """The `settings` include the `advertised` endpoints, which the user did not give.
 
-    `peers` has, by member ID, the connections that the member's metrics list.
+    `peers` has, by member ID, the connections that the member's metrics list. The
+    IDs in `own_quotas` are of the members that reported their quota themselves.
     """
 
     settings: ConnectionSettings
@@ -40,12 +64,14 @@ class Observation:
     evidence: Evidence = field(default_factory=Evidence)
     load: LoadFacts = field(default_factory=LoadFacts)
     peers: ActivePeers = field(default_factory=dict)
+    own_quotas: frozenset[str] = frozenset()
+    comparison: Comparison | None = None
     not_checked: tuple[NotChecked, ...] = ()
 
     @cached_property
     def health(self) -> Findings:
-        survey, lists = self.survey, list(self.peers.values())
-        connected = set(map(as_hex, frozenset.intersection(*lists))) if lists else ()
+        survey = self.survey
+        connected = judge_connections(survey.members, self.peers)
         return Findings(
             known_id=survey.cluster_id,
             via="",
@@ -64,11 +90,6 @@ class Observation:
         return unnamed_external_spec(
             len(self.health.voters), member_specs(self.survey.members)
         )
-
-    def is_disconnected(self, member: CheckedMember) -> bool:
-        """Return whether it was not dialed, and no member lists it as a peer."""
-        is_listed = any(int(member.id, 16) in ids for ids in self.peers.values())
-        return member.is_unchecked and bool(self.peers) and not is_listed
 
 
 def build_facts(seen: Observation) -> ClusterFacts:
@@ -123,7 +144,7 @@ def _build_space(seen: Observation) -> SpaceFacts:
         is_managed=False,
         may_maintain=False,
         has_member_down=bool(seen.health.failing)
-        or any(map(seen.is_disconnected, seen.health.voters)),
+        or any(member.is_disconnected for member in seen.health.voters),
         is_kubernetes=bool(seen.evidence.has_kubernetes),
         risk=describe_risk((r.version for r in reports), len(seen.survey.members)),
     )

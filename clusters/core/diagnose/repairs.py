@@ -8,7 +8,6 @@ from clusters.core.diagnose.health import (
     SPLIT_BRAIN,
     find_down_members,
     find_unlisted,
-    is_silent,
 )
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import Repair, Report
@@ -23,6 +22,7 @@ from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import INSTALLERS, OTHER, RestoreTarget
 from clusters.core.external.snapshots import OPENSHIFT, detect_application
+from clusters.core.external.summary import is_silent
 from clusters.core.health.alarms import corrupt_members
 from clusters.core.text import say
 
@@ -59,7 +59,7 @@ def with_repairs(
         return replace(report, notes=(*report.notes, _IF_ALL_DOWN))
     source = RepairSource.from_survey(seen.survey, detect_application(seen.evidence))
     chosen = target or RestoreTarget.parse(OTHER, "")
-    source = replace(source, client_setup=client_setup)
+    source = replace(source, client_setup=client_setup, damaged=_list_damaged(seen))
     repairs = []
     if is_lost or is_down:
         kind = IncidentKind.NO_QUORUM if is_lost else IncidentKind.NO_ANSWER
@@ -92,7 +92,16 @@ def _repair_members(
     added = {member.id for member in source.members if urls and not member.name}
     for one in _list_incidents(seen, [machines.members[name].id for name in names]):
         if one.member_id not in added:
-            yield _to_repair(one, MemberRepair(source, target, one.member_id))
+            repair = _to_repair(one, MemberRepair(source, target, one.member_id))
+            is_named = one.member_id in source.damaged
+            if one.kind == IncidentKind.MEMBER_DAMAGED and not is_named:
+                warning = say(
+                    "{name} is serving. Continue only if you know that its data is "
+                    "damaged.",
+                    name=one.member,
+                )
+                repair = repair._replace(notes=(warning, *repair.notes))
+            yield repair
     title = Incident(IncidentKind.NOT_JOINED, ", ".join(urls)).title
     if urls and source.application == OPENSHIFT:
         yield Repair(title, (), (OPENSHIFT_STEP,))
@@ -103,8 +112,14 @@ def _repair_members(
         yield Repair(title, (REPAIR_NOTE, KEEP_OFF_NOTE), tuple(steps))
 
 
+def _list_damaged(seen: Observation) -> list[str]:
+    names = corrupt_members(seen.spec, seen.serving)
+    names += seen.comparison.divergent if seen.comparison else ()
+    return [member.id for member in seen.health.members if member.name in names]
+
+
 def _list_incidents(seen: Observation, wanted: Sequence[str]) -> Iterator[Incident]:
-    down, corrupt = find_down_members(seen), corrupt_members(seen.spec, seen.serving)
+    down, damaged = find_down_members(seen), _list_damaged(seen)
     for member in seen.health.members:
         if wanted and member.id not in wanted:
             continue
@@ -112,5 +127,5 @@ def _list_incidents(seen: Observation, wanted: Sequence[str]) -> Iterator[Incide
             yield Incident(IncidentKind.MEMBER_DOWN, member.name, member.id)
         elif member.is_learner and member.report:
             yield Incident(IncidentKind.NOT_JOINED, member.name, member.id)
-        elif wanted or member.name in corrupt:
+        elif wanted or member.id in damaged:
             yield Incident(IncidentKind.MEMBER_DAMAGED, member.name, member.id)

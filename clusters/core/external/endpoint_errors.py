@@ -112,6 +112,17 @@ def not_etcd_error(url: str) -> BackendError:
     )
 
 
+def metrics_port_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} is etcd's metrics port, not its client port.", url=url),
+        code="endpoint_not_etcd",
+        advice=say(
+            "Use the port in --listen-client-urls, usually 2379, and give this one as "
+            "its metrics URL (--metrics-url)."
+        ),
+    )
+
+
 def rejected_error(url: str, message: str) -> Unavailable:
     return Unavailable(
         say(

@@ -1,6 +1,6 @@
 """The status of each member of an external cluster, from a survey."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from clusters.core.etcd.ids import as_hex
@@ -8,6 +8,7 @@ from clusters.core.external.members import ExternalMember, member_specs
 from clusters.core.external.survey import EndpointAnswer, Survey
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.issue import IssueCode
+from clusters.core.health.partitions import ActivePeers
 from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
 from clusters.core.health.status import READ_TIMEOUTS, MemberStatus
 from clusters.core.observed import NO_FORWARDING, NO_LEADER, NO_TUNNEL, MemberReport
@@ -45,6 +46,11 @@ class CheckedMember:
     def is_unchecked(self) -> bool:
         return self.diagnosis.cause == IssueCode.NOT_REACHABLE
 
+    @property
+    def is_disconnected(self) -> bool:
+        """Whether it has no endpoint, and no member lists it as a peer."""
+        return self.is_unchecked and bool(self.diagnosis.why)
+
     def as_facts(self) -> MemberHealthFacts:
         diagnosis, report = self.diagnosis, self.report
         facts: MemberHealthFacts = {
@@ -71,13 +77,27 @@ class CheckedMember:
         }
 
 
+def judge_connections(
+    members: Sequence[ExternalMember], active: ActivePeers
+) -> dict[str, bool]:
+    """Return by ID whether all pages list a member as a peer, or none; else omit it."""
+    # Behind a load balancer, a page that lists its own member came from another one.
+    is_direct = all(int(key, 16) not in peers for key, peers in active.items())
+    found = {}
+    for member in members if active else ():
+        listed = [int(member.id, 16) in peers for peers in active.values()]
+        if all(listed) or (is_direct and not any(listed)):
+            found[member.id] = all(listed)
+    return found
+
+
 def check_members(
     survey: Survey,
     members: Sequence[ExternalMember],
     reports: Mapping[str, MemberReport],
-    connected: Collection[str] = (),
+    connected: Mapping[str, bool],
 ) -> tuple[CheckedMember, ...]:
-    """Diagnose the members; the others report a connection to the `connected` IDs."""
+    """Diagnose the members; `connected` is the result of `judge_connections`."""
     answers = {answer.url: answer for answer in survey.answers}
     taken = {member.endpoint for member in members}
     spare = {url for url in answers.keys() - taken if not answers[url].report.reachable}
@@ -91,10 +111,12 @@ def check_members(
             diagnosis = _diagnose_answering(member, report)
         elif url in answers:
             diagnosis = diagnose_endpoint(
-                answers[url], has_peers=member.id in connected
+                answers[url], has_peers=connected.get(member.id, False)
             )
         else:
-            diagnosis = _diagnose_without_endpoint(member)
+            diagnosis = _diagnose_without_endpoint(
+                member, is_disconnected=connected.get(member.id) is False
+            )
         checked.append(
             CheckedMember(
                 id=member.id,
@@ -151,7 +173,9 @@ def _diagnose_answering(member: ExternalMember, report: MemberReport) -> Diagnos
     return Diagnosis(MemberStatus.STARTED, why=why)
 
 
-def _diagnose_without_endpoint(member: ExternalMember) -> Diagnosis:
+def _diagnose_without_endpoint(
+    member: ExternalMember, *, is_disconnected: bool
+) -> Diagnosis:
     if not member.name and not member.client_urls:
         return Diagnosis(
             MemberStatus.UNSTARTED,
@@ -159,4 +183,7 @@ def _diagnose_without_endpoint(member: ExternalMember) -> Diagnosis:
             say("It was added to the cluster, but has not started yet."),
             say("Start it on its machine, or remove it with etcdctl member remove."),
         )
-    return Diagnosis(MemberStatus.UNKNOWN, IssueCode.NOT_REACHABLE.value)
+    why = NOTHING
+    if is_disconnected:
+        why = say("No member that answered is connected to it.")
+    return Diagnosis(MemberStatus.UNKNOWN, IssueCode.NOT_REACHABLE.value, why)

@@ -65,7 +65,7 @@ def _judge(
             "or a proxy. Give an endpoint for each member."
         )
         return _warning("metrics_url_needs_member", text, advice)
-    return _warning(problem.value, text, problem.text) if problem else None
+    return _warning(problem.code, text, problem.text) if problem else None
 
 
 def _warning(code: str, text: Text, advice: Text) -> Finding:

@@ -20,19 +20,34 @@ _PATH = re.compile(r"(?<=[^/])/metrics/?$", re.IGNORECASE)
 def parse_metrics_urls(
     written: Iterable[str], endpoints: Sequence[str]
 ) -> dict[str, str]:
-    """Return the URLs by endpoint; SpecError if one is invalid or fits no endpoint.
+    """Return the URLs by endpoint; SpecError if one is invalid or fits no endpoint."""
+    return assign_metrics_urls(read_metrics_items(written), endpoints)
 
-    An item is ENDPOINT=URL or a URL. The latter belongs to the only endpoint with its
-    host, or else to the one at its position if both lists are equally long.
-    """
-    items = _split(",".join(written))
-    found: dict[str, str] = {}
-    for position, item in enumerate(items):
+
+def read_metrics_items(written: Iterable[str]) -> list[tuple[str, str]]:
+    """Return the endpoint and URL of each ENDPOINT=URL or URL; a missing part is ""."""
+    items = []
+    for item in _split(",".join(written)):
         is_pair = "=" in item.partition("?")[0]
-        named, given = item.split("=", 1) if is_pair else ("", item)
-        if named and not given:
+        named, url = item.split("=", 1) if is_pair else ("", item)
+        if url or not named:
+            url = _parse(_PATH.sub("", url), default_port=_DEFAULT_PORT)
+        items.append((named, url))
+    return items
+
+
+def assign_metrics_urls(
+    items: Sequence[tuple[str, str]], endpoints: Sequence[str]
+) -> dict[str, str]:
+    """Return the URLs by endpoint; SpecError if one fits no endpoint.
+
+    A URL that names none belongs to the only endpoint with its host, or else to the one
+    at its position if both lists are equally long.
+    """
+    found: dict[str, str] = {}
+    for position, (named, url) in enumerate(items):
+        if not url:
             continue
-        url = _parse(_PATH.sub("", given), default_port=_DEFAULT_PORT)
         in_order = endpoints[position] if len(items) == len(endpoints) else ""
         endpoint = (
             _find(named, endpoints) if named else _match(url, endpoints, in_order)

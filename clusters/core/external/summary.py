@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
-from clusters.core.external.incidents import repair_command
+from clusters.core.external.incidents import find_incident, repair_command
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
 from clusters.core.external.survey import PROXY_ID, EndpointAnswer
 from clusters.core.health import lost_keys
@@ -23,6 +23,10 @@ from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.core.text import NOTHING, Text, say, say_count
 
 LEARNERS_ONLY = "learners_only"
+KEEP_LEFT_OUT_OFF = say(
+    "If it was removed, or left out of a restore, keep its etcd off: with its old "
+    "data, it could form a second cluster."
+)
 LOST_CREDENTIALS = HealthSummary(
     state=ClusterState.UNKNOWN,
     what=say(
@@ -77,10 +81,50 @@ class Findings:
         return [a for a in self.answers if a.report.cluster_id not in own]
 
     @property
+    def split(self) -> list[EndpointAnswer]:
+        """The answers of other clusters that may run on this one's machines.
+
+        Connecting refuses the endpoints of two clusters, so afterwards that is any.
+        """
+        return [a for a in self.foreign if self.name or self._shares_members(a)]
+
+    def _shares_members(self, foreign: EndpointAnswer) -> bool:
+        own = {m.id: m for r in self.reports.values() for m in r.members}.values()
+        other = foreign.report.members
+        if max(len(own), len(other)) <= 1:  # single members often have the default URLs
+            return False
+        peers = {url for member in own for url in member.peer_urls}
+        return any(not peers.isdisjoint(member.peer_urls) for member in other) or (
+            sum(foreign.url in member.client_urls for member in own) == 1
+        )
+
+    @property
+    def unused(self) -> list[EndpointAnswer]:
+        """The endpoints that fail, and at which no member is expected."""
+        urls = {member.url for member in self.members}
+        return [a for a in self.answers if not (a.report.reachable or a.url in urls)]
+
+    @property
+    def left_out(self) -> list[EndpointAnswer]:
+        """The silent endpoints that no member can have, as in an unfinished repair."""
+        if not self.serving or any(member.is_unchecked for member in self.members):
+            return []
+        listed = (m for r in self.reports.values() if r.serves for m in r.members)
+        urls = {url for member in listed for url in member.client_urls}
+        return [a for a in self.unused if is_silent(a) and a.url not in urls]
+
+    @property
     def found_id(self) -> int:
         """The ID of one other cluster that has taken this one's place, or 0."""
         ids = {answer.report.cluster_id for answer in self.foreign}
         return ids.pop() if len(ids) == 1 and not self.reports else 0
+
+
+def is_silent(answer: EndpointAnswer) -> bool:
+    """Return whether its problem calls for a repair, rather than other settings."""
+    if answer.problem is None:
+        return False
+    return bool(find_incident(ClusterState.UNREACHABLE, {"code": answer.problem.code}))
 
 
 def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> HealthSummary:
@@ -235,7 +279,7 @@ def _learner_issues(found: Findings) -> Iterator[HealthIssue]:
 
 
 def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
-    if foreign := found.foreign:
+    if foreign := found.split:
         yield HealthIssue(
             code=IssueCode.FOREIGN_PROCESS,
             what=diagnose_endpoint(foreign[0]).why,
@@ -245,31 +289,32 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
                 "Otherwise correct the endpoints in the connection settings."
             ),
         )
-    assigned = {member.url for member in found.members}
-    unused = [a for a in found.answers if not (a.report.reachable or a.url in assigned)]
-    if unused:
+    if unused := found.unused:
+        do = say(
+            "If its member was removed during a repair, add the member again. "
+            "Otherwise remove {urls} from the connection settings.",
+            urls=", ".join(answer.url for answer in unused),
+        )
         yield HealthIssue(
             code=IssueCode.ENDPOINT_FAILING,
-            what=diagnose_endpoint(unused[0]).why,
-            do=say(
-                "If its member was removed during a repair, add the member again. "
-                "Otherwise remove {urls} from the connection settings.",
-                urls=", ".join(answer.url for answer in unused),
-            ),
+            what=diagnose_endpoint((found.left_out or unused)[0]).why,
+            do=join_sentences(KEEP_LEFT_OUT_OFF, do) if found.left_out else do,
             commands=(repair_command(found.name),) if found.name else (),
             is_threat=False,
         )
     if names := [member.name for member in found.members if member.is_unchecked]:
+        what = say_count(
+            len(names),
+            "{names} is not reachable from here: no endpoint was given that leads "
+            "to it, so its state is unknown.",
+            "{names} are not reachable from here: no endpoint was given that leads "
+            "to them, so their state is unknown.",
+            names=", ".join(names),
+        )
+        cut_off = _describe_failing([m for m in found.members if m.is_disconnected])
         yield HealthIssue(
             code=IssueCode.NOT_REACHABLE,
-            what=say_count(
-                len(names),
-                "{names} is not reachable from here: no endpoint was given that leads "
-                "to it, so its state is unknown.",
-                "{names} are not reachable from here: no endpoint was given that leads "
-                "to them, so their state is unknown.",
-                names=", ".join(names),
-            ),
+            what=join_sentences(what, cut_off),
             do=say("To check every member, add an endpoint for each."),
             is_threat=False,
         )

@@ -23,6 +23,14 @@ class ScrapeProblem(StrEnum):
     URL_NO_RESPONSE = "metrics_url_no_response"
     URL_NOT_A_MEMBER = "metrics_url_not_a_member"
     URL_OTHER_MEMBER = "metrics_url_other_member"
+    # Causes of URL_NO_RESPONSE, which only the test of a URL looks for.
+    URL_CLOSED = "metrics_url_no_response:closed"
+    URL_NEEDS_HTTPS = "metrics_url_no_response:https"
+    URL_NEEDS_HTTP = "metrics_url_no_response:http"
+
+    @property
+    def code(self) -> str:
+        return self.value.partition(":")[0]
 
     @property
     def text(self) -> Text:
@@ -71,6 +79,17 @@ _TEXTS = {
         "The metrics URL sends no usable response. Check its scheme, host and port "
         "against --listen-metrics-urls, and for https the certificates. k3s and RKE2 "
         "listen only on loopback unless they have --etcd-expose-metrics."
+    ),
+    ScrapeProblem.URL_CLOSED: say(
+        "The metrics URL refuses connections. Check its host and port against "
+        "--listen-metrics-urls. k3s and RKE2 listen only on loopback unless they have "
+        "--etcd-expose-metrics."
+    ),
+    ScrapeProblem.URL_NEEDS_HTTPS: say(
+        "The metrics port expects TLS. Begin its URL with https."
+    ),
+    ScrapeProblem.URL_NEEDS_HTTP: say(
+        "The metrics port does not use TLS. Begin its URL with http."
     ),
     ScrapeProblem.URL_NOT_A_MEMBER: say(
         "The metrics URL answers /metrics with an error, a redirect or something other "

@@ -1,15 +1,16 @@
-"""Sample the writes and read a snapshot of a cluster that no panel knows."""
+"""Sample the writes, compare the members and read a snapshot, without a panel."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from clusters.backups.database_file import StageProgress, analyze_database
 from clusters.backups.private_copy import PrivateCopy
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.results import AnalysisResult, Gap
-from clusters.core.diagnose.observation import Observation
+from clusters.core.diagnose.observation import Comparison, Observation
 from clusters.core.errors import PanelError, Unavailable
 from clusters.core.etcd.access import MemberAccess
 from clusters.core.external.survey import EndpointAnswer
@@ -17,6 +18,7 @@ from clusters.core.keyspace.errors import NO_QUORUM, PERMISSION_DENIED
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.analysis.calls import call_all
 from clusters.engine.analysis.sample import CALL_SECONDS, DATABASE_FULL, take_sample
+from clusters.engine.diagnose.comparison import compare_members
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.external.clients import VerifiedSnapshots
@@ -25,6 +27,8 @@ from clusters.etcd.external.verification import open_verified
 from clusters.etcd.keyspace.session import open_session
 
 _ABOUT_AS_LARGE = 0.9
+# One call that hashes may take 30 seconds.
+_COMPARE_SECONDS = 40
 _DENIED = {
     CREDENTIALS_REJECTED,
     CREDENTIALS_REQUIRED,
@@ -49,7 +53,7 @@ _SOME_KEYS = Gap(
 
 def analyze_cluster(
     seen: Observation, progress: StageProgress, *, is_full: bool
-) -> AnalysisResult:
+) -> tuple[AnalysisResult, Comparison]:
     """Return the measurements, with a gap for each part that has failed."""
     cluster_id = seen.survey.cluster_id
     answers = _list_sources(seen)
@@ -60,14 +64,27 @@ def analyze_cluster(
         for a in answers
         if a.report.serves or (a.problem and a.problem.code in _DENIED)
     ]
-    sample = _sample(serving, cluster_id, progress, is_full=is_full)
+    if len(seen.serving) > 1:
+        progress(say("Comparing the members' hashes"), 0)
+    # The members hash during the sample, which only waits. It would slow a download.
+    calls: list[Callable[[], Any]] = [
+        partial(_sample, serving, cluster_id, progress, is_full=is_full),
+        partial(compare_members, seen),
+    ]
+    sampled, compared = call_all(calls, _COMPARE_SECONDS)
+    sample = sampled()
+    try:
+        comparison = compared()
+    except PanelError as error:
+        comparison = Comparison(failure=join_sentences(*_explain(error)))
     stored = _read_snapshot([*access.values()], cluster_id, progress)
-    return replace(
+    result = replace(
         stored,
         write_period=sample.write_period,
         writes=sample.writes,
         gaps=sample.gaps + stored.gaps,
     )
+    return result, comparison
 
 
 def _list_sources(seen: Observation) -> list[EndpointAnswer]:

@@ -1,7 +1,9 @@
 """Run the panel's collectors once. They only read."""
 
 import time
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 
 from clusters.core.advice.evidence import Evidence
@@ -9,8 +11,9 @@ from clusters.core.advice.load import MANY_LEASES, LoadFacts
 from clusters.core.checkup.results import BEHIND_PROXY, NO_ANSWER
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import NotChecked
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, SpecError
 from clusters.core.etcd.access import MemberAccess
+from clusters.core.external.metrics_urls import assign_metrics_urls, read_metrics_items
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.health.partitions import find_unconnected_pairs, parse_active_peers
 from clusters.core.keyspace.errors import PERMISSION_DENIED
@@ -32,10 +35,22 @@ _METRICS = say("Watchers and peer connections")
 
 
 def observe_cluster(
-    given: ConnectionSettings, seconds: float, *, with_advertised: bool
+    given: ConnectionSettings,
+    seconds: float,
+    *,
+    with_advertised: bool,
+    metrics_urls: Sequence[str],
 ) -> Observation:
     """Read what the endpoints allow. `seconds` is the timeout of a probe."""
+    items = read_metrics_items(metrics_urls)
+    with suppress(SpecError) if with_advertised else nullcontext():
+        given = replace(given, metrics_urls=assign_metrics_urls(items, given.endpoints))
     settings, survey = survey_endpoints(given, seconds, with_advertised=with_advertised)
+    if with_advertised and survey.members:
+        # URLs that are matched by position may fit only the given endpoints.
+        with suppress(SpecError) if given.metrics_urls else nullcontext():
+            urls = assign_metrics_urls(items, settings.endpoints)
+            settings = replace(settings, metrics_urls=urls)
     now = time.time()
     own = (a for a in survey.answers if a.report.cluster_id in {0, survey.cluster_id})
     accesses = {a.url: endpoint_access(settings, None, a.url) for a in own}
@@ -78,11 +93,13 @@ def _with_metrics(seen: Observation, seconds: float) -> Observation:
         )
     # Behind a load balancer, a page can come from any member.
     read = {r.member_id: (r, p.text) for p in pages if (r := parse_page(p.text))}
-    reports, peers = dict(seen.survey.reports), {}
+    reports, peers, own_quotas = dict(seen.survey.reports), {}, set()
     for member, member_id, page in zip(members, ids, pages, strict=True):
         text = read[member_id][1] if member_id in read else ""
-        quota = reports[member.id].quota or parse_quota(text) or seen.evidence.quota
-        reports[member.id] = replace(reports[member.id], quota=quota or 0)
+        if quota := reports[member.id].quota or parse_quota(text):
+            own_quotas.add(member.id)
+        quota = quota or seen.evidence.quota or 0
+        reports[member.id] = replace(reports[member.id], quota=quota)
         if (active := parse_active_peers(text)) is not None:
             peers[member.id] = active
         else:
@@ -101,6 +118,7 @@ def _with_metrics(seen: Observation, seconds: float) -> Observation:
         seen,
         survey=replace(seen.survey, reports=reports),
         peers=peers,
+        own_quotas=frozenset(own_quotas),
         load=replace(seen.load, watchers=watchers, slow_watchers=slow),
     )
 

@@ -4,10 +4,12 @@ import re
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from types import MappingProxyType
 from typing import NamedTuple
 
-from clusters.core.etcd.ids import as_hex
+from clusters.core.external.member_health import judge_connections
 from clusters.core.external.members import ExternalMember
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.partitions import (
     Link,
     find_unconnected_pairs,
@@ -27,13 +29,13 @@ _QUOTA = re.compile(r"^etcd_server_quota_backend_bytes (\S+)$", re.MULTILINE)
 class Scraped(NamedTuple):
     """The quotas by member ID, read at `time`.
 
-    Every answering member reports a connection to the `connected` IDs. The
-    `broken_links` are pairs of IDs of answering members.
+    `connected` is the result of `judge_connections`. The `broken_links` are pairs of
+    IDs of answering members.
     """
 
     time: float
     quotas: Mapping[str, int]
-    connected: frozenset[str] = frozenset()
+    connected: Mapping[str, bool] = MappingProxyType({})
     broken_links: tuple[Link, ...] = ()
 
 
@@ -52,9 +54,13 @@ def read_if_due(
     quotas = {key: facts.get("quota") or 0 for key, facts in before.items()}
     last = start.previous.get("metrics_at", 0.0)
     is_recent = 0 <= start.time - last < QUOTA_SECONDS
-    is_useful = len(urls) > 1 or not all(reports[key].quota for key in urls)
+    is_useful = len(members) > 1 or not all(reports[key].quota for key in urls)
     is_one_silent = any(m.endpoint and m.id not in reports for m in members)
-    is_urgent = is_one_silent or start.previous.get("broken_links")
+    was_disconnected = any(
+        facts.get("cause") == IssueCode.NOT_REACHABLE and facts.get("why")
+        for facts in before.values()
+    )
+    is_urgent = is_one_silent or was_disconnected or start.previous.get("broken_links")
     if not urls or not (is_urgent or (is_useful and not is_recent)):
         return Scraped(last, quotas)
     ids = {key: int(key, 16) for key in urls}
@@ -68,11 +74,10 @@ def read_if_due(
     }
     parsed = {key: parse_active_peers(page) for key, page in pages.items()}
     active = {key: peers for key, peers in parsed.items() if peers is not None}
-    connected = frozenset.intersection(*active.values()) if active else frozenset()
     # Behind a load balancer, a page that lists its own member came from another one.
     own = {key: peers for key, peers in active.items() if ids[key] not in peers}
     links = find_unconnected_pairs(ids, own)
-    return Scraped(start.time, quotas, frozenset(map(as_hex, connected)), links)
+    return Scraped(start.time, quotas, judge_connections(members, active), links)
 
 
 def parse_quota(page: str) -> int:

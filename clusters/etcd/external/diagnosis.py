@@ -105,7 +105,7 @@ def serves_peers(access: MemberAccess, seconds: float) -> bool:
 
 def _find_cause(access: MemberAccess, error: Any, seconds: float) -> BackendError:
     endpoint, (address, _, trust) = access.client, client_arguments(access)
-    if problem := _connection_problem(endpoint, seconds):
+    if problem := connection_problem(endpoint, seconds):
         return problem
     is_late = error.code().name == "DEADLINE_EXCEEDED"
     context = _unverified_context(trust) if trust else None
@@ -141,7 +141,7 @@ def _unverified_context(trust: Trust) -> ssl.SSLContext | None:
     return context
 
 
-def _connection_problem(endpoint: Endpoint, seconds: float) -> BackendError | None:
+def connection_problem(endpoint: Endpoint, seconds: float) -> BackendError | None:
     if endpoint.tunnel is not None:
         return _tunnel_problem(endpoint.url, endpoint.tunnel, seconds)
     try:
@@ -203,4 +203,8 @@ def _protocol_problem(
         return errors.rejected_error(endpoint.url, summarize_error(error))
     if code == "UNAVAILABLE" and (not reply or is_http2(reply)):
         return errors.silent_error(endpoint.url)
-    return errors.not_etcd_error(endpoint.url)
+    if reply.startswith(b"HTTP/"):
+        reply = try_exchange(endpoint, http_request("/metrics"), seconds, context)
+    has_metrics = b"# HELP etcd_" in reply
+    build = errors.metrics_port_error if has_metrics else errors.not_etcd_error
+    return build(endpoint.url)

@@ -3,13 +3,19 @@
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from clusters.core.etcd.access import MemberAccess
+from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.external.survey import EndpointAnswer, Route
 from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
 from clusters.core.observed import MemberReport
+from clusters.etcd.certificates import read_served_certificate
+from clusters.etcd.external.diagnosis import connection_problem
+from clusters.etcd.external.exchange import http_request, try_exchange
 from clusters.etcd.metrics_page import MetricsPage, read_metrics
+
+# The request may already have waited for its whole timeout.
+_CAUSE_SECONDS = 1.0
 
 
 def check_metrics(
@@ -36,11 +42,26 @@ def read_verified_metrics(
 ) -> MetricsPage:
     """Read the page of the member that gave `report`, from a URL that may be new."""
     page = read_metrics(access, seconds, report.member_id)
+    if access.metrics and page.problem == ScrapeProblem.URL_NO_RESPONSE:
+        return MetricsPage(problem=_find_cause(access.metrics) or page.problem)
     # Single members with the default peer URL and token all have the same ID.
     is_ambiguous = access.metrics and len(report.members) == 1
     if is_ambiguous and _has_other_revision(page.text, access, report, seconds):
         return MetricsPage(problem=ScrapeProblem.URL_OTHER_MEMBER)
     return page
+
+
+def _find_cause(url: Endpoint) -> ScrapeProblem | None:
+    """Dial again, without credentials, to tell a closed port from a wrong scheme."""
+    if problem := connection_problem(url, _CAUSE_SECONDS):
+        return ScrapeProblem.URL_CLOSED if problem.code == "endpoint_refused" else None
+    host, is_plain = url.dial_address.rpartition(":")[0], url.scheme == "http"
+    if read_served_certificate(host, url.port, _CAUSE_SECONDS):
+        return ScrapeProblem.URL_NEEDS_HTTPS if is_plain else None
+    if is_plain:
+        return None
+    reply = try_exchange(url, http_request("/metrics"), _CAUSE_SECONDS)
+    return ScrapeProblem.URL_NEEDS_HTTP if reply.startswith(b"HTTP/") else None
 
 
 def _has_other_revision(

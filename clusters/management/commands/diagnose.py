@@ -79,7 +79,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--analyze",
             action="store_true",
-            help=_("also sample writes and read a snapshot, to find what takes space"),
+            help=_("also find what takes space, and compare the members' hashes"),
         )
         parser.add_argument(
             "--redact",
@@ -132,28 +132,35 @@ class Command(PanelCommand):
             target = RestoreTarget.parse(args.installer, args.data_dir)
         given = read_connection(args, variables)
         given.setdefault("endpoints", (flags.DEFAULT_ENDPOINT,))
+        metrics_urls = given.pop("metrics_urls", ())
         settings = build_settings(ConnectRequest(**given))
         seen = collector.observe_cluster(
-            settings, args.command_timeout, with_advertised=args.cluster
+            settings,
+            args.command_timeout,
+            with_advertised=args.cluster,
+            metrics_urls=metrics_urls,
         )
         redactor.add_cluster(seen)
         facts = build_facts(seen)
         report = judge_cluster(seen, facts)
         if args.analyze and report.is_read:
-            report = self._analyze(args, seen, facts)
+            seen, report = self._analyze(args, seen, facts)
         cures = Cures(seen, paths, variables)
         setup = tuple(cures.export_lines())
         return with_repairs(cures.complete(report), seen, target, args.member, setup)
 
     def _analyze(
         self, args: Namespace, seen: Observation, facts: ClusterFacts
-    ) -> Report:
+    ) -> tuple[Observation, Report]:
         from clusters.engine.diagnose.analysis import analyze_cluster
 
         with StageDisplay(self.stderr) as display:
-            found = analyze_cluster(seen, display.show, is_full=facts.space.has_alarm)
+            found, comparison = analyze_cluster(
+                seen, display.show, is_full=facts.space.has_alarm
+            )
+        seen = replace(seen, comparison=comparison)
         facts, result = apply_analysis(facts, found, redact=args.redact)
-        return report_analysis(judge_cluster(seen, facts), result, facts.space)
+        return seen, report_analysis(judge_cluster(seen, facts), result, facts.space)
 
     def _diagnose_file(self, args: Namespace) -> Report:
         from clusters.backups.database_file import analyze_path

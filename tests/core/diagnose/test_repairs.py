@@ -5,10 +5,11 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.diagnose.judgment import judge_cluster
-from clusters.core.diagnose.observation import Observation, build_facts
+from clusters.core.diagnose.observation import Comparison, Observation, build_facts
 from clusters.core.diagnose.repairs import with_repairs
 from clusters.core.external.endpoint_errors import refused_error
 from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.summary import summarize_external
 from clusters.core.external.survey import EndpointAnswer, build_survey
 from clusters.core.observed import ListedMember, MemberReport
 
@@ -37,10 +38,14 @@ def serving(number, cluster_id, size):
     return EndpointAnswer(url=f"http://127.0.0.{number}:2379", report=report)
 
 
-def diagnose(*answers):
+def observe(*answers, **facts):
     settings = ConnectionSettings(endpoints=tuple(one.url for one in answers))
-    seen = Observation(settings=settings, survey=build_survey(answers), now=0)
-    return with_repairs(judge_cluster(seen, build_facts(seen)), seen, None, (), ())
+    return Observation(settings=settings, survey=build_survey(answers), now=0, **facts)
+
+
+def diagnose(*answers, members=(), **facts):
+    seen = observe(*answers, **facts)
+    return with_repairs(judge_cluster(seen, build_facts(seen)), seen, None, members, ())
 
 
 def test_a_left_out_member_is_added_again_and_never_restarted():
@@ -49,6 +54,8 @@ def test_a_left_out_member_is_added_again_and_never_restarted():
     report = diagnose(serving(1, 7, 1), left_out)
     assert [finding.code for finding in report.findings] == ["not_a_member"]
     assert [step.name for step in report.repairs[0].steps] == ["add-1", "promote-1"]
+    (note,) = summarize_external(observe(serving(1, 7, 1), left_out).health, ()).notes
+    assert "keep its etcd off" in str(note.do)
 
 
 @pytest.mark.parametrize("order", [1, -1])
@@ -58,10 +65,45 @@ def test_old_members_that_serve_are_a_split_brain_without_steps(order):
     assert report.repairs == ()
 
 
-def test_a_full_database_is_cured_only_after_a_member_is_back():
+def test_a_full_database_has_advice_about_a_missing_member():
     one, url = serving(1, 7, 3), "http://127.0.0.3:2379"
     full = replace(one.report, db_size=2**30, quota=2**30, alarms=("NOSPACE",))
     silent = MemberReport(endpoint="", reachable=False)
     down = EndpointAnswer(url=url, report=silent, problem=refused_error(url))
     report = diagnose(replace(one, report=full), down)
     assert str(report.findings[0].advice).startswith("Bring back all members first")
+    assert "If it cannot come back" in str(report.findings[0].advice)
+
+
+def test_the_panel_and_diagnose_name_the_same_disconnected_member():
+    answer, peers = serving(1, 7, 3), {"1": frozenset({2})}
+    (finding,) = diagnose(answer, peers=peers).findings
+    (note,) = summarize_external(observe(answer, peers=peers).health, ()).notes
+    assert "m3 is down" in str(finding.text)
+    assert str(note.what).endswith(f"unknown. m3: {finding.cause}")
+
+
+@pytest.mark.parametrize(
+    ("results", "found", "repairs"),
+    [
+        ("same same same", [], []),
+        ("same same silent", [], []),
+        ("same same other", ["differs"], ["Rebuild m3"]),
+        ("same other other", ["differs"], []),
+        ("same other silent", ["differs"], []),
+    ],
+)
+def test_only_a_majority_of_hashes_blames_a_member(results, found, repairs):
+    members = dict(zip(("m1", "m2", "m3"), results.split(), strict=True))
+    answers = (serving(number, 7, 3) for number in (1, 2, 3))
+    report = diagnose(*answers, comparison=Comparison(members=members))
+    assert [finding.code for finding in report.findings] == found
+    assert [str(repair.title) for repair in report.repairs] == repairs
+    has_gap = any(gap.code == "consistency" for gap in report.not_checked)
+    assert has_gap == ("silent" in results)
+    assert ("Data consistency" in map(str, report.passed)) != bool(found or has_gap)
+
+
+def test_rebuilding_a_healthy_member_has_one_warning():
+    report = diagnose(*(serving(n, 7, 3) for n in (1, 2, 3)), members=["m1"])
+    assert sum("m1 is serving" in str(note) for note in report.repairs[0].notes) == 1

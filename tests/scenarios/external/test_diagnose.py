@@ -144,7 +144,7 @@ def follow_repair(etcd, report):
             member = next(m for m in members if script["member"] in {m.name, m.url})
             asked = {"MEMBER_NAME": member.name, "PEER_URLS": member.peer_url}
             variables = asked if script["member"] == member.url else {}
-            if step["name"] == "stop":
+            if step["name"] in {"stop", "add-1"}:
                 member.kill()
             output = run_printed(etcd.line, script["text"], member.folder, **variables)
             if step["name"].startswith(("restore", "add-")):
@@ -343,3 +343,49 @@ def test_a_metrics_url_fills_the_gap_of_a_port_without_http(tmp_path):
     with running_etcd(tmp_path, 1, "3.7", flags=flags) as etcd:
         assert "--metrics-url" in str(diagnose(etcd)["not_checked"])
         assert "Watchers" in diagnose(etcd, f"--metrics-url={metrics}")["passed"]
+
+
+def test_metrics_urls_fit_advertised_endpoints_and_some_pass_no_check(tmp_path):
+    with running_etcd(tmp_path, 3, "3.5", metrics="http") as etcd:
+        flags = (f"--endpoints={etcd.urls[0]}", "--cluster")
+        urls = [f"--metrics-url={e}={url}" for e, url in etcd.metrics_urls.items()]
+        every = read_report(*flags, *urls)
+        one = read_report(*flags, f"--metrics-url={etcd.members[0].metrics_url}")
+        assert run_diagnose(flags[0], *urls).returncode == 2
+        stray = run_diagnose(*flags, f"--metrics-url=:{free_port()}=:{free_port()}")
+    assert "is not among the endpoints" in stray.stderr
+    assert {*every["passed"]} - {*one["passed"]} == {
+        "Quota",
+        "Watchers",
+        "Slow watchers",
+    }
+    assert "from node-2, node-3" in gaps(one)["many_watchers"]
+
+
+@pytest.mark.parametrize(("scheme", "wrong"), [("http", "https"), ("https", "http")])
+def test_each_mistake_with_a_metrics_port_is_named(tmp_path, scheme, wrong):
+    with running_etcd(tmp_path, 1, "3.7", tls=True, metrics=scheme) as etcd:
+        url = etcd.members[0].metrics_url
+        for given, words in (
+            (url.replace(scheme, wrong), f"Begin its URL with {scheme}."),
+            (f"{scheme}://127.0.0.1:{free_port()}", "refuses connections"),
+        ):
+            assert words in str(diagnose(etcd, f"--metrics-url={given}")["not_checked"])
+        report = read_report(f"--endpoints={url}", *etcd.files.etcdctl_flags)
+    assert "metrics port" in report["found"]["endpoint_not_etcd"]["message"]
+
+
+@each_release
+def test_a_full_database_is_cured_without_a_dead_member(tmp_path, line):
+    with running_etcd(tmp_path, 3, line, flags=QUOTA) as etcd:
+        write(etcd, ["key"] * 400)
+        lost = etcd.members[2]
+        destroy(lost)
+        await_reads(line, etcd.urls[0])
+        report = diagnose(etcd, f"--data-dir={lost.folder}/data")
+        assert "If it cannot come back" in str(report["found"]["no_space"])
+        cure(etcd, report)
+        etcd.etcdctl("put", "key", "value")
+        follow_repair(etcd, report)
+        cure(etcd, diagnose(etcd))  # the new member has replayed the old writes
+        assert problems(diagnose(etcd)) == set()

@@ -28,11 +28,13 @@ from tests.scenarios.external.test_diagnose import (
     cure,
     diagnose,
     each_release,
+    follow_repair,
     gaps,
     write,
 )
 from tests.scenarios.throttled_proxy import run_throttled_proxy
 from tests.small_disk import small_disk
+from tests.tls_clients import etcdctl
 from tests.up.panels import until
 
 KEY = "/payroll/ledger"
@@ -228,3 +230,38 @@ def test_a_full_temporary_disk_leaves_the_other_findings(tmp_path, line):
         report = read_report(*connection_flags(etcd), "--analyze", TMPDIR=str(folder))
     assert "8 MB free" in gaps(report)["disk_full"]
     assert "no_space" in report["found"]
+
+
+@each_release
+def test_a_member_that_serves_a_wrong_value_is_named_and_rebuilt(tmp_path, line):
+    with running_etcd(tmp_path, 3, line) as etcd:
+        wrong = etcd.members[2]
+        database = wrong.folder / "data/member/snap/db"
+        etcd.etcdctl("put", KEY, "planted-good")
+        until(lambda: b"planted-good" in database.read_bytes())
+        wrong.process.terminate()
+        wrong.process.wait()
+        database.write_bytes(database.read_bytes().replace(b"d-good", b"d-evil"))
+        wrong.start()
+        etcd.wait_healthy()
+        assert "evil" in etcdctl(line, [wrong.url], None, "get", KEY).stdout
+        assert "--analyze" in gaps(diagnose(etcd))["consistency"]
+        report = diagnose(etcd, "--analyze", f"--data-dir={wrong.folder}/data")
+        assert (report["exit"], report["findings"][0]["code"]) == (5, "differs")
+        assert "The data of node-3 differs" in report["findings"][0]["message"]
+        assert "restart" not in [step["name"] for step in report["repairs"][0]["steps"]]
+        follow_repair(etcd, report)
+        assert "good" in etcdctl(line, [wrong.url], None, "get", KEY).stdout
+        with writing(etcd, KEY):
+            report = read_report(*connection_flags(etcd), "--analyze")
+        assert "Data consistency" in report["passed"]
+
+
+@each_release
+def test_comparing_the_members_needs_the_root_role(tmp_path, line):
+    with running_etcd(tmp_path, 2, line, tls=True) as etcd:
+        etcd.etcdctl("user", "add", "app:planted")
+        etcd.enable_auth()
+        assert "Data consistency" in diagnose(etcd, "--analyze")["passed"]
+        report = diagnose(etcd, "--analyze", "--user=app:planted")
+    assert "root role" in gaps(report)["consistency"]
