@@ -14,7 +14,7 @@ from clusters.core.diagnose.report import Repair, Report
 from clusters.core.errors import field_error
 from clusters.core.external.incidents import Incident, IncidentKind
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
-from clusters.core.external.manual_steps import OPENSHIFT_STEP, REPAIR_NOTE, digest
+from clusters.core.external.manual_steps import OPENSHIFT_STEP, REPAIR_NOTES, digest
 from clusters.core.external.member_repair import MemberRepair
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.quorum_repair import QuorumRepair
@@ -109,7 +109,7 @@ def _repair_members(
         connect = machines.connect(machines.ranked(), cluster_id=source.cluster_id)
         token = f"rejoin-{digest([source.cluster_id, source.highest_revision])}"
         steps = join_steps(machines, urls, connect, token)
-        yield Repair(title, (REPAIR_NOTE, KEEP_OFF_NOTE), tuple(steps))
+        yield Repair(title, (*REPAIR_NOTES, KEEP_OFF_NOTE), tuple(steps))
 
 
 def _list_damaged(seen: Observation) -> list[str]:

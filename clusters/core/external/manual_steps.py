@@ -102,14 +102,22 @@ def _fits_flag(text: str) -> bool:
     return bool(text) and text.isprintable() and not set(text) & set(",=")
 
 
-REPAIR_NOTE = say(
-    "Save these steps now. Run each script in sh or bash, as root on the machine that "
-    "it names, always in the same directory. The scripts stop at the first error, can "
-    "be repeated and delete no data. They need etcdctl 3.4 or later. Set "
-    "ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY unless the installer's certificates "
-    "apply, and ETCDCTL_USER and ETCDCTL_PASSWORD if root logs in with a password. If "
-    "the machines cannot reach the client URLs in a script, set MEMBER_URLS to others, "
-    "separated by spaces."
+REPAIR_NOTES = (
+    say(
+        "Save these steps now. Run each script in sh or bash, as root on the machine "
+        "that it names, always in the same directory. The scripts stop at the first "
+        "error, can be repeated and delete no data."
+    ),
+    say(
+        "The scripts need etcdctl 3.4 or later, and from etcd 3.6 on also etcdutl. Set "
+        "ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY unless the installer's "
+        "certificates apply, and ETCDCTL_USER and ETCDCTL_PASSWORD if root logs in "
+        "with a password."
+    ),
+    say(
+        "If the machines cannot reach the client URLs in a script, set MEMBER_URLS to "
+        "others, separated by spaces."
+    ),
 )
 OPENSHIFT_STEP = ManualStep(
     "openshift",

@@ -13,7 +13,7 @@ from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.machine_scripts import look_script, restart_script
 from clusters.core.external.manual_steps import (
     OPENSHIFT_STEP,
-    REPAIR_NOTE,
+    REPAIR_NOTES,
     ManualStep,
     Script,
     digest,
@@ -43,7 +43,7 @@ class MemberRepair:
     def notes(self) -> Iterator[Text]:
         """Yield what the operator must know before the first step."""
         if self._source.application != OPENSHIFT:
-            yield REPAIR_NOTE
+            yield from REPAIR_NOTES
 
     def steps(self) -> Iterator[ManualStep]:
         if self._source.application == OPENSHIFT:

@@ -60,7 +60,7 @@ class QuorumRepair:
             "Restart no member before you have saved it: without a quorum, a restarted "
             "member answers no requests."
         )
-        yield manual_steps.REPAIR_NOTE
+        yield from manual_steps.REPAIR_NOTES
         yield say(
             "First install etcd, etcdctl and etcdutl on the machines, from the "
             "archive of the members' etcd release. If that is older than {version}, "
