@@ -5,6 +5,7 @@ import shutil
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -71,9 +72,12 @@ def test_the_state_follows_the_members_that_the_panel_can_see(tmp_path: Path) ->
         page = check_until("all", lambda page: page.serving == 2)
         assert (page.verdict.state, page.failures_survived) == ("degraded", 0)
         assert names[1] in page.verdict.why
-        assert page.next_act is None
+        assert page.next_act.words == f"Bring back {names[1]}"
         changes = StateTransition.objects.filter(member_name=names[1])
         assert changes.filter(previous_status="started", status="unreachable").exists()
+        with patch("clusters.engine.health.external_metrics.QUOTA_SECONDS", 0):
+            words = f"{names[1]}: No member that answered is connected"
+            check_until("one", lambda page: words in str(page.verdict.notes))
 
         etcd.members[2].kill()
         assert "may still have a quorum" in await_state("one", "no_quorum").verdict.why
