@@ -1,4 +1,4 @@
-"""Backup destinations (folders and S3 buckets) and their validation."""
+"""Backup destinations (folders, S3 buckets, Azure containers) and their validation."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -12,6 +12,7 @@ from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.text import say
 
 BUCKET = "s3://"
+CONTAINER = "az://"
 MIN_PASSPHRASE_LENGTH = 8
 _REGION = re.compile(r"[a-z0-9][a-z0-9-]{0,60}")
 _BUCKET_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
@@ -25,7 +26,10 @@ class DestinationSecrets:
     """A destination's access keys and encryption secrets."""
 
     access_key: str = ""
+    # S3's secret access key, or Azure's account key.
     secret_key: str = field(default="", repr=False)
+    # Azure's alternative to the account key: a URL-encoded query, without "?".
+    sas_token: str = field(default="", repr=False)
     # Stored only until the destination is first opened; `identity` replaces it.
     passphrase: str = field(default="", repr=False)
     identity: str = field(default="", repr=False)
@@ -35,29 +39,45 @@ class DestinationSecrets:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationAddress:
-    """A destination's location: /FOLDER, or s3://BUCKET/FOLDER at `endpoint`."""
+    """A destination's location: /FOLDER, s3://BUCKET/FOLDER or az://CONTAINER/FOLDER."""
 
     address: str
     endpoint: str = ""
     region: str = ""
     virtual_host: bool = False
     ca: str = ""
+    # The Azure storage account.
+    account: str = ""
+    # Credentials come from the panel's machine instead of DestinationSecrets.
+    machine_identity: bool = False
 
     @property
     def is_bucket(self) -> bool:
-        return self.address.startswith(BUCKET)
+        """Return whether it is in an object store. An Azure container is a bucket."""
+        return self.address.startswith((BUCKET, CONTAINER))
+
+    @property
+    def is_azure(self) -> bool:
+        return self.address.startswith(CONTAINER)
 
     @property
     def bucket(self) -> str:
-        return self.address.removeprefix(BUCKET).partition("/")[0]
+        return self._path.partition("/")[0]
 
     @property
     def prefix(self) -> str:
-        return self.address.removeprefix(BUCKET).partition("/")[2].strip("/")
+        return self._path.partition("/")[2].strip("/")
+
+    @property
+    def _path(self) -> str:
+        return self.address.removeprefix(CONTAINER if self.is_azure else BUCKET)
 
     @property
     def server(self) -> str:
-        """Return the server URL, which defaults to AWS."""
+        """Return the server URL, which defaults to AWS or Azure's public cloud."""
+        if self.is_azure:
+            public = f"https://{self.account}.blob.core.windows.net"
+            return self.endpoint.rstrip("/") or public
         region = self.region or _DEFAULT_REGION
         domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
         url = self.endpoint.rstrip("/") or f"https://s3.{region}.{domain}"
