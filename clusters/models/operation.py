@@ -14,6 +14,7 @@ from django.utils import timezone
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.backups.drill import DRILL
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.operations.kinds import (
     OPERATIONS,
@@ -102,6 +103,8 @@ DEFRAGMENTING_KINDS = (
 READ_ONLY_KINDS = select_kinds(lambda rules: rules.is_read_only)
 # The snapshots for analyses, which say nothing about a cluster's backups.
 FOR_ANALYSIS = Q(request__has_key=SnapshotReason.ANALYSIS.value)
+# Recovery drills, which say nothing about the snapshots on the panel's disk.
+IS_DRILL = Q(request__has_key=DRILL)
 
 
 class Via(models.TextChoices):
