@@ -17,6 +17,7 @@ from clusters.models.cluster import Cluster, Member, PortLease
 from clusters.models.credential_test import LoginTrial
 from clusters.models.destination import Place, PlaceCopy
 from clusters.models.discovery_token import DiscoveryToken
+from clusters.models.drill import DrillResult, DrillState
 from clusters.models.dropped_authority import DroppedAuthority
 from clusters.models.event import Event
 from clusters.models.external import ExternalCluster
@@ -67,6 +68,8 @@ __all__ = [
     "ClusterMigration",
     "Delivery",
     "DiscoveryToken",
+    "DrillResult",
+    "DrillState",
     "DroppedAuthority",
     "Event",
     "ExternalCluster",

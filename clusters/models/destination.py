@@ -47,6 +47,18 @@ class Place(Leased):
     archived_at = models.DateTimeField(null=True, editable=False)
     # The last upload: its `name`, `digest`, `seconds` and unfinished `operations`.
     last_archive = models.JSONField(null=True, editable=False)
+    # When weekly recovery drills were turned on; None while they are off.
+    drills_since = models.DateTimeField(null=True, editable=False)
+    # The names of files that a drill found faulty, and that the next sync copies again.
+    files_to_repair = models.JSONField(null=True, editable=False)
+    # The passphrase has decrypted the stored copy of the key file.
+    is_key_file_tested = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
+    # The key file that a drill found instead of the stored copy, encrypted.
+    found_key_file = models.TextField(
+        blank=True, default="", db_default="", editable=False
+    )
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
     # A new file had a version ID, so the bucket keeps deleted files.
@@ -89,6 +101,10 @@ class Place(Leased):
     @property
     def address(self) -> DestinationAddress:
         return DestinationAddress(**self.where)
+
+    @property
+    def has_weekly_drill(self) -> bool:
+        return self.drills_since is not None
 
     @property
     def secrets(self) -> DestinationSecrets:

@@ -1,0 +1,105 @@
+"""The results of recovery drills, and each cluster's state at each destination."""
+
+from datetime import timedelta
+from typing import ClassVar, Self
+
+from django.db import models, transaction
+from django.utils import timezone
+
+from clusters.core.backups.drill import DRILL, DrillReport
+from clusters.models.cluster import Cluster
+from clusters.models.destination import Place
+from clusters.models.operation import Operation, Via
+
+# An audit of a calendar year takes place in the weeks after it.
+RESULT_LIFETIME = timedelta(days=400)
+
+
+class DrillResult(models.Model):
+    """One ended drill. It outlives its operation, cluster and destination.
+
+    The IDs give the order of the drills, whatever the clock showed.
+    """
+
+    operation_id = models.UUIDField(unique=True)
+    cluster_uuid = models.CharField(max_length=36)
+    cluster_name = models.CharField(max_length=40, db_index=True)
+    destination = models.CharField(max_length=40)
+    finished_at = models.DateTimeField(default=timezone.now, db_index=True)
+    actor_name = models.CharField(max_length=150, blank=True)
+    is_scheduled = models.BooleanField(default=False)
+    passed = models.BooleanField()
+    stored_report = models.JSONField()
+
+    class Meta:
+        default_permissions = ()
+        ordering: ClassVar = ["-pk"]
+
+    def __str__(self) -> str:
+        return f"{self.cluster_name} ({self.destination})"
+
+    @property
+    def report(self) -> DrillReport:
+        return DrillReport.from_json(self.stored_report)
+
+    @classmethod
+    @transaction.atomic
+    def record(cls, operation: Operation, report: DrillReport) -> Self:
+        """Store an operation's result; a repeated call replaces it."""
+        fields = {
+            "cluster_uuid": str(operation.cluster_id or ""),
+            "cluster_name": operation.cluster_name,
+            "destination": operation.request["destination"],
+            "actor_name": operation.actor_name,
+            "is_scheduled": operation.via == Via.PANEL,
+            "passed": report.passed,
+            "stored_report": report.as_json(),
+        }
+        row, is_new = cls.objects.update_or_create(fields, operation_id=operation.pk)
+        # The lock keeps a concurrent removal from failing the commit.
+        places = Place.objects.select_for_update(no_key=True)
+        place = places.filter(pk=operation.request[DRILL]).first()
+        if is_new and place and operation.cluster_id:
+            DrillState.objects.update_or_create(
+                {"result": row, "attempts": 0, "attempted_at": None, "queued_at": None},
+                cluster_id=operation.cluster_id,
+                place=place,
+            )
+        return row
+
+    @classmethod
+    def delete_expired(cls) -> None:
+        """Delete old results, except a cluster's last one at a destination."""
+        limit = timezone.now() - RESULT_LIFETIME
+        cls.objects.filter(finished_at__lt=limit, state=None).delete()
+
+
+class DrillState(models.Model):
+    """A cluster's last result at a destination, and the scheduler's attempts since."""
+
+    cluster = models.ForeignKey(
+        Cluster, on_delete=models.CASCADE, related_name="drill_states"
+    )
+    place = models.ForeignKey(
+        Place, on_delete=models.CASCADE, related_name="drill_states"
+    )
+    result = models.OneToOneField(
+        DrillResult, null=True, on_delete=models.SET_NULL, related_name="state"
+    )
+    # The scheduled drills that were started since that result, and the last one's time.
+    attempts = models.PositiveIntegerField(default=0)
+    attempted_at = models.DateTimeField(null=True)
+    # When it last had to wait for a drill that was due earlier.
+    queued_at = models.DateTimeField(null=True)
+    created_at = models.DateTimeField(default=timezone.now)
+
+    class Meta:
+        default_permissions = ()
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["cluster", "place"], name="one_drill_state_at_a_place"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.cluster} ({self.place})"
