@@ -264,6 +264,24 @@ CASES = [
         | panel("cluster_alerts_firing", 1, rule="slow_disk", **A),
     ),
     Case(
+        "EtcdpanelDrillFailed",
+        1,
+        "The recovery drill of a from nas failed.",
+        A | {"destination": "nas"},
+        panel("cluster_last_drill_passed", 0, destination="nas", **A)
+        | panel("cluster_last_drill_passed", 1, destination="s3", **A)
+        | panel("cluster_last_drill_passed", 0, destination="nas", cluster="dismissed")
+        | panel("cluster_warning", 1, code="drill_failed", **A),
+    ),
+    Case(
+        "EtcdpanelDrillOverdue",
+        10,
+        "The weekly recovery drill of a is overdue.",
+        A | {"code": "drill_overdue"},
+        panel("cluster_warning", 1, code="drill_overdue", **A)
+        | panel("cluster_warning", 1, code="ca_expiring", **A),
+    ),
+    Case(
         "EtcdpanelDestinationFailing",
         15,
         "The backup destination nas is failing.",

@@ -1,15 +1,18 @@
 """The results of recovery drills, and each cluster's state at each destination."""
 
-from datetime import timedelta
+from collections.abc import Collection
+from datetime import datetime, timedelta
 from typing import ClassVar, Self
 
 from django.db import models, transaction
 from django.utils import timezone
 
 from clusters.core.backups.drill import DRILL, DrillReport
+from clusters.core.backups.drill_schedule import DrillSchedule
 from clusters.models.cluster import Cluster
 from clusters.models.destination import Place
 from clusters.models.operation import Operation, Via
+from clusters.models.snapshot import Snapshot
 
 # An audit of a calendar year takes place in the weeks after it.
 RESULT_LIFETIME = timedelta(days=400)
@@ -61,17 +64,16 @@ class DrillResult(models.Model):
         place = places.filter(pk=operation.request[DRILL]).first()
         if is_new and place and operation.cluster_id:
             DrillState.objects.update_or_create(
-                {"result": row, "attempts": 0, "attempted_at": None, "queued_at": None},
+                {"result": row, "attempts": 0, "queued_at": None},
                 cluster_id=operation.cluster_id,
                 place=place,
             )
         return row
 
     @classmethod
-    def delete_expired(cls) -> None:
-        """Delete old results, except a cluster's last one at a destination."""
-        limit = timezone.now() - RESULT_LIFETIME
-        cls.objects.filter(finished_at__lt=limit, state=None).delete()
+    def expired(cls, now: datetime) -> models.QuerySet[Self]:
+        """Select old results, except a cluster's last one at a destination."""
+        return cls.objects.filter(finished_at__lt=now - RESULT_LIFETIME, state=None)
 
 
 class DrillState(models.Model):
@@ -86,7 +88,7 @@ class DrillState(models.Model):
     result = models.OneToOneField(
         DrillResult, null=True, on_delete=models.SET_NULL, related_name="state"
     )
-    # The scheduled drills that were started since that result, and the last one's time.
+    # The scheduled drills since that result, and when the scheduler last started one.
     attempts = models.PositiveIntegerField(default=0)
     attempted_at = models.DateTimeField(null=True)
     # When it last had to wait for a drill that was due earlier.
@@ -103,3 +105,30 @@ class DrillState(models.Model):
 
     def __str__(self) -> str:
         return f"{self.cluster} ({self.place})"
+
+    @property
+    def pair(self) -> tuple[str, int]:
+        return str(self.cluster_id), self.place_id
+
+    @property
+    def schedule(self) -> DrillSchedule | None:
+        """Return None if weekly drills are off, or another panel has the cluster."""
+        if not self.place.drills_since or self.cluster.taken_over_by:
+            return None
+        return DrillSchedule(
+            since=max(self.place.drills_since, self.created_at).timestamp(),
+            finished_at=self.result.finished_at.timestamp() if self.result else 0,
+            attempts=self.attempts,
+            attempted_at=self.attempted_at.timestamp() if self.attempted_at else 0,
+            queued_at=self.queued_at.timestamp() if self.queued_at else 0,
+        )
+
+
+def find_copied(cluster_uuids: Collection[str]) -> set[tuple[str, int]]:
+    """Pair each cluster's UUID with the IDs of the destinations that have a backup."""
+    if not cluster_uuids:
+        return set()
+    rows = Snapshot.taken.filter(
+        cluster_uuid__in=cluster_uuids, deleted_at=None, copies__isnull=False
+    )
+    return set(rows.order_by().values_list("cluster_uuid", "copies__place").distinct())

@@ -166,6 +166,26 @@ groups:
           summary: A snapshot of {{ $labels.cluster }} failed its test restore.
           description: Take another snapshot and verify it.
 
+      - alert: EtcdpanelDrillFailed
+        expr: |
+          etcdpanel_cluster_last_drill_passed == 0
+          and on (cluster) etcdpanel_cluster_warning{code="drill_failed"}
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The recovery drill of {{ $labels.cluster }} from {{ $labels.destination }} failed.
+          description: The cluster's Backups tab has the cause and the next step.
+
+      - alert: EtcdpanelDrillOverdue
+        expr: etcdpanel_cluster_warning{code="drill_overdue"}
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The weekly recovery drill of {{ $labels.cluster }} is overdue.
+          description: Run the drill now. If it cannot start, the error says why.
+
       - alert: EtcdpanelDestinationFailing
         expr: etcdpanel_destination_failing == 1
         for: 15m

@@ -18,7 +18,7 @@ from clusters.actions.audit.retention import delete_expired_entries
 from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import Findings
 from clusters.core.jobs import JOBS
-from clusters.models import Alert, AlertEvaluation, Cluster, Silence
+from clusters.models import Alert, AlertEvaluation, Cluster, DrillResult, Silence
 from clusters.models.alert import AlertState
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.compiled import compiled_once
@@ -167,7 +167,7 @@ def _move_silences_back(last: AlertEvaluation, now: datetime, clock: Clock) -> N
 
 
 def delete_expired_history() -> bool:
-    """Delete some old alerts, silences and audit entries; return False if none."""
+    """Delete some old alerts, silences, audit entries and drills; False if none."""
     if not may_delete_by_age():
         return False
     _, now = _read_last_evaluation()
@@ -176,6 +176,7 @@ def delete_expired_history() -> bool:
     for rows in (
         resolved.filter(resolved_at__lt=now - RETENTION),
         Silence.objects.filter(ends_at__lt=now - RETENTION),
+        DrillResult.expired(now),
     ):
         if ids := list(rows.values_list("pk", flat=True)[:_DELETE_BATCH]):
             count += rows.filter(pk__in=ids).delete()[0]

@@ -1,6 +1,6 @@
 """Response serializers for a cluster's check-up."""
 
-from rest_framework.serializers import CharField
+from rest_framework.serializers import CharField, ListField
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
@@ -27,6 +27,7 @@ class PassedRuleAnswer(Answer):
 
     code = CharField(help_text="Stable code of the rule.")
     topic = CharField()
+    evidence = ListField(child=CharField(), help_text="Such as a drill's figures.")
 
 
 class UncheckedRuleAnswer(PassedRuleAnswer):

@@ -1,6 +1,6 @@
 """The findings and health issues that an alert can stand for."""
 
-from clusters.core.advice import backups, certificates, space
+from clusters.core.advice import backups, certificates, drills, space
 from clusters.core.alerts.rules import RuleName
 
 _SPACE = tuple(space.SHORTAGE_LABELS)
@@ -21,6 +21,8 @@ def get_finding_codes(rule: str, key: str) -> tuple[str, ...]:
     detail = key.partition("/")[2]
     if rule == RuleName.MEMBER_DOWN:  # its detail is the member's name
         return ()
+    if rule in drills.LABELS:  # its detail is the destination's name
+        return (rule,)
     if rule == RuleName.CERTIFICATE_EXPIRING:
         return tuple(c for c, (kind, _) in certificates.CODES.items() if kind == detail)
     return _CODES.get((rule, detail), (detail,) if detail else ())

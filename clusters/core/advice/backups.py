@@ -4,6 +4,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from clusters.core.advice import drills
+from clusters.core.advice.drills import DrillFacts
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.clock import DAY, format_date, format_time
 from clusters.core.cluster_finding import (
@@ -28,6 +30,7 @@ LABELS = {
     "copy_overdue": say("copy overdue"),
     "destination_failing": say("destination failing"),
     "key_copy_newer": say("CA keys not saved"),
+    **drills.LABELS,
 }
 _HOUR = 3600
 COPY_GRACE = 6 * _HOUR
@@ -96,6 +99,7 @@ class BackupFacts:
     foreign_folder: Event | None = None
     storage: Collection[str] = ()
     destinations: Sequence[Destination] = ()
+    drills: Sequence[DrillFacts] = ()
     offsite: Offsite | None = None
     is_local: bool = False
 

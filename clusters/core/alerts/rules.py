@@ -31,6 +31,8 @@ class RuleName(StrEnum):
     MANY_WATCHERS = "many_watchers"
     BACKUP_OVERDUE = "backup_overdue"
     BACKUP_VERIFICATION_FAILED = "backup_verification_failed"
+    DRILL_FAILED = "drill_failed"
+    DRILL_OVERDUE = "drill_overdue"
     DESTINATION_FAILING = "destination_failing"
     CERTIFICATE_EXPIRING = "certificate_expiring"
     OPERATION_FAILED = "operation_failed"
@@ -172,6 +174,10 @@ _DEFAULTS = (
     _warning(RuleName.BACKUP_OVERDUE, say("Backup overdue"), 5 * _MINUTE),
     _warning(
         RuleName.BACKUP_VERIFICATION_FAILED, say("Backup failed verification"), _MINUTE
+    ),
+    _warning(RuleName.DRILL_FAILED, say("Recovery drill failed"), _MINUTE, repeat=_DAY),
+    _warning(
+        RuleName.DRILL_OVERDUE, say("Recovery drill overdue"), 5 * _MINUTE, repeat=_DAY
     ),
     _warning(RuleName.DESTINATION_FAILING, say("Destination failing"), 15 * _MINUTE),
     _warning(

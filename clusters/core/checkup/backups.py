@@ -4,9 +4,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusters.core.advice.backups import NO_OFFSITE, judge_backups
+from clusters.core.advice.drills import describe_pass, judge_drills
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import ArchiveFacts, ClusterFacts
-from clusters.core.checkup.results import ItemCode, Results, Unchecked
+from clusters.core.checkup.results import ItemCode, Passed, Results, Unchecked
 from clusters.core.clock import DAY, format_date
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
@@ -24,6 +25,21 @@ def check_backups(facts: ClusterFacts) -> Results:
     is_local = facts.is_managed and not is_exposed(facts)
     found = judge_backups(replace(facts.backups, is_local=is_local))
     return (one for one in found if one.code == NO_OFFSITE)
+
+
+def check_drills(facts: ClusterFacts) -> Results:
+    """Yield the most urgent finding, with the other destinations as its evidence."""
+    drills = facts.backups.drills
+    passes = tuple(filter(None, map(describe_pass, drills)))
+    if found := judge_drills(facts.name, drills, facts.now):
+        evidence = (*(one.summary for one in found[1:]), *passes)
+        yield replace(
+            found[0], evidence=evidence, subject=tuple(f.subject for f in found)
+        )
+    elif passes:
+        yield Passed(passes)
+    else:
+        yield Unchecked(say("The first drill has not finished yet."))
 
 
 def check_v2_keys(facts: ClusterFacts) -> Results:

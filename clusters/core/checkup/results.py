@@ -34,6 +34,7 @@ class ItemCode(StrEnum):
     NO_AUTHENTICATION = "no_authentication"
     BACKUP_PROBLEM = "backup_problem"
     NO_OFFSITE_BACKUP = "no_offsite_backup"
+    RECOVERY_DRILL = "recovery_drill"
     V2_KEYS = "v2_keys"
     NO_PANEL_ARCHIVE = "no_panel_archive"
 
@@ -45,5 +46,12 @@ class Unchecked:
     reason: Text
 
 
-# A rule that yields nothing has passed.
-Results = Iterator[Finding | Unchecked]
+@dataclass(frozen=True, slots=True)
+class Passed:
+    """What a rule that has passed reports about it."""
+
+    evidence: tuple[Text, ...]
+
+
+# A rule that yields nothing has passed, too.
+Results = Iterator[Finding | Unchecked | Passed]

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from clusters.core.advice.load import judge_load
 from clusters.core.checkup import backups, certificates, exposure, membership, storage
 from clusters.core.checkup.facts import ClusterFacts
-from clusters.core.checkup.results import ItemCode, Results, Unchecked
+from clusters.core.checkup.results import ItemCode, Passed, Results, Unchecked
 from clusters.core.cluster_finding import Finding
 from clusters.core.text import Text, say
 
@@ -24,6 +24,7 @@ class Checkup(NamedTuple):
     items: dict[ItemCode, Finding]
     unchecked: dict[ItemCode, Text]
     passed: tuple[ItemCode, ...]
+    evidence: dict[ItemCode, tuple[Text, ...]]  # of the rules that have passed
 
 
 def _load_rule(topic: Text, code: ItemCode) -> Rule:
@@ -62,6 +63,7 @@ RULES = {
     ),
     ItemCode.BACKUP_PROBLEM: Rule(say("Backup jobs"), backups.check_problems),
     ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),
+    ItemCode.RECOVERY_DRILL: Rule(say("Recovery drill"), backups.check_drills),
     ItemCode.V2_KEYS: Rule(say("Keys of the v2 API"), backups.check_v2_keys),
     ItemCode.NO_PANEL_ARCHIVE: Rule(say("Panel archive"), backups.check_panel_archive),
 }
@@ -82,10 +84,12 @@ def run_checkup(facts: ClusterFacts) -> Checkup:
     codes = [code for code in RULES if _applies(code, facts)]
     results = [(code, result) for code in codes for result in RULES[code].check(facts)]
     items = [(code, one) for code, one in results if isinstance(one, Finding)]
+    evidence = {c: one.evidence for c, one in results if isinstance(one, Passed)}
     return Checkup(
         items=dict(sorted(items, key=lambda pair: -pair[1].severity.rank)),
         unchecked={c: one.reason for c, one in results if isinstance(one, Unchecked)},
-        passed=tuple(code for code in codes if code not in dict(results)),
+        passed=tuple(c for c in codes if c in evidence or c not in dict(results)),
+        evidence=evidence,
     )
 
 
@@ -96,6 +100,7 @@ def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
         return has_tls and not facts.is_managed
     optional = {
         ItemCode.SHARED_HOST: facts.placement,
+        ItemCode.RECOVERY_DRILL: facts.backups.drills or None,
         ItemCode.MANY_LEASES: facts.load.leases,
         ItemCode.MANY_WATCHERS: facts.load.watchers,
         ItemCode.SLOW_WATCHERS: facts.load.slow_watchers,

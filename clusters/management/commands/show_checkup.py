@@ -60,3 +60,4 @@ def _lines(report: CheckupReport) -> Iterator[str]:
         yield _("Not checked: %(topic)s. %(reason)s") % asdict(rule)
     if report.passed:
         yield _("Passed: %s") % _(", ").join(rule.topic for rule in report.passed)
+        yield from (line for rule in report.passed for line in rule.evidence)

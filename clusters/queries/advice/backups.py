@@ -23,6 +23,7 @@ from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
     Cluster,
+    DrillState,
     Installation,
     Operation,
     Place,
@@ -31,6 +32,7 @@ from clusters.models import (
 from clusters.models.compiled import compiled_once
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.models.operation import ACTIVE_STATES, FAILED_STATES, OperationKind
+from clusters.queries.advice.drills import load_drills
 
 all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
 
@@ -43,6 +45,7 @@ def backup_annotations() -> dict[str, Subquery]:
     names = "foreign_folder_location", "foreign_folder_seen_at", "snapshot_warnings"
     return {
         "has_backup_failure": Exists(_failures().filter(cluster=OuterRef("pk"))),
+        "has_drills": Exists(DrillState.objects.filter(cluster=OuterRef("pk"))),
         **{name: Subquery(Installation.objects.values(name)) for name in names},
     }
 
@@ -65,6 +68,7 @@ def load_backups(
     events: dict[str, dict[str, Any]] = defaultdict(dict)
     for pk, name, event in _events(clusters, recorded):
         events[str(pk)][name] = event
+    drills = load_drills(clusters, places)
     for key, cluster in by_key.items():
         storage = vars(cluster).get("snapshot_warnings") or {}
         facts = BackupFacts(
@@ -77,15 +81,19 @@ def load_backups(
             due_for_copy=due.get(key, 0),
             storage=[code for code, affected in storage.items() if key in affected],
             destinations=destinations,
+            drills=drills.get(cluster.pk, ()),
             **events[key],
         )
         yield cluster, facts
 
 
-def load_offsite(cluster: Cluster) -> Offsite:
-    rows = Snapshot.taken.plausible().filter(cluster_uuid=str(cluster.pk))
+def load_offsite(facts: BackupFacts) -> Offsite:
+    """A snapshot from which a drill has recovered counts as verified."""
+    drilled = [d.report.snapshot for d in facts.drills if d.report and d.report.passed]
+    is_verified = ~Q(proven_at=None) | Q(key__in=drilled)
+    rows = Snapshot.taken.plausible().filter(cluster_uuid=facts.uuid)
     found = rows.filter(deleted_at=None, copies__place__on_panel_disk=False).aggregate(
-        copied=Max("taken_at"), verified=Max("taken_at", filter=~Q(proven_at=None))
+        copied=Max("taken_at"), verified=Max("taken_at", filter=is_verified)
     )
     return Offsite(**{name: at and at.timestamp() for name, at in found.items()})
 

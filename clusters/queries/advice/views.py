@@ -21,11 +21,13 @@ _PAGES: Mapping[str, tuple[str, Text]] = {
     RemedyKind.ADD_DESTINATION: ("place_new", say("Add a destination…")),
     RemedyKind.ANALYZE_CLUSTER: ("cluster_keys_space", say("What fills it?")),
     RemedyKind.CHANGE_CONNECTION: ("cluster_connection", say("Change the connection…")),
+    RemedyKind.DRILL_CLUSTER: _BACKUPS,
     RemedyKind.ENABLE_AUTH: _SECURITY,
     RemedyKind.FINISH_TLS: _SECURITY,
     RemedyKind.LIST_CERTIFICATES: _SECURITY,
     RemedyKind.LIST_DESTINATIONS: ("places", say("Open the destinations")),
     RemedyKind.LIST_LEASES: ("cluster_keys_leases", say("Show all leases")),
+    RemedyKind.REPAIR_DESTINATION: ("place_repair", say("Copy the files again…")),
     RemedyKind.SHOW_CERTIFICATES: _SECURITY,
     RemedyKind.SNAPSHOT_CLUSTER: _BACKUPS,
     RemedyKind.VERIFY_SNAPSHOT: _BACKUPS,
@@ -82,16 +84,20 @@ def finding_view(cluster_name: str, finding: Finding) -> FindingView:
         text=translate(finding.text),
         cause=translate(finding.cause),
         evidence=tuple(map(translate, finding.evidence)),
-        remedies=tuple(_remedy_view(cluster_name, one) for one in finding.remedies),
+        remedies=tuple(
+            _remedy_view(cluster_name, finding, one) for one in finding.remedies
+        ),
         operation=finding.operation,
     )
 
 
-def _remedy_view(cluster_name: str, remedy: Remedy) -> RemedyView:
+def _remedy_view(cluster_name: str, finding: Finding, remedy: Remedy) -> RemedyView:
     page, label = _PAGES.get(remedy.kind, ("", NOTHING))
     if remedy.kind == RemedyKind.SET_OPTIONS and remedy.options.keys() == {QUOTA}:
         label = say("Raise quota…")
     arguments = [] if remedy.kind in _WITHOUT_CLUSTER else [cluster_name]
+    if remedy.kind == RemedyKind.REPAIR_DESTINATION:
+        arguments = [finding.destination]
     options = {f"options.{name}": value for name, value in remedy.options.items()}
     query = urlencode(options | dict.fromkeys(remedy.flags, "on"))
     return RemedyView(

@@ -53,6 +53,10 @@ _CONDITIONS = {
     RuleName.BACKUP_VERIFICATION_FAILED: gettext_noop(
         "The last verification of a cluster's snapshot failed."
     ),
+    RuleName.DRILL_FAILED: gettext_noop(
+        "A cluster's last recovery drill from a destination failed."
+    ),
+    RuleName.DRILL_OVERDUE: gettext_noop("A weekly recovery drill is a day late."),
     RuleName.DESTINATION_FAILING: gettext_noop(
         "Snapshots cannot be copied to a backup destination."
     ),

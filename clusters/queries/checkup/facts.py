@@ -57,7 +57,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         space=space,
         load=replace(load, stored=space.analysis.leases),
         members=_members(cluster, spec),
-        backups=replace(backups, offsite=load_offsite(cluster)),
+        backups=replace(backups, offsite=load_offsite(backups)),
         archives=_archives(places),
         certificates=tuple(f for one in certificates for f in judge_certificates(one)),
         evidence=evidence,

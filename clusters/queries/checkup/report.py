@@ -11,7 +11,7 @@ from clusters.core.cluster_finding import (
     Severity,
 )
 from clusters.core.errors import NotFoundError
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import CheckupDismissal, CheckupEvidence
 from clusters.queries.advice.isolation import NOT_JUDGED, isolated
 from clusters.queries.advice.views import RemedyView, finding_view
@@ -56,6 +56,7 @@ class RuleResult:
     code: str
     topic: str
     reason: str = ""
+    evidence: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -96,7 +97,7 @@ def checkup_report(name: str) -> CheckupReport:
     (checkup,) = isolated(
         lambda _: [run_checkup(load_facts(cluster, Evidence.from_json(values)))],
         [cluster],
-    ) or [Checkup({}, dict.fromkeys(RULES, NOT_JUDGED.text), ())]
+    ) or [Checkup({}, dict.fromkeys(RULES, NOT_JUDGED.text), (), {})]
     dismissals = {one.code: one for one in cluster.checkup_dismissals.all()}
     return CheckupReport(
         items=tuple(
@@ -107,7 +108,10 @@ def checkup_report(name: str) -> CheckupReport:
             _rule_result(code, translate(reason))
             for code, reason in checkup.unchecked.items()
         ),
-        passed=tuple(map(_rule_result, checkup.passed)),
+        passed=tuple(
+            _rule_result(code, evidence=checkup.evidence.get(code, ()))
+            for code in checkup.passed
+        ),
         collected_at=row.collected_at if row else None,
     )
 
@@ -118,9 +122,14 @@ def archive_item() -> CheckupItem | None:
     return _item_view("", ItemCode.NO_PANEL_ARCHIVE, item, None) if item else None
 
 
-def _rule_result(code: ItemCode, reason: str = "") -> RuleResult:
+def _rule_result(
+    code: ItemCode, reason: str = "", evidence: tuple[Text, ...] = ()
+) -> RuleResult:
     return RuleResult(
-        code=code.value, topic=translate(RULES[code].topic), reason=reason
+        code=code.value,
+        topic=translate(RULES[code].topic),
+        reason=reason,
+        evidence=tuple(map(translate, evidence)),
     )
 
 

@@ -12,6 +12,7 @@ from django.db.models import Q
 
 from clusters.core.advice.backups import judge_backups
 from clusters.core.advice.certificates import judge_certificates
+from clusters.core.advice.drills import judge_drills
 from clusters.core.cluster_finding import Finding, RemedyKind, build_warning
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -98,6 +99,8 @@ def _certificates(clusters: Sequence[Cluster]) -> WarningIterator:
 def _backups(clusters: Sequence[Cluster]) -> WarningIterator:
     for cluster, backups in load_backups(clusters, all_destinations()):
         yield from ((cluster, one) for one in judge_backups(backups))
+        drills = judge_drills(cluster.name, backups.drills, backups.now)
+        yield from ((cluster, one) for one in drills if one.label)
 
 
 def _is_being_deleted(operation: Operation | None) -> bool:

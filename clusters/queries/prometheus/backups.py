@@ -5,10 +5,17 @@ from collections.abc import Iterator, Sequence
 from django.db.models import Max
 from prometheus_client.core import Metric
 
-from clusters.models import Cluster, Place, Snapshot
+from clusters.models import Cluster, DrillResult, Place, Snapshot
 from clusters.queries.prometheus.gauges import gauge
 
 _SECONDS_PER_HOUR = 3_600
+# By the field of `DrillReport`.
+_DRILL_GAUGES = {
+    "passed": "Whether the last recovery drill passed.",
+    "recovery_seconds": "How long the last drill's recovery took.",
+    "lost_seconds": "Seconds of writes that the last drill would have lost.",
+    "lost_revisions": "Revisions that the last drill would have lost.",
+}
 
 
 def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
@@ -45,6 +52,24 @@ def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
             if hasattr(cluster, "snapshot_schedule")
         ),
     )
+
+
+def drill_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
+    names = {str(c.pk): c.name for c in clusters if vars(c).get("has_drills")}
+    rows = DrillResult.objects.filter(state__cluster__in=list(names))
+    last = [
+        ((names[row.cluster_uuid], row.destination), row, row.report) for row in rows
+    ]
+    labels = ["cluster", "destination"]
+    yield gauge(
+        "cluster_last_drill_timestamp_seconds",
+        "When the last recovery drill ended.",
+        labels,
+        ((*key, row.finished_at) for key, row, _ in last),
+    )
+    for field, description in _DRILL_GAUGES.items():
+        values = ((*key, getattr(report, field)) for key, _, report in last)
+        yield gauge(f"cluster_last_drill_{field}", description, labels, values)
 
 
 def destination_metrics() -> Iterator[Metric]:

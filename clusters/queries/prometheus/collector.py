@@ -11,7 +11,11 @@ from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import with_observation
 from clusters.queries.prometheus.alerts import alert_metrics, notification_metrics
-from clusters.queries.prometheus.backups import backup_metrics, destination_metrics
+from clusters.queries.prometheus.backups import (
+    backup_metrics,
+    destination_metrics,
+    drill_metrics,
+)
 from clusters.queries.prometheus.certificates import certificate_metrics
 from clusters.queries.prometheus.components import component_metrics
 from clusters.queries.prometheus.gauges import gauge
@@ -53,6 +57,7 @@ class PanelCollector(Collector):
         yield from health_metrics(clusters, running)
         yield from member_metrics(clusters)
         yield from backup_metrics(clusters)
+        yield from drill_metrics(clusters)
         yield from certificate_metrics(clusters)
         yield from operation_metrics(running, scope)
         yield from alert_metrics(scope)

@@ -20,7 +20,7 @@ from clusters.core.alerts.conditions import (
     join_first_sentences,
     list_names,
 )
-from clusters.core.alerts.rules import RuleName
+from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.backups.storage_warnings import FULL, MESSAGES
 from clusters.core.cluster_finding import Finding
 from clusters.core.health import superseded
@@ -45,11 +45,13 @@ from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.health.cluster_warnings import find_warnings
 from clusters.queries.health.superseded import superseded_warnings
 
-_BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION = RULES = (
+_BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION, *_DRILL_RULES = RULES = (
     RuleName.BACKUP_OVERDUE,
     RuleName.DESTINATION_FAILING,
     RuleName.NEEDS_ATTENTION,
     RuleName.BACKUP_VERIFICATION_FAILED,
+    RuleName.DRILL_FAILED,
+    RuleName.DRILL_OVERDUE,
 )
 # Other rules read the same data themselves.
 COVERED_ELSEWHERE = {"operation_paused", "host_unusable", "destination_failing"}
@@ -82,6 +84,8 @@ def find_warning_conditions(context: Context) -> None:
     _report_storage(context, found)
     _report_backups(context, found)
     _report_tests(context, found.pop(FAILED_TEST, {}))
+    for rule in _DRILL_RULES:  # each has the name of its finding
+        _report_drills(context, rule, found.pop(rule, {}))
     _report_destinations(context, found["copy_overdue"])
     handled = {*_STORAGE_RULES, *_BACKUP_CODES, *_ISSUE_CODES, "copy_overdue"}
     for code in found.keys() - handled - COVERED_ELSEWHERE - PLANNED:
@@ -154,6 +158,22 @@ def _report_tests(context: Context, failed: Mapping[Cluster, list[Finding]]) -> 
         if found.at >= context.first_evaluated_at.timestamp():
             alert = cluster_condition(_VERIFICATION, cluster, _describe([found]))
             context.findings.add(replace(alert, path=f"/operations/{found.operation}/"))
+
+
+def _report_drills(
+    context: Context, rule: RuleName, found: Mapping[Cluster, list[Finding]]
+) -> None:
+    is_overdue = rule == RuleName.DRILL_OVERDUE
+    for cluster, one in ((c, one) for c, own in found.items() for one in own):
+        alert = cluster_condition(
+            rule, cluster, _describe([one]), tab="backups", detail=one.destination
+        )
+        if is_overdue and context.state_of(cluster) not in SERVING_STATES:
+            context.findings.mark(Absence.SUPPRESSED, alert.key, rule)
+        elif is_overdue and not context.clock.has_caught_up:
+            context.findings.mark(Absence.UNKNOWN, alert.key, rule)
+        else:
+            context.findings.add(replace(alert, severity=Severity(one.severity)))
 
 
 def _report_destinations(

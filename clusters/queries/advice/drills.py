@@ -1,0 +1,56 @@
+"""Load the facts about recovery drills. More clusters need no more queries."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from uuid import UUID
+
+from django.db.models import Exists, OuterRef, QuerySet
+from django.utils import timezone
+
+from clusters.core.advice.drills import DrillFacts
+from clusters.models import Cluster, DrillState, Operation, Place
+from clusters.models.compiled import compiled_once
+from clusters.models.drill import find_copied
+
+
+def load_drills(
+    clusters: Sequence[Cluster], places: Sequence[Place]
+) -> dict[UUID, list[DrillFacts]]:
+    """Return the facts by cluster ID, for rows with `backup_annotations`."""
+    drilled = {one.pk: one for one in clusters if vars(one).get("has_drills")}
+    by_id = {place.pk: place for place in places}
+    rows = _states(frozenset(drilled)) if drilled else ()
+    states = [one for one in rows if one.place_id in by_id]
+    for state in states:
+        state.cluster, state.place = drilled[state.cluster_id], by_id[state.place_id]
+    now = timezone.now().timestamp()
+    # A failing destination has a finding of its own.
+    late = {
+        s
+        for s in states
+        if s.schedule and s.schedule.is_overdue(now) and not s.place.code
+    }
+    copied = find_copied({str(one.cluster_id) for one in late})
+    found = defaultdict(list)
+    for state in states:
+        last, annotations = state.result, vars(state)
+        facts = DrillFacts(
+            destination=state.place.name,
+            report=last.report if last else None,
+            finished_at=last.finished_at.timestamp() if last else 0,
+            operation=str(last.operation_id) if last and annotations["is_kept"] else "",
+            is_dismissed=annotations["is_dismissed"],
+            schedule=state.schedule if state in late and state.pair in copied else None,
+        )
+        found[state.cluster_id].append(facts)
+    return found
+
+
+@compiled_once
+def _states(ids: frozenset[UUID]) -> QuerySet[DrillState]:
+    operation = Operation.objects.filter(pk=OuterRef("result__operation_id"))
+    rows = DrillState.objects.filter(cluster__in=ids).select_related("result")
+    return rows.order_by("place_id").annotate(
+        is_kept=Exists(operation),
+        is_dismissed=Exists(operation.exclude(dismissed_at=None)),
+    )
