@@ -15,6 +15,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import UNSUPPORTED
+from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.engine import epochs
@@ -27,6 +28,8 @@ from clusters.engine.backups.copier import (
     pending_uploads,
 )
 from clusters.engine.backups.copy_index import unwritten_pins
+from clusters.engine.backups.copy_repair import CopyRepair, repair_marker
+from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.backups.segment_copies import (
@@ -37,7 +40,6 @@ from clusters.engine.error_isolation import ignore_errors_if_deleted
 from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
-from clusters.models.encryption import DecryptionError
 from clusters.models.panel_state import get_panel_state, may_make_changes
 
 log = logging.getLogger(__name__)
@@ -87,6 +89,7 @@ def _is_due(destination: Place, now: datetime) -> bool:
     return state.may_make_changes and (
         destination.epoch < state.epoch
         or any(queryset.exists() for queryset in work)
+        or bool(destination.files_to_repair)
         or has_pending_keys(destination)
         or has_pending_archive(destination)
     )
@@ -175,7 +178,7 @@ def _sync_with_fallback(
 
 
 class _Sync:
-    """One sync: downloads, then the index, keys, archives, deletions, pins, uploads.
+    """One sync: downloads, repairs, index, keys, archives, deletions, pins, uploads.
 
     A failed part does not stop the next; the first error is raised at the end. An
     earlier failure stays on the destination until a copy succeeds or all work is done.
@@ -199,6 +202,7 @@ class _Sync:
         destination, interrupter = self._destination, Interrupter(self._must_go)
         wanted = list(pending_downloads(destination).select_related("snapshot"))
         with interrupter.polling():
+            repair_marker(destination)
             files = open_destination(destination)
             _update_destination(
                 destination,
@@ -223,6 +227,8 @@ class _Sync:
         with interrupter.polling():
             home = self._catalog.folder.root.parent
             may_write = partial(self._may_write, files)
+            with self._collect_errors():
+                self._repair(files, interrupter)
             self._update(
                 files,
                 SnapshotCopier(destination, files, self._catalog, interrupter),
@@ -236,6 +242,16 @@ class _Sync:
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
+
+    def _repair(self, files: RepairableDestination, interrupter: Interrupter) -> None:
+        """Run before the listing, which forgets a copy without a manifest."""
+        repair = CopyRepair(self._destination, files, self._catalog, interrupter)
+        for path in self._destination.files_to_repair or ():
+            if not self._may_write(files):
+                return
+            if error := repair.repair(path):
+                self._record(error)
+            repair.dequeue(path)
 
     def _update(
         self, files: ChangeLogDestination, copier: SnapshotCopier, archives: ArchiveSync
@@ -344,24 +360,8 @@ class _Sync:
             _record_failure(self._destination, error)
 
 
-def open_destination(destination: Place) -> ChangeLogDestination:
-    try:
-        secrets = destination.secrets
-    except DecryptionError as error:
-        raise BackendError(
-            say(
-                "The destination's keys cannot be decrypted: the panel's secret key "
-                "has changed."
-            ),
-            code=error.code,
-            advice=say(
-                "Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS, or remove "
-                "this destination and add it again."
-            ),
-        ) from error
-    files = ChangeLogDestination(
-        destination.address, secrets, checksums=not destination.rejects_checksums
-    )
+def open_destination(destination: Place) -> RepairableDestination:
+    files, secrets = create_client(destination), destination.secrets
     is_known = PlaceCopy.objects.filter(place=destination).exists()
     # Setting up an empty destination would be a change.
     is_known = is_known or not may_make_changes()
@@ -373,9 +373,11 @@ def open_destination(destination: Place) -> ChangeLogDestination:
     if (identity, locked) != (secrets.identity, secrets.locked_identity):
         opened = replace(secrets, identity=identity, locked_identity=locked)
         destination.seal_secrets(replace(opened, passphrase=""))
-        encrypted_secrets = destination.sealed_secrets
         _update_destination(
-            destination, sealed_secrets=encrypted_secrets, is_encrypted=bool(identity)
+            destination,
+            sealed_secrets=destination.sealed_secrets,
+            is_encrypted=bool(identity),
+            is_key_file_tested=bool(locked and not secrets.identity),
         )
     return files
 

@@ -88,6 +88,12 @@ def write_keys(destination: Place, files: SnapshotDestination) -> None:
         KeyCopy.objects.filter(pk=copy.pk, digest=copy.digest).update(is_written=True)
 
 
+def read_key_backup(files: SnapshotDestination, cluster_uuid: str) -> KeyBackup | None:
+    """Return the keys that a new panel would find; None if missing or damaged."""
+    found = _load(files, cluster_uuid)
+    return found.backup if found else None
+
+
 def _may_replace(copy: KeyCopy, files: SnapshotDestination) -> bool:
     """Take over what the file has and the database lacks, as after its restore.
 

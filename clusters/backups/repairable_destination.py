@@ -1,0 +1,71 @@
+"""Name, read and replace single files at a destination, for drills and repairs."""
+
+import hashlib
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+
+from clusters.backups.change_log_destination import ChangeLogDestination
+from clusters.core.backups.drill import FileFault
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
+from clusters.core.backups.manifest import Manifest
+
+
+class RepairableDestination(ChangeLogDestination):
+    """A destination whose files are addressed by their paths."""
+
+    def list_paths(self) -> set[str]:
+        """Return the paths of the files in the clusters' folders."""
+        segments = (self.segment_path(*one) for one in self.list_segments())
+        return {*self._list_files(), *segments}
+
+    def has_file(self, path: str) -> bool:
+        """Return whether a small file exists now, whatever the listing showed."""
+        return self._read_small(path) is not None
+
+    def data_path(self, key: str) -> str:
+        return key + self._suffix(".db")
+
+    def manifest_path(self, key: str) -> str:
+        return key + self._suffix(".json")
+
+    def segment_path(self, cluster_uuid: str, name: str) -> str:
+        return self._locate(cluster_uuid, name)
+
+    def tls_keys_path(self, cluster_uuid: str) -> str:
+        return f"{cluster_uuid}/tls-keys.age"
+
+    def find_marker_fault(self) -> FileFault | None:
+        """A marker of another format or setup is no fault; `initialize` refuses it."""
+        if (content := self._read_small(MARKER_FILE)) is None:
+            return FileFault.MISSING
+        with suppress(ValueError, KeyError, TypeError):
+            marker = json.loads(content)
+            version = marker["format"]
+            if version > 1 or (version == 1 and "encrypted" in marker):
+                return None
+        return FileFault.DAMAGED
+
+    def replace_marker(self) -> None:
+        marker = {"format": 1, "encrypted": bool(self._identity)}
+        self._write_small(MARKER_FILE, json.dumps(marker).encode())
+
+    def read_key_file(self) -> bytes | None:
+        return self._read_small(KEY_FILE)
+
+    def replace_key_file(self, content: bytes, previous: bytes | None) -> None:
+        """Keep the previous file under another name: a key cannot be recreated."""
+        if previous is None:
+            self._create(KEY_FILE, content)
+            return
+        if previous:
+            digest = hashlib.sha256(previous).hexdigest()[:12]
+            self._write_small(f"{KEY_FILE}.replaced-{digest}", previous)
+        self._write_small(KEY_FILE, content)
+
+    def replace_data(self, manifest: Manifest, chunks: Iterable[bytes]) -> None:
+        encrypted = self._encrypt_if_enabled(chunks)
+        self._upload(self.data_path(manifest.key), encrypted, manifest.size)
+
+    def replace_manifest(self, manifest: Manifest, panel: str) -> None:
+        self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})

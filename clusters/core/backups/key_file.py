@@ -1,0 +1,58 @@
+"""Compare a destination's key file with the stored copy, without the passphrase."""
+
+import re
+from dataclasses import dataclass, field
+
+MARKER_FILE, KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
+# age's header for a passphrase, then a nonce, an identity of 74 characters and a tag.
+_BINARY = re.compile(
+    rb"age-encryption\.org/v1\n-> scrypt (?P<salt>[A-Za-z0-9+/]{22}) \d+\n"
+    rb"[A-Za-z0-9+/]{43}\n--- [A-Za-z0-9+/]{43}\n.{90,}(?P<tag>.{16})",
+    re.DOTALL,
+)
+_ARMORED = b"-----BEGIN AGE ENCRYPTED FILE-----"
+
+
+def is_well_formed(content: bytes) -> bool:
+    return bool(_BINARY.fullmatch(content)) or content.startswith(_ARMORED)
+
+
+@dataclass(frozen=True, slots=True)
+class KeyFiles:
+    """The stored copy, and the file that was found; each is empty if there is none.
+
+    The copy `is_tested` if the passphrase has decrypted it. Earlier releases stored
+    whatever the destination had, or nothing.
+    """
+
+    stored: bytes = field(repr=False)
+    found: bytes = field(repr=False)
+    is_tested: bool
+
+    @property
+    def has_copy(self) -> bool:
+        return self.is_tested or is_well_formed(self.stored)
+
+    @property
+    def is_faulty(self) -> bool:
+        if self.has_copy:
+            return self.found != self.stored
+        return not is_well_formed(self.found)
+
+    @property
+    def is_replaced(self) -> bool:
+        """Return whether the file may be intact, with another passphrase or key.
+
+        Each encryption has its own salt and tag, so a file with either is damaged.
+        """
+        if self.found == self.stored or not is_well_formed(self.found):
+            return False
+        own, other = _BINARY.fullmatch(self.stored), _BINARY.fullmatch(self.found)
+        if not (own and other and self.is_tested):
+            return True
+        return own["salt"] != other["salt"] and own["tag"] != other["tag"]
+
+    @property
+    def needs_passphrase(self) -> bool:
+        """Return whether the copy cannot be written without a test."""
+        return self.is_replaced or not self.has_copy

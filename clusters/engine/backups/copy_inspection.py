@@ -1,0 +1,260 @@
+"""Find a cluster's missing and damaged files at a destination, and write nothing there.
+
+Retention and merges mark a row as deleted before they delete its file. So a file is
+missing only if it was indexed before the listing, and is still wanted after it.
+"""
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.backups.change_log import LOG_DAMAGED, Segment
+from clusters.core.backups.drill import FaultyFile, FileFault
+from clusters.core.backups.faulty_files import describe_untested, faulty_files_error
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_window import RestoreWindow
+from clusters.core.errors import BackendError
+from clusters.core.text import Text, say
+from clusters.engine.backups.copier import DAMAGED_COPY_CODES
+from clusters.engine.backups.destination_client import create_client
+from clusters.engine.backups.key_sync import read_key_backup
+from clusters.models import ChangeSegment, Cluster, Installation, Place, Snapshot
+from clusters.models.key_backups import current_backups
+from clusters.models.key_files import load_key_files, store_found_key_file
+
+_BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged")
+
+
+@dataclass(frozen=True, slots=True)
+class Inspection:
+    """The faults that show without a download, and what could not be checked."""
+
+    faults: tuple[FaultyFile, ...]
+    not_compared: tuple[Text, ...]
+
+
+def open_read_only(place: Place) -> RepairableDestination:
+    """Open a destination, also if its marker or key file is missing."""
+    files, secrets = create_client(place), place.secrets
+    if secrets.passphrase:  # no sync has unlocked the key, so it may be wrong
+        files.initialize(secrets.passphrase, is_known=True)
+    return files
+
+
+def has_own_files(place: Place, files: RepairableDestination) -> bool:
+    """Return whether it is the destination, and not the mount point of its disk."""
+    keys = place.copies.values_list("snapshot__key", flat=True)
+    stored = load_key_files(place).stored
+    if stored and files.read_key_file() == stored:
+        return True
+    return not files.keys().isdisjoint(keys)
+
+
+def is_manifest_intact(found: Manifest | None, row: Snapshot) -> bool:
+    """Compare what never changes: an unencrypted manifest has no checksum."""
+    own = Manifest.from_json(row.manifest)
+    return found is not None and own == replace(
+        found, pinned=own.pinned, proof=own.proof, keys_dropped_at=own.keys_dropped_at
+    )
+
+
+class CopyInspector:
+    """One cluster's files at one destination, compared with the panel's index."""
+
+    def __init__(
+        self,
+        place: Place,
+        files: RepairableDestination,
+        cluster_uuid: str,
+        pace: Callable[[], None] = lambda: None,
+    ) -> None:
+        self._place, self._files, self._uuid = place, files, cluster_uuid
+        self._pace = pace
+        self._cluster = Cluster.objects.filter(pk=cluster_uuid)
+        self._snapshots = Snapshot.objects.filter(
+            cluster_uuid=cluster_uuid, deleted_at=None
+        )
+        self._segments = ChangeSegment.objects.filter(
+            cluster_uuid=cluster_uuid, deleted_at=None
+        )
+
+    def inspect(self) -> Inspection:
+        """List the destination, and read its small files."""
+        # Another panel's retention may delete that panel's copies.
+        own = self._snapshots.filter(
+            copies__place=self._place, copies__is_foreign=False
+        )
+        keys = set(own.values_list("key", flat=True))
+        copied = self._segments.filter(places=self._place, is_foreign=False)
+        segments = {row.segment for row in copied.only("name")}
+        had_tls_keys = self._expects_tls_keys()
+        with self._files.one_listing():
+            paths = self._files.list_paths()
+            marker, key_file = list(self._check_marker()), self._check_key_file()
+            faults = (
+                *marker,
+                *key_file.faults,
+                *self._find_missing_snapshots(keys, paths),
+                *self._find_damaged_manifests(),
+                *self._find_missing_segments(segments),
+                *(self._check_tls_keys(paths) if had_tls_keys else ()),
+            )
+        return Inspection(faults, key_file.not_compared)
+
+    def explain_snapshot(self, key: str, error: BackendError) -> FaultyFile | None:
+        """Name the file of a failed download; None if retention has deleted it.
+
+        An error that is not about the file is raised again.
+        """
+        row = self._snapshots.filter(key=key).first()
+        return _explain(self._files.data_path(key), row, error)
+
+    def explain_segment(
+        self, segment: Segment, error: BackendError
+    ) -> FaultyFile | None:
+        """Do as `explain_snapshot`; a merge deletes segments too."""
+        row = self._segments.filter(name=segment.name, is_damaged=False).first()
+        return _explain(self._files.segment_path(self._uuid, segment.name), row, error)
+
+    def describe(self, faults: Sequence[FaultyFile]) -> BackendError:
+        keys, name = load_key_files(self._place), self._cluster.get().name
+        return faulty_files_error(faults, keys, name, self._place.name)
+
+    def find_lacks(self, manifest: Manifest) -> tuple[Text, ...]:
+        """Say what a new panel would need besides the data, and not find there."""
+        lacks, mark = list(self._find_lacking_keys(manifest)), Installation.mark()
+        if any(one.panel == mark for one in self._files.archives()):
+            return tuple(lacks)
+        if manifest.authentication and not manifest.create.get("tls"):
+            lacks.append(
+                say(
+                    "The password of an etcd user with the role root is not there. A "
+                    "new panel needs it, unless it restores the cluster with TLS."
+                )
+            )
+        archive = say(
+            "No archive of the panel is there, so a new panel would lack its hosts, "
+            "users and settings."
+        )
+        approve = say(
+            "An admin can approve the destination (etcdpanel destination approve "
+            "{name} --archives).",
+            name=self._place.name,
+        )
+        is_approved = self._place.approved_for_archives
+        return (*lacks, archive if is_approved else self._advise(archive, approve))
+
+    def _find_lacking_keys(self, manifest: Manifest) -> Iterator[Text]:
+        current = next(current_backups(self._cluster), None)
+        if not (current or manifest.create.get("tls")):
+            return
+        absent = say(
+            "The CA keys are not there, so the clients of a restored cluster would "
+            "need new certificates."
+        )
+        approve = say(
+            "An admin can approve the destination (etcdpanel destination approve "
+            "{name}).",
+            name=self._place.name,
+        )
+        if (found := read_key_backup(self._files, self._uuid)) is None:
+            can_approve = current and not self._place.approved_for_keys
+            yield self._advise(absent, approve) if can_approve else absent
+        elif current and found.digest() != current.digest():
+            yield say(
+                "The CA keys there lack the latest changes to CAs, certificates or "
+                "revocations."
+            )
+
+    def _advise(self, lack: Text, approve: Text) -> Text:
+        if not self._place.is_encrypted:
+            approve = say("That needs a destination with a passphrase.")
+        return say("{first} {then}", first=lack, then=approve)
+
+    def _check_marker(self) -> Iterator[FaultyFile]:
+        fault = self._files.find_marker_fault()
+        if fault and has_own_files(self._place, self._files):
+            yield FaultyFile(name=MARKER_FILE, fault=fault, is_here=True)
+        else:
+            self._files.initialize("", is_known=True)
+
+    def _check_key_file(self) -> Inspection:
+        if not self._place.secrets.identity:
+            return Inspection((), ())
+        found = self._files.read_key_file()
+        keys = replace(load_key_files(self._place), found=found or b"")
+        store_found_key_file(self._place, keys.found if keys.is_replaced else b"")
+        if keys.is_faulty:
+            fault = FileFault.MISSING if found is None else FileFault.DAMAGED
+            file = FaultyFile(name=KEY_FILE, fault=fault, is_here=keys.has_copy)
+            return Inspection((file,), ())
+        untested = describe_untested(keys, self._place.name)
+        return Inspection((), () if keys.is_tested else (untested,))
+
+    def _find_missing_snapshots(
+        self, keys: Collection[str], paths: Collection[str]
+    ) -> Iterator[FaultyFile]:
+        for key, is_here in self._snapshots.values_list("key", "is_here"):
+            data, manifest = self._files.data_path(key), self._files.manifest_path(key)
+            if key in keys and data not in paths:
+                yield _missing(data, is_here=is_here)
+            if key in keys and manifest not in paths:  # the row has its content
+                yield _missing(manifest, is_here=is_here or data in paths)
+
+    def _find_damaged_manifests(self) -> Iterator[FaultyFile]:
+        """One that the index lacks counts only if it is the newest."""
+        times = self._files.manifest_times()
+        keys = [key for key in times if key.startswith(f"{self._uuid}/")]
+        keys.sort(key=lambda key: (times[key], key))
+        for key in keys:
+            self._pace()
+            found, path = self._files.manifest(key), self._files.manifest_path(key)
+            if row := self._snapshots.filter(key=key).first():
+                is_damaged = not is_manifest_intact(found, row)
+            else:
+                is_damaged = found is None and key == keys[-1]
+            if is_damaged and self._files.has_file(path):
+                yield FaultyFile(name=path, fault=FileFault.DAMAGED, is_here=bool(row))
+
+    def _find_missing_segments(self, copied: set[Segment]) -> Iterator[FaultyFile]:
+        """Uploads go in order, so a gap before a copy counts even if not indexed."""
+        names = {n for uuid, n in self._files.list_segments() if uuid == self._uuid}
+        window = RestoreWindow(filter(None, map(Segment.parse, names)), ())
+        ends = {one.log: one.first for one in sorted(copied)}
+        rows = self._segments.filter(is_damaged=False, is_foreign=False)
+        for row in rows.only("name", "is_here").order_by("until"):
+            if row.name in names:
+                continue
+            one = row.segment
+            run = window.find_run(one.log, one.last)
+            is_covered = one.is_mismatch or (run and run.start < one.first)
+            is_passed = row.is_here and one.first <= one.last < ends.get(one.log, 0)
+            if one in copied or (is_passed and not is_covered):
+                path = self._files.segment_path(self._uuid, row.name)
+                yield _missing(path, is_here=row.is_here)
+
+    def _expects_tls_keys(self) -> bool:
+        own = self._place.key_copies.filter(cluster_uuid=self._uuid, is_foreign=False)
+        return own.filter(is_written=True, is_withdrawn=False).exists()
+
+    def _check_tls_keys(self, paths: Collection[str]) -> Iterator[FaultyFile]:
+        path = self._files.tls_keys_path(self._uuid)
+        if not read_key_backup(self._files, self._uuid) and self._expects_tls_keys():
+            fault = FileFault.DAMAGED if path in paths else FileFault.MISSING
+            yield FaultyFile(name=path, fault=fault, is_here=True)
+
+
+def _missing(path: str, *, is_here: bool) -> FaultyFile:
+    return FaultyFile(name=path, fault=FileFault.MISSING, is_here=is_here)
+
+
+def _explain(
+    path: str, row: Snapshot | ChangeSegment | None, error: BackendError
+) -> FaultyFile | None:
+    if error.code not in _BAD_FILE_CODES:
+        raise error
+    if error.code == "copy_missing":
+        return _missing(path, is_here=row.is_here) if row else None
+    is_here = row is not None and row.is_here
+    return FaultyFile(name=path, fault=FileFault.DAMAGED, is_here=is_here)
