@@ -94,6 +94,7 @@ class AccessLevel(StrEnum):
     MANAGE_NOTIFICATIONS = "manage_notifications"
     APPROVE_KEYS = "approve_keys"
     APPROVE_ARCHIVES = "approve_archives"
+    USE_MACHINE_IDENTITY = "use_machine_identity"
 
 
 _VIEWER_LEVELS = (AccessLevel.VIEW, AccessLevel.MANAGE_TOKENS)
@@ -121,6 +122,9 @@ _ADMIN_LEVELS = {
     ),
     AccessLevel.APPROVE_ARCHIVES: say(
         "Only an admin can approve or change a destination for panel archives."
+    ),
+    AccessLevel.USE_MACHINE_IDENTITY: say(
+        "Only an admin can add or change a destination with the machine's identity."
     ),
 }
 _MANAGEMENT_LEVELS = (AccessLevel.MANAGE_TOKENS, *_ADMIN_LEVELS)

@@ -25,7 +25,8 @@ class DestinationAdmin(ReadOnlyAdmin):
         "why",
     )
     fields = (
-        *("name", "address", "is_encrypted", "approved_for_keys"),
+        *("name", "address", "server", "machine_identity"),
+        *("is_encrypted", "approved_for_keys"),
         *("approved_for_archives", "looked_at", "why", "todo"),
         *("created_by", "created_at"),
     )
@@ -56,6 +57,14 @@ class DestinationAdmin(ReadOnlyAdmin):
     @admin.display(description=_("address"))
     def address(self, destination: Place) -> str:
         return destination.address.address
+
+    @admin.display(description=_("Server"))
+    def server(self, destination: Place) -> str:
+        return destination.address.server if destination.address.is_bucket else "-"
+
+    @admin.display(description=_("Use the machine's identity"), boolean=True)
+    def machine_identity(self, destination: Place) -> bool:
+        return destination.address.machine_identity
 
 
 def _approve(request: HttpRequest, destination: Place, *, approved: bool) -> str:

@@ -32,7 +32,10 @@ _SYNONYMS = {
     "--cacert": "--ca-file --ca",
     "--cert": "--cert-file",
     "--access-key": "--access-key-id",
-    "--secret-key-file": "--secret-access-key-file --secret-file",
+    "--secret-key-file": "--secret-access-key-file --secret-file --account-key-file "
+    "--sas-token-file --connection-string-file",
+    "--storage-account": "--account --account-name",
+    "--machine-identity": "--managed-identity",
     "--endpoint": "--endpoint-url",
     "--observe": "--soak",
     "--in-window": "--in-maintenance-window --maintenance-window",

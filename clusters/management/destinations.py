@@ -10,7 +10,10 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters import queries
-from clusters.core.backups.destination_fields import DESTINATION_FIELDS
+from clusters.core.backups.destination_fields import (
+    CREDENTIAL_FIELDS,
+    DESTINATION_FIELDS,
+)
 from clusters.management.arguments import add_argument, parse_fields
 from clusters.management.files import read_text_file
 from clusters.management.stores import usable_label
@@ -32,13 +35,27 @@ _OPTION_FIELDS = {
 
 def add_access_arguments(parser: CommandParser) -> None:
     """Add the options that locate a bucket and give access to it."""
-    for row in _OPTION_FIELDS.values():
-        add_argument(parser, row)
-    for flag, help_text in (
-        ("--secret-key-file", _("file with the secret access key")),
-        ("--ca-file", _("CA certificate (PEM)")),
-    ):
-        parser.add_argument(flag, default="", metavar="FILE", help=help_text)
+    for name, row in _OPTION_FIELDS.items():
+        if name not in CREDENTIAL_FIELDS:
+            add_argument(parser, row)
+    add_credential_arguments(parser)
+    parser.add_argument(
+        "--ca-file", default="", metavar="FILE", help=_("CA certificate (PEM)")
+    )
+
+
+def add_credential_arguments(parser: CommandParser) -> None:
+    for name in ("machine_identity", "access_key"):
+        add_argument(parser, CREDENTIAL_FIELDS[name])
+    parser.add_argument(
+        "--secret-key-file",
+        default="",
+        metavar="FILE",
+        help=_(
+            "file with the secret access key, or Azure's account key, SAS token or "
+            "connection string; - for standard input"
+        ),
+    )
 
 
 def read_destination_values(args: Namespace) -> dict[str, Any]:
@@ -94,6 +111,8 @@ def storage_warnings(destinations: Sequence[DestinationRow]) -> Iterator[str]:
             yield f"{destination.name}: {on_panel_disk}"
         if destination.is_versioned:
             yield f"{destination.name}: {versioned}"
+        if destination.credentials_note:
+            yield f"{destination.name}: {destination.credentials_note}"
 
 
 def key_notes(destinations: Sequence[DestinationRow]) -> list[str]:

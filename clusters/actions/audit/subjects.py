@@ -132,10 +132,13 @@ def destination(arguments: Arguments) -> Subject:
     if row is None:
         return Subject(target=name)
     where = row.address
-    location = {"folder": where.address}
+    location: dict[str, object] = {"folder": where.address}
     if where.is_bucket:
         location = {"bucket": where.bucket, "prefix": where.prefix}
         location |= {"endpoint": where.endpoint, "region": where.region}
+        location |= {"machine_identity": where.machine_identity}
+    if where.is_azure:
+        location["account"] = where.account
     return Subject(
         target=name,
         settings=location

@@ -7,18 +7,22 @@ from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
+from django.utils import timezone
+from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record_settings, subjects
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
-from clusters.core.backups.bucket_addresses import parse_address
+from clusters.core.backups.azure_addresses import parse_azure_secrets
+from clusters.core.backups.bucket_addresses import parse_request
 from clusters.core.backups.destinations import (
     DestinationRequest,
     destination_problems,
     key_problems,
 )
 from clusters.core.backups.manifest import FOLDER
+from clusters.core.backups.sas_tokens import sas_problems
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
@@ -30,12 +34,16 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.snapshots import get_snapshot
 
 
+@sensitive_variables()
 @action("destination.add", Policy.CHANGE_PANEL, subjects.destination)
 def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
-    request = replace(request, where=parse_address(request.where))
+    if request.where.machine_identity:
+        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
+    request = parse_request(request)
     if errors := (
         *destination_problems(request),
+        *sas_problems(request.secrets, timezone.now()),
         *destination_name_problems(request.name),
     ):
         raise SpecError(errors)
@@ -70,9 +78,19 @@ def _reject_snapshot_folder(request: DestinationRequest) -> None:
         raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
+@sensitive_variables()
 @atomic_action("destination.change_key", Policy.CHANGE_PANEL, subjects.destination)
-def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
-    """Replace the access key of a bucket, e.g. after it has expired."""
+def change_key(
+    actor: Actor,
+    name: str,
+    access_key: str = "",
+    secret_key: str = "",
+    *,
+    machine_identity: bool = False,
+) -> Place:
+    """Replace the credentials of a bucket with a key or the machine's identity."""
+    if machine_identity:
+        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
     destination = _find_to_change(actor, name)
     try:
         known = destination.secrets
@@ -83,13 +101,20 @@ def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Pla
         )
         problem = Problem(field="secret_key", code=error.code, text=text)
         raise SpecError([problem]) from error
-    secrets = replace(known, access_key=access_key, secret_key=secret_key)
-    if not destination.address.is_bucket:
+    secrets = replace(known, access_key=access_key, secret_key=secret_key, sas_token="")
+    where = replace(destination.address, machine_identity=machine_identity)
+    if not where.is_bucket:
         text = say("A folder destination has no access key.")
         raise SpecError([Problem(field="access_key", code="key_unused", text=text)])
-    if errors := tuple(key_problems(destination.address, secrets)):
+    if where.is_azure:
+        secrets = parse_azure_secrets(where, secrets)
+    if errors := (
+        *key_problems(where, secrets),
+        *sas_problems(secrets, timezone.now()),
+    ):
         raise SpecError(errors)
-    destination.seal_secrets(secrets).save(update_fields=["sealed_secrets"])
+    destination.where = asdict(where)
+    destination.seal_secrets(secrets).save(update_fields=["where", "sealed_secrets"])
     return _sync_now(destination)
 
 
@@ -140,6 +165,8 @@ def authorize_key_approval(actor: Actor) -> None:
 def _find_to_change(actor: Actor, name: str) -> Place:
     """Return a destination; only an admin may stop the updates of keys and archives."""
     destination = find_destination(name)
+    if destination.address.machine_identity:
+        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
     is_withdrawing = destination.key_copies.filter(is_withdrawn=True).exists()
     if destination.approved_for_keys or is_withdrawing:
         authorize_key_approval(actor)

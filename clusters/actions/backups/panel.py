@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (the home and the secret keys)
+from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
@@ -16,7 +17,7 @@ from clusters.actions.submission import Actor
 from clusters.actions.takeover import mark_restored
 from clusters.backups.encryption import lock_identity, new_identity
 from clusters.backups.panel_archive import ArchiveReader, replace_archive, write_archive
-from clusters.core.backups.bucket_addresses import parse_address
+from clusters.core.backups.bucket_addresses import parse_request
 from clusters.core.backups.destinations import (
     MIN_PASSPHRASE_LENGTH,
     DestinationRequest,
@@ -24,6 +25,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.panel_archives import choose_archive, previous_archive
+from clusters.core.backups.sas_tokens import READ_ACCESS, sas_problems
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.spec import HostKind
 from clusters.core.text import say
@@ -95,11 +97,15 @@ def find_archive(request: DestinationRequest, name: str) -> ArchiveSource:
     """
     from clusters.backups.destination import SnapshotDestination  # slow to import
 
-    where = parse_address(request.where)
+    request = parse_request(request)
+    where = request.where
     if not where.is_bucket:
         where = replace(where, address=str(Path(where.address).resolve()))
     checked = replace(request, name="source", where=where)
-    if problems := tuple(destination_problems(checked)):
+    if problems := (
+        *destination_problems(checked),
+        *sas_problems(request.secrets, timezone.now(), READ_ACCESS),
+    ):
         raise SpecError(problems)
     files = SnapshotDestination(where, request.secrets)
     archives = files.archives()

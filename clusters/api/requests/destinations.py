@@ -9,7 +9,11 @@ from clusters.api.fields import (
     body_fields,
 )
 from clusters.api.requests.base import text_parameter
-from clusters.core.backups.destination_fields import DESTINATION_FIELDS, SECRET_FIELDS
+from clusters.core.backups.destination_fields import (
+    CREDENTIAL_FIELDS,
+    DESTINATION_FIELDS,
+    SECRET_FIELDS,
+)
 from clusters.core.backups.destinations import (
     DestinationRequest,
     build_destination_request,
@@ -17,7 +21,7 @@ from clusters.core.backups.destinations import (
 
 
 class PlaceBody(StrictSerializer):
-    """A folder on the panel's machine, or a bucket of an S3-compatible server."""
+    """A folder on the panel's machine, an S3 bucket or an Azure container."""
 
     def get_fields(self) -> dict[str, Any]:
         secret = {name: DESTINATION_FIELDS[name] for name in SECRET_FIELDS}
@@ -32,12 +36,11 @@ class PlaceBody(StrictSerializer):
 
 
 class KeyBody(StrictSerializer):
-    """A new access key for a bucket."""
+    """New credentials for a bucket or container: a key, or the machine's identity."""
 
-    access_key = StrictCharField(max_length=200, help_text="Access key ID.")
-    secret_key = StrictCharField(
-        max_length=500, write_only=True, help_text="Stored encrypted, never shown."
-    )
+    def get_fields(self) -> dict[str, Any]:
+        secret = {"secret_key": CREDENTIAL_FIELDS["secret_key"]}
+        return body_fields(CREDENTIAL_FIELDS) | body_fields(secret, write_only=True)
 
 
 class KeyApprovalBody(StrictSerializer):

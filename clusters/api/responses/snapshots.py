@@ -60,8 +60,11 @@ class SnapshotAnswer(Answer):
 class PlaceAnswer(Answer):
     """A backup destination, which stores copies of snapshots."""
 
-    address = described("A folder, or s3://BUCKET/FOLDER.")
-    endpoint = described("URL of the S3 server.")
+    address = described("A folder, s3://BUCKET/FOLDER or az://CONTAINER/FOLDER.")
+    endpoint = described("URL of the S3 server or Azure Blob service.")
+    account = described("The storage account of an Azure container; otherwise empty.")
+    machine_identity = described("It uses the identity of the panel's machine.")
+    sas_expires_at = described("When its SAS token expires, if the token says so.")
     is_encrypted = described(
         "The copies are encrypted with the destination's passphrase."
     )

@@ -78,7 +78,7 @@ class DestinationDetail(ApiView):
 
     @extend_schema(
         operation_id="change_destination",
-        summary="Replace the access key of a bucket",
+        summary="Replace the credentials of a bucket or container",
         request=KeyBody,
         responses=PlaceAnswer,
     )

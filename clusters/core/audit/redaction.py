@@ -24,6 +24,10 @@ _URL = re.compile(r"(?P<scheme>://)(?:\S*@)?(?P<host>[^\s/?#]*)(?P<rest>\S*)")
 _USER_INFO = re.compile(r"(?<!\S)[^\s:/@]*:[^\s/@]+@")
 _API_TOKEN = re.compile(r"pnl_[0-9a-f]{12,}")
 _PEM = re.compile(r"-----BEGIN .*", re.DOTALL)
+# The signature of a SAS token, and the key in a connection string
+_AZURE_SECRET = re.compile(
+    r"((?:(?<![\w/.-])|%26)sig(?:=|%3D)|AccountKey=)[^\s&;'\"]+", re.IGNORECASE
+)
 # PostgreSQL stores neither NUL nor surrogates; the others disguise text on a terminal.
 _UNPRINTABLE = re.compile(
     r"[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]"
@@ -34,10 +38,18 @@ def redact_text(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
     """Return one printable line of at most `limit` characters, without secrets."""
     if len(text) > _MAX_SCANNED_LENGTH:
         return REDACTED
-    text = _API_TOKEN.sub(REDACTED, _PEM.sub(REDACTED, text))
+    text = _API_TOKEN.sub(REDACTED, _PEM.sub(REDACTED, hide_azure_secrets(text)))
     text = _USER_INFO.sub("", _URL.sub(_keep_origin, text))
     text = _UNPRINTABLE.sub(lambda found: ascii(found[0])[1:-1], text)
     return text if len(text) <= limit else f"{text[: limit - 1]}…"
+
+
+def has_azure_secret(text: str) -> bool:
+    return bool(_AZURE_SECRET.search(text))
+
+
+def hide_azure_secrets(text: str) -> str:
+    return _AZURE_SECRET.sub(rf"\1{REDACTED}", text)
 
 
 def _keep_origin(url: re.Match[str]) -> str:

@@ -4,7 +4,13 @@ import re
 from dataclasses import replace
 from urllib.parse import parse_qs, unquote
 
-from clusters.core.backups.destinations import BUCKET, DestinationAddress
+from clusters.core.audit.redaction import has_azure_secret
+from clusters.core.backups.azure_addresses import names_azure, parse_azure_request
+from clusters.core.backups.destinations import (
+    BUCKET,
+    DestinationAddress,
+    DestinationRequest,
+)
 from clusters.core.errors import SpecError, field_error
 from clusters.core.network.urls import url_problem
 from clusters.core.text import say
@@ -38,6 +44,17 @@ _SERVICES = tuple(
 # These refuse requests that have the bucket in the path.
 _VIRTUAL_HOSTS_ONLY = (".aliyuncs.com", ".myqcloud.com")
 _GOOGLE = "https://storage.googleapis.com"
+
+
+def parse_request(given: DestinationRequest) -> DestinationRequest:
+    """Normalize the address and credentials of any kind of destination."""
+    is_azure = names_azure(given)
+    request = parse_azure_request(given) if is_azure else given
+    for name in ("address", "endpoint"):  # they are stored unencrypted, and shown
+        if has_azure_secret(getattr(request.where, name)):
+            text = say("This contains a secret. Enter that as the secret key instead.")
+            raise field_error(name, f"{name}_invalid", text)
+    return request if is_azure else replace(given, where=parse_address(given.where))
 
 
 def parse_address(given: DestinationAddress) -> DestinationAddress:

@@ -7,14 +7,14 @@ _ROWS = (
     RequestField(
         name="address",
         label=say("Address"),
-        help=say("A folder, s3://BUCKET/FOLDER, or a bucket's URL or ARN."),
-        max_length=1000,
+        help=say("A folder, or the URI, URL or ARN of a bucket or Azure container."),
+        max_length=2000,
         metavar="ADDRESS",
     ),
     RequestField(
         name="endpoint",
-        label=say("S3 server"),
-        help=say("URL of an S3-compatible server. Default: AWS."),
+        label=say("Server"),
+        help=say("URL of the S3 or Blob service. Default: AWS or Azure."),
         max_length=1000,
         metavar="URL",
     ),
@@ -38,6 +38,23 @@ _ROWS = (
         max_length=60_000,
     ),
     RequestField(
+        name="account",
+        label=say("Storage account"),
+        help=say("Azure storage account, unless the address names it."),
+        max_length=100,
+        metavar="NAME",
+        argument="--storage-account",
+    ),
+    RequestField(
+        name="machine_identity",
+        label=say("Use the machine's identity"),
+        help=say(
+            "Use the AWS role or Azure managed identity of the panel's machine instead "
+            "of a key. Requires the Admin role."
+        ),
+        kind=FieldKind.FLAG,
+    ),
+    RequestField(
         name="access_key",
         label=say("Access key ID"),
         help=say("The key needs list, read, write and delete permissions."),
@@ -46,9 +63,12 @@ _ROWS = (
     ),
     RequestField(
         name="secret_key",
-        label=say("Secret access key"),
-        help=say("Stored encrypted, never shown again."),
-        max_length=500,
+        label=say("Secret key"),
+        help=say(
+            "S3: the secret access key. Azure: an account key, SAS token or connection "
+            "string. Stored encrypted, never shown again."
+        ),
+        max_length=2000,
     ),
     RequestField(
         name="passphrase",
@@ -61,5 +81,10 @@ _ROWS = (
     ),
 )
 DESTINATION_FIELDS = {row.name: row for row in _ROWS}
+# These can be changed later.
+CREDENTIAL_FIELDS = {
+    name: DESTINATION_FIELDS[name]
+    for name in ("machine_identity", "access_key", "secret_key")
+}
 # The command line reads these from files, and they are never displayed.
 SECRET_FIELDS = ("secret_key", "passphrase")

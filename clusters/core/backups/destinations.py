@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from typing import Any
 
 from clusters.core.errors import Problem, field_problem
 from clusters.core.names import is_dns_label
-from clusters.core.network.urls import url_problem
+from clusters.core.network.urls import is_loopback, parse_url, url_problem
 from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.text import say
 
@@ -16,6 +16,9 @@ CONTAINER = "az://"
 MIN_PASSPHRASE_LENGTH = 8
 _REGION = re.compile(r"[a-z0-9][a-z0-9-]{0,60}")
 _BUCKET_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
+_CONTAINER_NAME = re.compile(r"(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*")
+_ACCOUNT_NAME = re.compile(r"[a-z0-9]{3,24}")
+_BASE64 = re.compile(r"(?=(.{4})+$)[A-Za-z0-9+/]+={0,2}")
 _FOLDER_NAME = re.compile(r"[A-Za-z0-9_.=+-]{1,200}")
 _PEM = "-----BEGIN CERTIFICATE-----"
 _DEFAULT_REGION = "us-east-1"
@@ -103,7 +106,7 @@ class DestinationRequest:
 
 def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
     """Build the request from field values, as every interface names them."""
-    address_fields = ("address", "endpoint", "region", "virtual_host", "ca")
+    address_fields = values.keys() & {one.name for one in fields(DestinationAddress)}
     secrets = ("access_key", "secret_key", "passphrase")
     return DestinationRequest(
         name=values["name"],
@@ -129,11 +132,49 @@ def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
 def key_problems(
     location: DestinationAddress, secrets: DestinationSecrets
 ) -> Iterator[Problem]:
-    """Validate the access keys.
+    """Validate the credentials.
 
-    A bucket requires them: without keys, some clients query the cloud's metadata
-    service.
+    A bucket requires a key unless the machine's identity is chosen: without one, some
+    clients query the cloud's metadata service.
     """
+    if location.is_bucket and location.machine_identity:
+        return _identity_problems(location, secrets)
+    if location.is_azure:
+        return _azure_key_problems(secrets)
+    return _access_key_problems(location, secrets)
+
+
+def _identity_problems(
+    location: DestinationAddress, secrets: DestinationSecrets
+) -> Iterator[Problem]:
+    if secrets.access_key or secrets.secret_key or secrets.sas_token:
+        text = say("Use either the machine's identity or a key or token, not both.")
+        yield field_problem("machine_identity", "key_unused", text)
+    url = parse_url(location.server)
+    if not (location.server.startswith("https://") or (url and is_loopback(url.host))):
+        text = say(
+            "The machine's identity needs a server with HTTPS or on loopback, because "
+            "its tokens are sent there."
+        )
+        yield field_problem("machine_identity", "https_required", text)
+
+
+def _azure_key_problems(secrets: DestinationSecrets) -> Iterator[Problem]:
+    if secrets.access_key:
+        text = say("This is for S3 only. Leave it empty for Azure.")
+        yield field_problem("access_key", "key_unused", text)
+    if secrets.secret_key and secrets.sas_token:
+        text = say("Use either an account key or a SAS token, not both.")
+        yield field_problem("secret_key", "key_unused", text)
+    elif not (secrets.sas_token or _BASE64.fullmatch(secrets.secret_key)):
+        text = say("Enter a complete account key, SAS token or connection string.")
+        code = "key_invalid" if secrets.secret_key else "key_missing"
+        yield field_problem("secret_key", code, text)
+
+
+def _access_key_problems(
+    location: DestinationAddress, secrets: DestinationSecrets
+) -> Iterator[Problem]:
     given = {"access_key": secrets.access_key, "secret_key": secrets.secret_key}
     for name, value in given.items():
         if location.is_bucket and not value:
@@ -148,26 +189,55 @@ def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
     parts = location.address.split("/")
     if not location.address.startswith("/") or not location.address.isprintable():
         text = say(
-            "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
+            "Enter a folder that begins with /, or a bucket such as s3://backups/etcd "
+            "or az://backups/etcd."
         )
         yield field_problem("address", "address_invalid", text)
         return  # a bucket may be intended
     if ".." in parts or "." in parts or location.address.strip("/") == "":
         text = say("Enter the folder's full path, without “.” and “..”.")
         yield field_problem("address", "address_invalid", text)
-    for name in ("endpoint", "region", "virtual_host", "ca"):
+    for name in (
+        *("endpoint", "region", "virtual_host", "ca"),
+        *("account", "machine_identity"),
+    ):
         if getattr(location, name):
-            text = say("This is for S3 only. Leave it empty for a folder.")
+            text = say("This is for S3 and Azure only. Leave it empty for a folder.")
             yield field_problem(name, "only_for_buckets", text)
 
 
-def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
+def _azure_problems(location: DestinationAddress) -> Iterator[Problem]:
+    if not _CONTAINER_NAME.fullmatch(location.bucket):
+        text = say(
+            "The name of a container has 3 to 63 lowercase letters, digits and single "
+            "hyphens."
+        )
+        yield field_problem("address", "bucket_invalid", text)
+    if not _ACCOUNT_NAME.fullmatch(location.account):
+        text = say(
+            "Enter the storage account's name: 3 to 24 lowercase letters and digits."
+        )
+        yield field_problem("account", "account_invalid", text)
+    for name in ("region", "virtual_host"):
+        if getattr(location, name):
+            text = say("This is for S3 only. Leave it empty for Azure.")
+            yield field_problem(name, "only_for_buckets", text)
+
+
+def _s3_problems(location: DestinationAddress) -> Iterator[Problem]:
+    if location.account:
+        text = say("This is for Azure only. Leave it empty for S3.")
+        yield field_problem("account", "account_invalid", text)
     if not _BUCKET_NAME.fullmatch(location.bucket):
         text = say(
             "The name of a bucket has 3 to 63 lowercase letters, digits, dots and "
             "hyphens."
         )
         yield field_problem("address", "bucket_invalid", text)
+
+
+def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
+    yield from (_azure_problems if location.is_azure else _s3_problems)(location)
     segments = location.prefix.split("/") if location.prefix else []
     if not all(_FOLDER_NAME.fullmatch(s) and s.strip(".") for s in segments):
         text = say(

@@ -33,6 +33,7 @@ class Command(PanelCommand):
     examples = (
         "nas /mnt/nas/etcd --passphrase-file passphrase.txt",
         "s3 s3://etcd --access-key ID --secret-key-file key",
+        "azure az://etcd --secret-key-file connection.txt",
     )
     performs = actions.add_destination
 

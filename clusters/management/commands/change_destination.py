@@ -1,4 +1,4 @@
-"""Replace a backup destination's access key from the command line."""
+"""Replace a backup destination's credentials from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -9,34 +9,38 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.destinations import destination_table, wait_for_sync
-from clusters.management.files import read_text_file
+from clusters.management.destinations import (
+    add_credential_arguments,
+    destination_table,
+    read_file_option,
+    wait_for_sync,
+)
 
 
 class Command(PanelCommand):
     """Waits for a worker to try the new key."""
 
-    help = gettext_noop("Replace the access key of a bucket.")
-    examples = ("s3 --access-key AKIA… --secret-key-file key.txt",)
+    help = gettext_noop("Replace the credentials of a bucket or container.")
+    examples = (
+        "s3 --access-key AKIA… --secret-key-file key.txt",
+        "azure --secret-key-file sas.txt",
+        "s3 --machine-identity",
+    )
     performs = actions.change_key
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
-        parser.add_argument(
-            "--access-key", required=True, metavar="ID", help=_("access key ID")
-        )
-        parser.add_argument(
-            "--secret-key-file",
-            required=True,
-            metavar="FILE",
-            help=_("file with the secret access key; - for standard input"),
-        )
+        add_credential_arguments(parser)
+        parser.set_defaults(access_key=None, secret_key_file=None)  # as released
 
     def run(self, args: Namespace) -> ExitCode:
-        secret = read_text_file(args.secret_key_file, field="secret-key-file").rstrip(
-            "\r\n"
+        actions.change_key(
+            self.actor,
+            args.name,
+            args.access_key or "",
+            read_file_option(args, "secret_key"),
+            machine_identity=args.machine_identity,
         )
-        actions.change_key(self.actor, args.name, args.access_key, secret)
         destination = wait_for_sync(args.name)
         if args.json:
             self.print_json(asdict(destination))

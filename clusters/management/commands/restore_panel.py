@@ -14,7 +14,7 @@ from clusters.actions.backups.panel import (
     restore_panel,
 )
 from clusters.actions.takeover import take_over
-from clusters.core.backups.bucket_addresses import parse_address
+from clusters.core.backups.bucket_addresses import parse_request
 from clusters.core.backups.destinations import build_destination_request
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.text import say
@@ -88,7 +88,7 @@ class Command(PanelCommand):
         request = build_destination_request(values | {"name": ""})
         found = self.terminal.inspect(args.address)
         if found.is_dir or (
-            not found.exists and parse_address(request.where).is_bucket
+            not found.exists and parse_request(request).where.is_bucket
         ):
             return find_archive(request, args.archive)
         if args.archive:

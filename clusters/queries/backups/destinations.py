@@ -6,15 +6,17 @@ from datetime import datetime
 
 from django.db.models import Count, Max, Q, Sum
 
+from clusters.core.backups.sas_tokens import sas_expiry
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
+from clusters.models.encryption import DecryptionError
 from clusters.models.machines import machine_key
 from clusters.models.snapshot import STAYS_LOCAL
-from clusters.queries.texts import translate_stored
+from clusters.queries.texts import translate, translate_stored
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,6 +51,19 @@ class DestinationRow:
     archives: int = 0
     archived_at: datetime | None = None
     is_versioned: bool = False
+    account: str = ""
+    machine_identity: bool = False
+    sas_expires_at: datetime | None = None
+
+    @property
+    def credentials_note(self) -> str:
+        """Describe credentials other than a permanent key."""
+        if self.machine_identity:
+            return translate(say("Uses the machine's identity."))
+        if self.sas_expires_at is None:
+            return ""
+        time = f"{self.sas_expires_at:%Y-%m-%d %H:%M}"
+        return translate(say("Expiry of the SAS token: {time} UTC.", time=time))
 
 
 def destination_list() -> tuple[DestinationRow, ...]:
@@ -143,17 +158,28 @@ def destination_name_problems(name: str) -> tuple[Problem, ...]:
     return (Problem(field="name", code="name_taken", text=text),)
 
 
+def _find_sas_expiry(destination: Place) -> datetime | None:
+    try:
+        return sas_expiry(destination.secrets.sas_token)
+    except DecryptionError:  # the next sync reports it
+        return None
+
+
 def _row(destination: Place) -> DestinationRow:
     totals = Snapshot.objects.filter(
         copies__place=destination, deleted_at=None
     ).aggregate(count=Count("pk"), size=Sum("size"))
     local = Snapshot.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
     location, creator = destination.address, destination.created_by
+    is_s3 = location.is_bucket and not location.is_azure
     return DestinationRow(
         name=destination.name,
         address=location.address,
         endpoint=location.server if location.is_bucket else "",
-        region=location.home_region if location.is_bucket else "",
+        region=location.home_region if is_s3 else "",
+        account=location.account,
+        machine_identity=location.machine_identity,
+        sas_expires_at=_find_sas_expiry(destination) if location.is_azure else None,
         is_bucket=location.is_bucket,
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,

@@ -87,24 +87,23 @@ def _render_form(
 @require_http_methods(["GET", "HEAD", "POST"])
 @requires(actions.change_key)
 def change_key(request: HttpRequest, name: str) -> HttpResponse:
-    """Replace a bucket's access key."""
-    context = {"place": queries.destination_row(name)}
+    """Replace a bucket's credentials."""
+    place = queries.destination_row(name)
+    context = {"place": place}
     if request.method != "POST":
-        return render(
-            request, "destinations/key.html", {**context, "form": AccessKeyForm()}
-        )
+        form = AccessKeyForm(initial={"machine_identity": place.machine_identity})
+        return render(request, "destinations/key.html", {**context, "form": form})
     form = AccessKeyForm(request.POST)
     form.is_valid()
-    key = {n: form.cleaned_data.get(n, "") for n in ("access_key", "secret_key")}
     try:
-        actions.change_key(get_actor(request), name, **key)
+        actions.change_key(get_actor(request), name, **form.get_values())
     except SpecError as error:
         form.add_problems(error.problems)
         status = error_status(error)
         return render(
             request, "destinations/key.html", {**context, "form": form}, status=status
         )
-    messages.success(request, _("Access key saved. Checking the destination now."))
+    messages.success(request, _("Credentials saved. Checking the destination now."))
     return redirect("places")
 
 

@@ -1,0 +1,88 @@
+"""Azure's shared access signatures (SAS): their form, expiry and permissions."""
+
+from datetime import UTC, datetime
+from urllib.parse import quote, unquote
+
+from clusters.core.backups.destinations import DestinationSecrets
+from clusters.core.errors import Problem, field_problem
+from clusters.core.text import say
+
+# Letters of the parameter `sp`: read, write, delete and list
+FULL_ACCESS, READ_ACCESS = "rwdl", "rl"
+# In a pasted URL, these select an operation and are no part of the token.
+_OPERATION_PARAMETERS = {"restype", "comp", "prefix", "delimiter"}
+
+
+def normalize_sas(text: str) -> str:
+    """Return a token as a URL-encoded query without "?", whether it was one or not."""
+    return "&".join(
+        f"{quote(name, errors='replace')}={quote(value, safe='', errors='replace')}"
+        for name, value in _parse(text).items()
+    )
+
+
+def sas_expiry(token: str) -> datetime | None:
+    """Return when a token expires, or None if only its stored access policy knows."""
+    try:
+        expiry = datetime.fromisoformat(_parse(token).get("se", ""))
+        return expiry.replace(tzinfo=expiry.tzinfo or UTC).astimezone(UTC)
+    except (ValueError, OverflowError):
+        return None
+
+
+def sas_problems(
+    secrets: DestinationSecrets, now: datetime, needed: str = FULL_ACCESS
+) -> tuple[Problem, ...]:
+    """Validate a destination's token, if it has one."""
+    problem = sas_problem(secrets.sas_token, now, needed) if secrets.sas_token else None
+    return (problem,) if problem else ()
+
+
+def sas_problem(token: str, now: datetime, needed: str = FULL_ACCESS) -> Problem | None:
+    """Return why Azure would refuse a token, as far as the token itself shows it."""
+    given, expiry = _parse(token), sas_expiry(token)
+    has_terms = given.get("si") or (given.get("sp") and expiry)
+    if not (given.get("sig") and given.get("sv") and has_terms):
+        text = say(
+            "The SAS token is incomplete. Copy all of it, and put it in quotes in a "
+            "shell."
+        )
+        return field_problem("secret_key", "sas_invalid", text)
+    if expiry and expiry <= now:
+        text = say(
+            "The SAS token expired at {time} UTC. Create a new one.",
+            time=f"{expiry:%Y-%m-%d %H:%M}",
+        )
+        return field_problem("secret_key", "sas_expired", text)
+    if not _covers_container(given):
+        text = say(
+            "The SAS token does not cover the container and its blobs. Create one for "
+            "the container, or for the Blob service with the resource types Container "
+            "and Object."
+        )
+        return field_problem("secret_key", "sas_permissions", text)
+    if missing := [one for one in needed if one not in given.get("sp", needed)]:
+        text = say(
+            "The SAS token lacks these permissions: {missing}. Create one that allows "
+            "read (r), write (w), delete (d) and list (l).",
+            missing=", ".join(missing),
+        )
+        return field_problem("secret_key", "sas_permissions", text)
+    return None
+
+
+def _covers_container(given: dict[str, str]) -> bool:
+    if "ss" in given:  # an account SAS
+        return "b" in given["ss"] and {"c", "o"} <= set(given.get("srt", ""))
+    return given.get("sr") in {"c", "d"}  # a container or a directory
+
+
+def _parse(token: str) -> dict[str, str]:
+    """Split a token. `parse_qs` would turn each "+" of a signature into a space."""
+    query = token.strip().removeprefix("?").replace("&amp;", "&")
+    pairs = (part.partition("=") for part in query.split("&"))
+    return {
+        name: unquote(value)
+        for name, _, value in pairs
+        if name and name not in _OPERATION_PARAMETERS
+    }
