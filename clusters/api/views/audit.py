@@ -2,21 +2,18 @@
 
 from django.http import StreamingHttpResponse
 from django.urls import URLPattern, path
-from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import OpenApiResponse, extend_schema
+from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters.actions.audit_export import MEDIA_TYPES, export_audit_log
+from clusters.actions.audit_export import export_audit_log
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.audit import AuditExportQuery, AuditListQuery
 from clusters.api.responses.audit import AuditEntryAnswer
 from clusters.api.responses.base import serialize_many
 from clusters.api.schema import page_serializer
-from clusters.api.streaming import DOWNLOADS, iterate_in_thread, stream_response
-from clusters.api.views.import_export import FileRenderer, JsonOrFile
-from clusters.connection_limit import current_client
+from clusters.api.views.table_export import EXPORT_RESPONSES, TableExportView
 from clusters.queries.audit.entries import audit_list
 from clusters.queries.audit.filters import parse_filter
 
@@ -50,33 +47,21 @@ class AuditLog(ApiView):
         return page_response(request, results, before=cursor)
 
 
-class AuditExport(ApiView):
+class AuditExport(TableExportView):
     """All matching entries as one file."""
-
-    token_scope = TokenScope.FILTERED
-    renderer_classes = (*ApiView.renderer_classes, FileRenderer)
-    content_negotiation_class = JsonOrFile
 
     @extend_schema(
         operation_id="export_audit_log",
         summary="Download the audit log as CSV or JSON Lines",
         description=_ACCESS,
         parameters=[AuditExportQuery],
-        responses={
-            (200, media_type): OpenApiResponse(OpenApiTypes.STR, "Newest entry first.")
-            for media_type in MEDIA_TYPES.values()
-        },
+        responses=EXPORT_RESPONSES,
     )
     def get(self, request: Request) -> StreamingHttpResponse:
         query = parse_query(request, AuditExportQuery)
         name = query["format"]
         chunks = export_audit_log(self.get_actor(), parse_filter(query), name)
-        return stream_response(
-            DOWNLOADS.acquire(request.user.pk),
-            iterate_in_thread(chunks, current_client()),
-            content_type=f"{MEDIA_TYPES[name]}; charset=utf-8",
-            headers={"Content-Disposition": f'attachment; filename="audit.{name}"'},
-        )
+        return self.download(chunks, "audit", name)
 
 
 def routes() -> list[URLPattern]:

@@ -8,8 +8,9 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.audit_export import MEDIA_TYPES, export_audit_log
+from clusters.actions.audit_export import export_audit_log
 from clusters.actions.submission import AccessLevel
+from clusters.actions.table_export import MEDIA_TYPES
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.tables import format_table

@@ -77,7 +77,7 @@ def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
     """Return the filter that the values describe; raise SpecError if one is invalid."""
     given = {name: values.get(name) or "" for name in FILTER_NAMES}
     since, until = given.pop("since").strip(), given.pop("until").strip()
-    given = {name: _parse_text(name, value) for name, value in given.items()}
+    given = {name: parse_text(name, value) for name, value in given.items()}
     return AuditFilter(
         user=given["user"],
         cluster=given["cluster"],
@@ -85,8 +85,8 @@ def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
         target=given["target"],
         outcome=parse_choice("outcome", given["outcome"], Outcome.values),
         interface=parse_choice("interface", given["interface"], INTERFACES),
-        since=_parse_time("since", since),
-        until=_parse_time("until", until, is_end=True),
+        since=parse_time("since", since),
+        until=parse_time("until", until, is_end=True),
     )
 
 
@@ -97,14 +97,14 @@ def parse_choice(field: str, value: str, choices: Collection[str]) -> str:
     return value
 
 
-def _parse_text(field: str, value: str) -> str:
+def parse_text(field: str, value: str) -> str:
     if len(value) > MAX_FILTER_LENGTH or not value.isprintable():
         text = say("Use at most {most} printable characters.", most=MAX_FILTER_LENGTH)
         raise SpecError([Problem(field=field, code="invalid", text=text)])
     return value.strip()
 
 
-def _parse_time(field: str, value: str, *, is_end: bool = False) -> datetime | None:
+def parse_time(field: str, value: str, *, is_end: bool = False) -> datetime | None:
     if not value:
         return None
     try:
