@@ -4,6 +4,8 @@ import logging
 import re
 from typing import Any
 
+from clusters.core.audit.redaction import hide_azure_secrets
+
 # These would log four lines per sweep, every five seconds.
 NOISY_LOGGERS = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
 # Control characters, line separators and the overrides of text direction
@@ -30,7 +32,7 @@ def mask_access_record(record: logging.LogRecord) -> bool:
 
 
 def _mask(text: str) -> str:
-    return _PASSWORD_LINK.sub(r"\1***", text)
+    return _PASSWORD_LINK.sub(r"\1***", hide_azure_secrets(text))
 
 
 def _escape(found: re.Match[str]) -> str:

@@ -3,6 +3,7 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say("Add a destination: an S3 bucket, or a folder on another disk."),
     say("Correct the endpoints in the connection settings."),
     say(
         "Use the tool that installed the cluster, or move it under management with "

@@ -39,6 +39,7 @@ from clusters.management.parser import (
     ExampleHelpFormatter,
     RefusedOption,
     prepare_arguments,
+    redact_usage_errors,
     redirect_messages,
 )
 from clusters.management.tables import shorten
@@ -187,6 +188,7 @@ class PanelCommand(EntryPoint, BaseCommand):
                 "--json", action="store_true", help=_("print JSON, for programs")
             )
             self.invoked_as = parser.prog
+            redact_usage_errors(parser)
             if self.terminal.is_in_web_process:
                 redirect_messages(parser, self.stdout, self.stderr)
             examples: Sequence[str] = self.examples

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 
+from clusters.core.audit.redaction import hide_azure_secrets
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.disk import describe_os_error
@@ -102,6 +103,7 @@ def write_files(
 
 
 def _unreadable(path: str, field: str, error: Exception) -> SpecError:
+    path = hide_azure_secrets(path)  # a secret may be given instead of its file
     text = say("Cannot read {path}: {why}", path=path[:200], why=_reason(error))
     return SpecError([Problem(field=field, code="file_unreadable", text=text)])
 
@@ -115,4 +117,4 @@ def _reason(error: Exception) -> Text | str:
     terminal = current_terminal()
     if isinstance(error, PermissionError) and not terminal.has_token:
         return describe_os_error(error, terminal.uid)
-    return str(error)
+    return hide_azure_secrets(str(error))

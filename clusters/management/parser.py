@@ -9,6 +9,7 @@ import django
 from django.core.management.base import DjangoHelpFormatter, OutputWrapper
 from django.utils.translation import gettext as _
 
+from clusters.core.audit.redaction import hide_azure_secrets
 from clusters.management.terminal.current import current_terminal
 
 # They would change the web process, or raise an exception in it.
@@ -70,6 +71,12 @@ def redirect_messages(
         stream.write(message, style_func=str, ending="")
 
     vars(parser)["_print_message"] = print_message
+
+
+def redact_usage_errors(parser: ArgumentParser) -> None:
+    """Keep a misplaced SAS token out of the errors that quote arguments."""
+    error = parser.error
+    vars(parser)["error"] = lambda message: error(hide_azure_secrets(message))
 
 
 def prepare_arguments(

@@ -239,7 +239,7 @@ def _offsite(
         why, remedy = cause.summary, cause.remedies[0]
     elif not places:
         why = say("There is no backup destination outside the panel's disk.")
-        do = say("Add a destination: an S3 bucket, or a folder on another disk.")
+        do = say("Add a destination: S3, Azure, or a folder on another disk.")
         command = "etcdpanel destination add NAME ADDRESS"
         remedy = Remedy(text=do, kind=RemedyKind.ADD_DESTINATION, commands=(command,))
     date = format_date(newest.verified or 0)

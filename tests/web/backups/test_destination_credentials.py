@@ -1,0 +1,151 @@
+"""SAS tokens and the machine's identity, on pages, in REST and in commands."""
+
+import io
+import logging
+from contextlib import suppress
+
+import pytest
+from django.core.management import call_command, load_command_class
+
+from clusters.actions import Actor
+from clusters.backups.destination import SnapshotDestination
+from clusters.management import destinations
+from clusters.models import Place
+from clusters.models.audit import AuditEntry
+from clusters.models.operation import Via
+from etcdpanel.logs import EscapingFormatter
+
+CONTAINER = "http://127.0.0.1:1/devstoreaccount1/backups"
+SAS = "sp=rwdl&se=2999-01-01&sv=2022-11-02&sr=c&sig=canary"
+SAS_URL = f"{CONTAINER}?{SAS}"
+KEY = "canaryAA"
+
+
+@pytest.fixture(autouse=True)
+def _no_store_is_opened(monkeypatch, db):
+    monkeypatch.setattr(destinations, "SYNC_TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(
+        SnapshotDestination, "__init__", lambda *_, **__: pytest.fail("opened")
+    )
+
+
+@pytest.fixture(params=["page", "rest", "command"])
+def send(request, client, ann, tmp_path):
+    """Add a destination as ann, or change it if no address is given."""
+    client.force_login(ann)
+
+    def page(**values):
+        path = "/destinations/new/" if "address" in values else "/destinations/az/key/"
+        return client.post(path, {"kind": "azure", **values}, follow=True).text
+
+    def rest(**values):
+        method, path = (
+            (client.post, "") if "address" in values else (client.patch, "az/")
+        )
+        return method(f"/api/v1/destinations/{path}", values, "application/json").text
+
+    def command(name="az", address="", secret_key="", **options):
+        module = "add_destination" if address else "change_destination"
+        loaded, out = load_command_class("clusters", module), io.StringIO()
+        loaded.actor = Actor(user=ann, via=Via.COMMAND)
+        (tmp_path / "key").write_text(secret_key)
+        words = filter(None, [name, address, f"--secret-key-file={tmp_path}/key"])
+        with suppress(SystemExit):
+            call_command(loaded, *words, stdout=out, stderr=out, **options)
+        return out.getvalue()
+
+    return {"page": page, "rest": rest, "command": command}[request.param]
+
+
+def set_role(user, *, is_admin):
+    user.is_superuser = is_admin
+    user.save()
+
+
+def test_a_pasted_sas_token_is_never_shown_or_stored_in_clear(send):
+    shown = [
+        send(name="az", address=SAS_URL.replace("2999", "2020")),
+        send(name="az", address=SAS_URL.replace("rwdl", "rwl")),
+        send(name=SAS, address=SAS_URL),
+        send(name="az", address=f"AccountName=shop;AccountKey={KEY}"),
+    ]
+    assert "expired at 2020-01-01" in shown[0]
+    assert "lacks these permissions: d." in shown[1]
+    assert not Place.objects.exists()
+    shown.append(send(name="az", address=SAS_URL))
+    assert "2999-01-01" in shown[-1]
+    assert "expired" in send(secret_key=SAS.replace("2999", "2020"))
+    assert Place.objects.get().secrets.sas_token == SAS
+    assert "canary" not in str(
+        [*shown, *Place.objects.values(), *AuditEntry.objects.values()]
+    )
+
+
+def test_only_an_admin_adds_a_destination_with_the_machines_identity(send, ann):
+    values = {"name": "az", "address": CONTAINER, "machine_identity": True}
+    assert "Only an admin" in send(**values)
+    assert not Place.objects.exists()
+    set_role(ann, is_admin=True)
+    send(**values)
+    assert Place.objects.get().address.machine_identity
+
+
+def test_only_an_admin_switches_between_a_key_and_the_machines_identity(
+    send, ann, client
+):
+    send(name="az", address=SAS_URL)
+    assert "Only an admin" in send(machine_identity=True)
+    set_role(ann, is_admin=True)
+    send(machine_identity=True)
+    assert not Place.objects.get().secrets.sas_token
+    assert AuditEntry.objects.first().new["machine_identity"] is True
+
+    set_role(ann, is_admin=False)
+    assert "Only an admin" in send(secret_key=KEY)
+    assert client.delete("/api/v1/destinations/az/?confirm=az").status_code == 403
+    set_role(ann, is_admin=True)
+    assert "Enter a complete account key" in send()
+    assert Place.objects.get().address.machine_identity
+    send(secret_key=KEY)
+    place = Place.objects.get()
+    assert (place.address.machine_identity, place.secrets.secret_key) == (False, KEY)
+
+
+def test_a_switch_to_the_machines_identity_needs_https(send, ann):
+    set_role(ann, is_admin=True)
+    send(name="az", address=SAS_URL.replace("127.0.0.1", "blob.invalid"))
+    assert "needs a server with HTTPS" in send(machine_identity=True)
+    assert Place.objects.get().secrets.sas_token == SAS
+
+
+def test_a_new_connection_string_does_not_move_the_destination(send):
+    send(name="az", address=SAS_URL)
+    before = Place.objects.get().address
+    send(
+        secret_key=f"BlobEndpoint=http://127.0.0.1:2/devstoreaccount1;AccountKey={KEY}"
+    )
+    place = Place.objects.get()
+    assert (place.address, place.secrets.secret_key) == (before, KEY)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("change_destination", "az", SAS_URL),
+        ("change_destination", "az", "--secret-key-file", SAS),
+        ("change_destination", "az", "--secret-key-file", SAS, "--json"),
+        ("restore_panel", SAS_URL.replace("2999", "2020"), "--passphrase-file="),
+    ],
+)
+def test_a_commands_error_does_not_repeat_a_token(words, capsys, monkeypatch):
+    monkeypatch.setattr("django.db.connections.close_all", lambda: None)
+    with pytest.raises(SystemExit):
+        load_command_class("clusters", words[0]).run_from_argv(["manage.py", *words])
+    shown = "".join(capsys.readouterr())
+    assert "-01-01" in shown
+    assert "canary" not in shown
+
+
+def test_a_logged_traceback_has_no_signature():
+    record = logging.makeLogRecord({"exc_info": (OSError, OSError(SAS_URL), None)})
+    assert EscapingFormatter().format(record).endswith("&sig=[redacted]")
