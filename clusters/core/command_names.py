@@ -328,6 +328,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "add": Verb("add_destination"),
         "set": Verb("change_destination"),
         "remove": Verb("remove_destination"),
+        "repair": Verb("repair_destination"),
         "approve": Verb("approve_destination"),
         "unapprove": Verb(
             "approve_destination",

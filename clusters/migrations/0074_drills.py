@@ -55,7 +55,7 @@ class Migration(migrations.Migration):
         ),
         migrations.AddField(
             model_name="place",
-            name="found_key_file",
+            name="encrypted_found_key_file",
             field=models.TextField(
                 blank=True, db_default="", default="", editable=False
             ),

@@ -56,7 +56,7 @@ class Place(Leased):
         default=False, db_default=False, editable=False
     )
     # The key file that a drill found instead of the stored copy, encrypted.
-    found_key_file = models.TextField(
+    encrypted_found_key_file = models.TextField(
         blank=True, default="", db_default="", editable=False
     )
     # A folder on the same file system as the panel's own snapshots.

@@ -11,7 +11,9 @@ def load_key_files(place: Place) -> KeyFiles:
     """Return both; DecryptionError if the secret key has changed."""
     stored = base64.b64decode(place.secrets.locked_identity)
     try:
-        found = base64.b64decode(decrypt_fields(place.found_key_file).get("file", ""))
+        found = base64.b64decode(
+            decrypt_fields(place.encrypted_found_key_file).get("file", "")
+        )
     except DecryptionError:  # the next drill stores it again
         found = b""
     return KeyFiles(stored, found, place.is_key_file_tested)
@@ -19,5 +21,7 @@ def load_key_files(place: Place) -> KeyFiles:
 
 def store_found_key_file(place: Place, content: bytes) -> None:
     fields = {"file": base64.b64encode(content).decode()}
-    place.found_key_file = encrypt_fields(fields) if content else ""
-    Place.objects.filter(pk=place.pk).update(found_key_file=place.found_key_file)
+    place.encrypted_found_key_file = encrypt_fields(fields) if content else ""
+    Place.objects.filter(pk=place.pk).update(
+        encrypted_found_key_file=place.encrypted_found_key_file
+    )

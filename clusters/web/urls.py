@@ -9,6 +9,7 @@ from clusters.web.alerts import urls as alerts
 from clusters.web.audit.pages import audit_log
 from clusters.web.auth import views as auth
 from clusters.web.backups import (
+    destination_repair,
     destinations,
     recorded_changes,
     recovery,
@@ -238,6 +239,11 @@ urlpatterns = [
         name="place_archive_approval",
     ),
     path("destinations/<slug:name>/check/", destinations.sync, name="place_look"),
+    path(
+        "destinations/<slug:name>/repair/",
+        destination_repair.repair,
+        name="place_repair",
+    ),
     path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
     path("clusters/<slug:name>/restore/", restore_past.restore, name="cluster_restore"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),

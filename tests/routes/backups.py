@@ -101,6 +101,7 @@ row("destinations/<slug:name>/key-approval/",
     form(ADMIN, "destination.approve", {"approved": "yes"}))
 row("destinations/<slug:name>/archive-approval/",
     form(ADMIN, "destination.approve_archives", {"approved": "yes"}))
+row("destinations/<slug:name>/repair/", form(OPERATOR, "destination.repair"))
 row("destinations/<slug:name>/remove/", form(OPERATOR, "destination.remove"),
     was="places/<slug:name>/remove/")
 
@@ -115,5 +116,7 @@ row("destinations/<str:name>/", get(VIEWER),
     patch(OPERATOR, "destination.change_key", {"access_key": "a", "secret_key": "a"}),
     delete(OPERATOR, "destination.remove", query="?confirm=a"),
     was="places/<str:name>/")
+row("destinations/<str:name>/repair/", get(VIEWER),
+    post(OPERATOR, "destination.repair"))
 row("destinations/<str:name>/check/", post(VIEWER, UNAUDITED),
     was="places/<str:name>/look/")

@@ -1,0 +1,113 @@
+"""Have the faulty files that drills found at a destination copied again."""
+
+import base64
+from dataclasses import replace
+
+from django.db import transaction
+
+from clusters.actions.audit import record
+from clusters.actions.backups.destinations import (
+    authorize_key_approval,
+    check_destination,
+)
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
+from clusters.core.backups.destinations import MIN_PASSPHRASE_LENGTH
+from clusters.core.backups.faulty_files import advise_passphrase
+from clusters.core.backups.key_file import KEY_FILE
+from clusters.core.errors import BackendError, SpecError, field_problem
+from clusters.core.text import Text, say
+from clusters.models import Place
+from clusters.models.encryption import DecryptionError
+from clusters.models.key_files import load_key_files, store_found_key_file
+from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.backups.destinations import find_destination
+
+
+@action("destination.repair", Policy.CHANGE_PANEL, target="name")
+def repair_destination(
+    actor: Actor, name: str, *, passphrase: str = "", new_key_file: bool = False
+) -> tuple[str, ...]:
+    """Queue the files of each cluster's last drill for the sync; return their paths.
+
+    The passphrase selects the key file to keep, or encrypts a new one. It is not
+    stored.
+    """
+    place, found = find_destination(name), destination_repair(name)
+    is_approved = place.approved_for_keys or place.approved_for_archives
+    # Whoever knows the passphrase can read the CA keys and archives there.
+    if new_key_file or (passphrase and is_approved):
+        authorize_key_approval(actor)
+    key_file = b""
+    if passphrase or new_key_file:
+        key_file = _choose_key_file(place, passphrase, is_new=new_key_file)
+    elif found.needs_passphrase:
+        advice = advise_passphrase(load_key_files(place), place.name)
+        raise _passphrase_error("passphrase_missing", advice)
+    paths = {*found.files, KEY_FILE} if key_file else set(found.files)
+    with transaction.atomic():
+        rows = Place.objects.filter(pk=place.pk)
+        for row in rows.select_for_update():
+            if key_file:
+                _store_key_file(row, key_file)
+            queued = paths.union(row.files_to_repair or ())
+            rows.update(files_to_repair=sorted(queued) or None)
+        new = {"files": len(paths), "new_key_file": new_key_file}
+        record(actor, target=place.name, new=new)
+        check_destination(actor, place.name)
+    return tuple(sorted(paths))
+
+
+def _choose_key_file(place: Place, passphrase: str, *, is_new: bool) -> bytes:
+    """Return a file from which the passphrase yields the destination's key."""
+    from clusters.backups.encryption import lock_identity, unlock_identity
+
+    identity, keys = _get_identity(place), load_key_files(place)
+    for content in filter(None, (keys.found, keys.stored)):
+        try:
+            if unlock_identity(content, passphrase) == identity:
+                return content
+        except BackendError as error:
+            if error.code != "passphrase_wrong":
+                raise _passphrase_error(error.code, error.text) from error
+        except UnicodeDecodeError:  # another file with the same passphrase
+            continue
+    if not is_new:
+        text = say(
+            "The passphrase decrypts no key file of these copies. If it is correct, "
+            "an admin can write a new key file (--new-key-file)."
+        )
+        raise _passphrase_error("passphrase_wrong", text)
+    if len(passphrase) < MIN_PASSPHRASE_LENGTH:
+        text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
+        raise _passphrase_error("passphrase_short", text)
+    return lock_identity(identity, passphrase)
+
+
+def _get_identity(place: Place) -> str:
+    try:
+        identity = place.secrets.identity
+    except DecryptionError as error:
+        text = say(
+            "The destination's keys cannot be decrypted. Remove the destination and "
+            "add it again."
+        )
+        raise _passphrase_error(error.code, text) from error
+    if not identity:
+        text = say("The panel has no encryption key for this destination.")
+        raise _passphrase_error("not_encrypted", text)
+    return identity
+
+
+def _store_key_file(place: Place, content: bytes) -> None:
+    """Store the tested copy, and the one file that the sync may replace with it."""
+    known = load_key_files(place)
+    store_found_key_file(place, known.found or known.stored)
+    encoded = base64.b64encode(content).decode()
+    place.seal_secrets(replace(place.secrets, locked_identity=encoded))
+    place.is_key_file_tested = True
+    place.save(update_fields=["sealed_secrets", "is_key_file_tested"])
+
+
+def _passphrase_error(code: str, text: Text) -> SpecError:
+    return SpecError([field_problem("passphrase", code, text)])

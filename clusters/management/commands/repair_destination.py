@@ -1,0 +1,89 @@
+"""Copy a destination's faulty files again from the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import queries
+from clusters.actions.backups.destination_repair import repair_destination
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import (
+    SYNC_TIMEOUT_SECONDS,
+    read_file_option,
+    wait_until,
+)
+from clusters.management.progress import explain_delay
+from clusters.queries.backups.destination_repair import (
+    DestinationRepair,
+    destination_repair,
+    is_syncing,
+)
+
+
+class Command(PanelCommand):
+    """Waits for the copies, so that a drill can follow at once."""
+
+    help = gettext_noop("Copy the files again that a drill found missing or damaged.")
+    examples = ("offsite", "offsite --passphrase-file passphrase.txt")
+    performs = repair_destination
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the destination"))
+        parser.add_argument(
+            "--passphrase-file",
+            default="",
+            metavar="FILE",
+            help=_("test the key file with the passphrase in this file"),
+        )
+        parser.add_argument(
+            "--new-key-file",
+            action="store_true",
+            help=_("write a new key file if the passphrase decrypts none"),
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        paths = repair_destination(
+            self.actor,
+            args.name,
+            passphrase=read_file_option(args, "passphrase"),
+            new_key_file=args.new_key_file,
+        )
+        if paths:
+            _wait(args.name)
+        repair, row = destination_repair(args.name), queries.destination_row(args.name)
+        failure = f"{row.reason} {row.cure}".strip() if paths else ""
+        if repair.pending and not failure:
+            failure = explain_delay(_("No worker has copied the files yet."))
+        if args.json:
+            self.print_json(asdict(repair))
+        elif not failure:
+            self._print_result(paths, repair)
+        if failure:
+            self.print_error(failure)
+        return ExitCode.FAILED if failure or repair.lost else ExitCode.DONE
+
+    def _print_result(self, paths: tuple[str, ...], repair: DestinationRepair) -> None:
+        lost = _("The panel no longer has these files. Take a new snapshot instead.")
+        done = _("Done with these files. Repeat the drill to test them.")
+        for heading, names in ((done, paths), (lost, repair.lost)):
+            if names:
+                self.print_line(heading)
+            for name in names:
+                self.print_line(f"  {name}")
+        if not (paths or repair.lost):
+            self.print_line(_("The last drills found no missing or damaged file here."))
+
+
+def _wait(name: str) -> None:
+    """Wait for as long as a worker is copying, and otherwise for a minute."""
+    before = queries.destination_row(name).looked_at
+
+    def has_ended() -> bool:
+        pending, row = destination_repair(name).pending, queries.destination_row(name)
+        return row.looked_at != before if row.code else not pending
+
+    while not wait_until(has_ended, SYNC_TIMEOUT_SECONDS) and is_syncing(name):
+        pass

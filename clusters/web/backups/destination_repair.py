@@ -1,0 +1,70 @@
+"""The page that copies a destination's faulty files again."""
+
+from http import HTTPStatus
+
+from django import forms
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.utils.translation import gettext_lazy as _
+from django.views.decorators.http import require_http_methods
+
+from clusters import queries
+from clusters.actions.backups.destination_repair import repair_destination
+from clusters.core.backups.destination_fields import DESTINATION_FIELDS
+from clusters.core.errors import SpecError
+from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.texts import translate
+from clusters.web.responses import get_actor, requires
+
+_MAX_LENGTH = DESTINATION_FIELDS["passphrase"].max_length
+
+
+class RepairForm(forms.Form):
+    """The passphrase, which only the key file may need."""
+
+    passphrase = forms.CharField(
+        label=_("Passphrase"),
+        max_length=_MAX_LENGTH,
+        required=False,
+        strip=False,
+        help_text=_("The panel keeps the key file that it decrypts. It is not stored."),
+    )
+    new_key_file = forms.BooleanField(required=False)
+    passphrase_again = forms.CharField(
+        label=_("Repeat the passphrase"),
+        max_length=_MAX_LENGTH,
+        required=False,
+        strip=False,
+        help_text=_("Only for a new key file."),
+    )
+
+    def clean(self) -> None:
+        values = self.cleaned_data
+        again = values.pop("passphrase_again", "")
+        if values["new_key_file"] and values.get("passphrase") != again:
+            self.add_error("passphrase_again", _("The two passphrases differ."))
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@requires(repair_destination)
+def repair(request: HttpRequest, name: str) -> HttpResponse:
+    """List the files, and have them copied again."""
+    form = RepairForm(request.POST if request.method == "POST" else None)
+    if form.is_valid():
+        try:
+            repair_destination(get_actor(request), name, **form.cleaned_data)
+        except SpecError as error:
+            for problem in error.problems:
+                form.add_error("passphrase", translate(problem.text))
+        else:
+            text = _("Copying the files again. Repeat the drill afterwards.")
+            messages.success(request, text)
+            return redirect("places")
+    context = {
+        "place": queries.destination_row(name),
+        "repair": destination_repair(name),
+        "form": form,
+    }
+    status = HTTPStatus.UNPROCESSABLE_ENTITY if form.errors else HTTPStatus.OK
+    return render(request, "destinations/repair.html", context, status=status)
