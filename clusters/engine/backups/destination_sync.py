@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
-from django.db import InterfaceError, OperationalError
+from django.db import InterfaceError, OperationalError, transaction
 from django.db.models import QuerySet
 from django.utils import timezone
 
@@ -371,15 +371,27 @@ def open_destination(destination: Place) -> RepairableDestination:
     with suppress(BackendError):  # only archives need the key file, and report it
         locked = base64.b64encode(files.archive_keys()[1]).decode()
     if (identity, locked) != (secrets.identity, secrets.locked_identity):
-        opened = replace(secrets, identity=identity, locked_identity=locked)
-        destination.seal_secrets(replace(opened, passphrase=""))
-        _update_destination(
-            destination,
-            sealed_secrets=destination.sealed_secrets,
-            is_encrypted=bool(identity),
-            is_key_file_tested=bool(locked and not secrets.identity),
-        )
+        is_tested = bool(locked and not secrets.identity)
+        _store_identity(destination, identity, locked, is_tested=is_tested)
     return files
+
+
+@transaction.atomic
+def _store_identity(
+    destination: Place, identity: str, locked: str, *, is_tested: bool
+) -> None:
+    """Replace the passphrase, and keep credentials that a user changed meanwhile."""
+    rows = Place.objects.select_for_update().filter(pk=destination.pk)
+    current = rows.first() or destination
+    opened = replace(current.secrets, identity=identity, locked_identity=locked)
+    destination.where = current.where
+    destination.seal_secrets(replace(opened, passphrase=""))
+    _update_destination(
+        destination,
+        sealed_secrets=destination.sealed_secrets,
+        is_encrypted=bool(identity),
+        is_key_file_tested=is_tested,
+    )
 
 
 def _wrap_unexpected_error(error: Exception) -> BackendError:

@@ -58,6 +58,18 @@ def raise_destination_full(*_given):
     raise BackendError(say("There is no space left."), code="place_full")
 
 
+def test_the_first_sync_keeps_a_key_that_was_changed_meanwhile(home, tmp_path):
+    (tmp_path / "nas").mkdir()
+    place = Place(name="nas", where={"address": str(tmp_path / "nas")})
+    place.seal_secrets(DestinationSecrets(passphrase="correct horse")).save()
+    changed = DestinationSecrets(passphrase="correct horse", secret_key="new")
+    Place.objects.get().seal_secrets(changed).save()
+    destination_sync.open_destination(place)
+    stored = Place.objects.get().secrets
+    assert (stored.secret_key, stored.passphrase) == ("new", "")
+    assert stored.identity
+
+
 def test_a_folder_on_the_panels_disk_is_recognised(nas):
     assert queries.destination_row("nas").on_panel_disk
 

@@ -56,6 +56,8 @@ def store_backups():
         name="s3-eu", where={"address": "s3://backups/etcd"}, is_encrypted=True
     )
     PlaceCopy.objects.create(place=bucket, snapshot=snapshot)
+    azure = {"address": "az://b-1", "account": "shop1", "machine_identity": True}
+    Place.objects.create(name="az-1", where=azure | {"endpoint": "http://127.0.0.1:1"})
     Place.objects.create(
         name="nas-1",
         where={"address": "/mnt/nas"},
