@@ -166,6 +166,13 @@ def s3_binary() -> Path:
     return require(found[-1] if found else None, "no S3 server", _install_command("s3"))
 
 
+def azurite_binary() -> Path:
+    """Return the Azure Blob Storage emulator; tests/cloud/azurite.py starts it."""
+    built = _testbed_file("azurite/.built")
+    folder = require(built, "no Azurite", _install_command("azurite")).parent
+    return folder / "node_modules/.bin/azurite-blob"
+
+
 def prometheus_dir() -> Path:
     """Return the folder with `prometheus` and `promtool`."""
     found = _testbed_file("bin/prometheus/.built")

@@ -1,4 +1,4 @@
-"""Backup destination: snapshot copies in another folder or an S3 bucket.
+"""Backup destination: snapshot copies in another folder or an object store.
 
 The layout matches the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
 with `.age` appended if encrypted. `etcdpanel.json` marks the location as a destination.
@@ -21,7 +21,6 @@ from typing import Any
 
 import obstore
 from obstore import exceptions as obstore_errors
-from obstore.store import LocalStore, S3Store
 
 from clusters.backups.destination_errors import UNSUPPORTED, translate_store_errors
 from clusters.backups.encryption import (
@@ -32,6 +31,7 @@ from clusters.backups.encryption import (
     unlock_identity,
 )
 from clusters.backups.object_stores import (
+    Store,
     list_folder_files,
     open_bucket_store,
     open_folder_store,
@@ -89,8 +89,9 @@ class SnapshotDestination:
         self._listing: dict[str, datetime] | None = None
         self._identity = secrets.identity
         self._locked_identity = base64.b64decode(secrets.locked_identity)
-        self._store: S3Store | LocalStore
-        self._uploads: S3Store | LocalStore
+        self._translate_errors = partial(translate_store_errors, location, secrets)
+        self._store: Store
+        self._uploads: Store
         if location.is_bucket:
             client = partial(open_bucket_store, location, secrets, checksums=checksums)
             self._store = client(for_uploads=False)
@@ -288,7 +289,7 @@ class SnapshotDestination:
         self._delete(name)
 
     def _upload(self, name: str, chunks: Iterable[bytes], size: int) -> None:
-        with translate_store_errors():
+        with self._translate_errors():
             obstore.put(
                 self._uploads,
                 name,
@@ -300,19 +301,23 @@ class SnapshotDestination:
         self._sync(name)
 
     def _download(self, key: str, suffix: str) -> Generator[bytes]:
-        with translate_store_errors():
+        with self._translate_errors():
             try:
                 found = obstore.get(self._store, f"{key}{suffix}")
             except (obstore_errors.NotFoundError, FileNotFoundError) as error:
                 text = say("The copy {name} no longer exists.", name=key)
                 raise BackendError(text, code="copy_missing") from error
-        return _with_translated_errors(
+        return self._with_translated_errors(
             map(bytes, found.stream(min_chunk_size=_READ_BYTES))
         )
 
+    def _with_translated_errors(self, chunks: Iterable[bytes]) -> Generator[bytes]:
+        with self._translate_errors():
+            yield from chunks
+
     def _delete(self, name: str) -> None:
         with (
-            translate_store_errors(),
+            self._translate_errors(),
             suppress(obstore_errors.NotFoundError, FileNotFoundError),
         ):
             obstore.delete(self._store, name)
@@ -323,7 +328,7 @@ class SnapshotDestination:
             return self._listing
         if not self._location.is_bucket:
             return list_folder_files(Path(self._location.address))
-        with translate_store_errors():
+        with self._translate_errors():
             pages = obstore.list(self._store)
             return {
                 entry["path"]: entry["last_modified"]
@@ -361,7 +366,7 @@ class SnapshotDestination:
         Cloudflare R2 has no versioning, but its answer to a PUT has a version ID.
         """
         if self._location.is_bucket and self.is_versioned is None:
-            with suppress(BackendError, FileNotFoundError), translate_store_errors():
+            with suppress(BackendError, FileNotFoundError), self._translate_errors():
                 version = obstore.head(self._store, written)["version"]
                 self.is_versioned = version not in {None, "", "null"}
 
@@ -408,7 +413,7 @@ class SnapshotDestination:
         return locked
 
     def _read_small(self, name: str, limit: int = _MAX_MANIFEST_BYTES) -> bytes | None:
-        with translate_store_errors():
+        with self._translate_errors():
             try:
                 found = obstore.get(self._store, name)
             except (obstore_errors.NotFoundError, FileNotFoundError):
@@ -426,7 +431,7 @@ class SnapshotDestination:
         if self._read_small(name) is not None:
             return
         try:
-            with translate_store_errors(), suppress(obstore_errors.AlreadyExistsError):
+            with self._translate_errors(), suppress(obstore_errors.AlreadyExistsError):
                 obstore.put(self._store, name, content, mode="create")
         except BackendError as error:
             if self._location.is_bucket and error.code != UNSUPPORTED:
@@ -436,7 +441,7 @@ class SnapshotDestination:
         self._sync(name)
 
     def _write_small(self, name: str, content: bytes) -> None:
-        with translate_store_errors():
+        with self._translate_errors():
             obstore.put(self._store, name, content)
         self._sync(name)
 
@@ -461,8 +466,3 @@ def _is_encrypted(marker: bytes) -> bool:
         "The destination's contents were not written by this version of the panel."
     )
     raise BackendError(text, code="place_unknown")
-
-
-def _with_translated_errors(chunks: Iterable[bytes]) -> Generator[bytes]:
-    with translate_store_errors():
-        yield from chunks

@@ -3,15 +3,20 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 
 from obstore import exceptions as obstore_errors
 
+from clusters.backups.machine_identity import IdentitySource, find_identity_source
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.core.backups.sas_tokens import sas_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, quote, say
 
 UNSUPPORTED = "place_unsupported"
-_STATUS = re.compile(r"status code: (\d{3})")
-# S3 errors also carry a code: <Code>SignatureDoesNotMatch</Code>.
+# Azure deletes in batches, whose errors have the second form.
+_STATUS = re.compile(r"(?:status |\()code: (\d{3})")
+# Most errors also carry a code: <Code>SignatureDoesNotMatch</Code>.
 _CODE = re.compile(r"<Code>([A-Za-z]{1,60})</Code>")
 _FORBIDDEN, _NOT_FOUND, _FULL = ("401", "403"), "404", "507"
 _DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
@@ -28,20 +33,128 @@ _NOT_S3 = re.compile("invalid list response", re.IGNORECASE)
 _UNKNOWN_HEADER = re.compile(
     "not ?implemented|unsupported|not supported", re.IGNORECASE
 )
+_REQUEST_URL = re.compile(r"Error performing [A-Z]+ (\S+)")
+_TOKEN_FILE = re.compile(r"(Failed to read( EKS)?|Error reading federated) token file")
+_TOKEN_REQUEST = "Error performing token request"  # noqa: S105 (a message)
+_TOKEN_RESPONSE = re.compile(
+    "Error getting token response|Invalid AssumeRoleWithWebIdentity response"
+    r"|S3 error: HTTP error: .* at line \d+ column \d+"
+)
+# The client panics if a token cannot be put into a request.
+_MALFORMED_TOKEN = re.compile("InvalidHeaderValue|InvalidUri")
+_INVALID_AZURE_KEY = re.compile("Invalid Access Key|InvalidAuthenticationInfo")
+_ENTRA_CODE = re.compile(r"(AADSTS\d{1,10})")
+_QUERY = re.compile(r"""\?[^\s"')]+""")
 
 
 @contextmanager
-def translate_store_errors() -> Iterator[None]:
+def translate_store_errors(
+    location: DestinationAddress | None = None,
+    secrets: DestinationSecrets | None = None,
+) -> Iterator[None]:
     """Convert object store client errors into BackendError or Unavailable.
 
     If "not found" is an expected result, the caller catches it inside this block.
+    The client's error is not chained: its URLs and response bodies may hold tokens.
     """
     try:
         yield
-    except (obstore_errors.BaseError, OSError, ValueError) as error:
-        raise _match_address_error(str(error)) or _translate_message(
-            str(error)
-        ) from error
+    except BaseException as error:
+        if not _is_client_error(error):
+            raise
+        message = str(error)
+        found = _match_address_error(message) or _translate_message(message)
+        if location and location.is_azure:
+            found = _adapt_to_azure(
+                found, message, secrets.sas_token if secrets else ""
+            )
+        if location and location.machine_identity:
+            found = _adapt_to_identity(found, message, location)
+        raise found from None
+
+
+def _is_client_error(error: BaseException) -> bool:
+    """Include the client's panic, which is no Exception and cannot be imported."""
+    expected = obstore_errors.BaseError, OSError, ValueError
+    return isinstance(error, expected) or type(error).__name__ == "PanicException"
+
+
+def _adapt_to_azure(error: BackendError, message: str, sas_token: str) -> BackendError:
+    if error.code == "bucket_missing":
+        text = say("There is no such container.")
+        return BackendError(text, code=error.code, advice=error.advice)
+    if error.code in {"endpoint_wrong", "region_wrong"}:
+        return BackendError(
+            say("The server does not answer like Azure Blob Storage."),
+            code="endpoint_wrong",
+            advice=say("Use the account's Blob service URL, without the container."),
+        )
+    if invalid := _INVALID_AZURE_KEY.search(message):
+        error = _access_denied_error(invalid[0])
+    if error.code == "place_refused" and sas_token:
+        if problem := sas_problem(sas_token, datetime.now(UTC)):
+            return BackendError(error.text, code=error.code, advice=problem.text)
+        advice = say(
+            "Check that the SAS token is valid for this container, and may read, "
+            "write, delete and list."
+        )
+        return BackendError(error.text, code=error.code, advice=advice)
+    return error
+
+
+def _adapt_to_identity(
+    error: BackendError, message: str, location: DestinationAddress
+) -> BackendError:
+    """Name the source, and tell its own failure from the store's refusal."""
+    source = find_identity_source(location)
+    if why := _find_source_failure(message, source, location):
+        return source.unavailable_error(why)
+    # S3 answers these two with status 400.
+    is_rejected = "<Code>ExpiredToken" in message or "<Code>InvalidToken" in message
+    if is_rejected or (error.code == "place_refused" and _STATUS.search(message)):
+        text = say(
+            "Access with {source} was refused ({why}).",
+            source=source.name,
+            why=_describe_status(message),
+        )
+        advice = (
+            say("Give it the role Storage Blob Data Contributor for the container.")
+            if location.is_azure
+            else say("Allow its role to list the bucket, and to get, put and delete.")
+        )
+        return BackendError(text, code="place_refused", advice=advice)
+    return error
+
+
+def _find_source_failure(
+    message: str, source: IdentitySource, location: DestinationAddress
+) -> Text | None:
+    if _TOKEN_FILE.search(message):
+        return say("Its token file cannot be read.")
+    if _TOKEN_RESPONSE.search(message):
+        return say("Its answer holds no credentials.")
+    if _MALFORMED_TOKEN.search(message) and not _STATUS.search(message):
+        return say("Its token contains a line break or another invalid character.")
+    if _is_token_request(message, source, location):
+        return quote(_describe_status(message) or _extract_cause(message), 200)
+    return None
+
+
+def _is_token_request(
+    message: str, source: IdentitySource, location: DestinationAddress
+) -> bool:
+    if location.is_azure:
+        return _TOKEN_REQUEST in message
+    url = _REQUEST_URL.search(message)
+    # The S3 client hides only the URL of STS, which may share the bucket's server.
+    is_sts = "endpoint_url_sts" in source.config
+    return bool(url and url[1].startswith("REDACTED" if is_sts else source.url))
+
+
+def _describe_status(message: str) -> str:
+    """Return the HTTP status and the error code, but nothing else of the response."""
+    code = _CODE.search(message) or _ENTRA_CODE.search(message)
+    return " ".join(found[1] for found in (_STATUS.search(message), code) if found)
 
 
 def _match_address_error(message: str) -> BackendError | None:
@@ -76,7 +189,7 @@ def _translate_message(message: str) -> BackendError:
         text = say("There is no space left.")
         return Unavailable(text, code="place_full")
     if status_code:
-        detail = f"{status_code} {code[1] if code else ''}".strip()
+        detail = _describe_status(message)
         text = say("The server answered with an error: {what}.", what=detail)
         is_unsupported = status_code == "501" or (
             status_code == "400" and _UNKNOWN_HEADER.search(message)
@@ -102,6 +215,7 @@ def _access_denied_error(detail: str) -> BackendError:
 def _extract_cause(message: str) -> str:
     if found := _CERTIFICATE.search(message):
         return f"invalid certificate ({found[1]})"
+    message = _QUERY.sub("", message)  # it may be a SAS or a web identity token
     if inner := _INNERMOST.findall(message):
         return str(inner[-1])
     return _DEBUG_SUFFIX.sub("", message).rpartition(" - ")[2].strip()

@@ -1,4 +1,4 @@
-"""Object store clients for S3 buckets and folders, and folder listing."""
+"""Object store clients for S3, Azure Blob Storage and folders, and folder listing."""
 
 import os
 import threading
@@ -9,10 +9,17 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
+from urllib.parse import urlsplit
+from urllib.request import getproxies_environment
 
-from obstore.store import LocalStore, S3Store
+from obstore.store import AzureStore, LocalStore, S3Store
 
 from clusters.backups.destination_errors import translate_store_errors
+from clusters.backups.machine_identity import (
+    VARIABLES,
+    IdentitySource,
+    find_identity_source,
+)
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.panel_archives import FOLDER_PREFIX
 from clusters.core.errors import BackendError
@@ -27,7 +34,11 @@ UPLOAD_TIMEOUT = timedelta(minutes=15)
 # A short outage should cost one part, not the whole upload.
 UPLOAD_RETRIES = 10
 _RETRIES = 2
+_LOCAL_HOSTS = "localhost,127.0.0.0/8,::1,169.254.0.0/16"
+_ALL_HOSTS = "*,0.0.0.0/0,::/0"
 _environment_lock = threading.Lock()
+
+Store = S3Store | AzureStore | LocalStore
 
 
 def open_bucket_store(
@@ -36,23 +47,46 @@ def open_bucket_store(
     *,
     checksums: bool,
     for_uploads: bool,
-) -> S3Store:
-    """Return an S3 client that uses only this key, never a metadata service."""
-    key: Any = {
-        "access_key_id": secrets.access_key,
-        "secret_access_key": secrets.secret_key,
-        "token": None,
-        "expires_at": None,
+) -> S3Store | AzureStore:
+    """Return a client that uses only the destination's choice of credentials.
+
+    With the machine's identity, it renews them before any request, including each part
+    of an upload, once they have less than five minutes left.
+    """
+    options = _client_options(location, for_uploads=for_uploads)
+    source = find_identity_source(location) if location.machine_identity else None
+    if source:
+        if source.problem:
+            raise source.unavailable_error(source.problem)
+        with _environment_lock:
+            options |= _proxy_options(source)
+    arguments: Any = {
+        "prefix": location.prefix or None,
+        "client_options": options,
+        "retry_config": _retry_config(for_uploads=for_uploads),
     }
-    options: Any = {
-        "allow_http": location.server.startswith("http://"),
-        "connect_timeout": timedelta(seconds=30 if for_uploads else 5),
-        "read_timeout": UPLOAD_TIMEOUT if for_uploads else READ_TIMEOUT,
-        "timeout": timedelta(days=1),
-    }
-    if location.ca:
-        options["root_certificate"] = location.ca
-    config: Any = {
+    with (
+        translate_store_errors(location, secrets),
+        _environment_lock,
+        _without_stray_variables(),
+    ):
+        if location.is_azure:
+            config: Any = {
+                "endpoint": location.server,
+                "account_name": location.account,
+                **(source.config if source else _azure_key(secrets)),
+            }
+            return AzureStore(location.bucket, config=config, **arguments)
+        config = _s3_config(location, checksums=checksums)
+        if source:
+            config |= source.config
+        else:
+            arguments["credential_provider"] = lambda: _s3_key(secrets)
+        return S3Store(location.bucket, config=config, **arguments)
+
+
+def _s3_config(location: DestinationAddress, *, checksums: bool) -> dict[str, object]:
+    config: dict[str, object] = {
         "endpoint": location.server,
         "region": location.home_region,
         "virtual_hosted_style_request": location.virtual_host,
@@ -60,28 +94,79 @@ def open_bucket_store(
     }
     if checksums:  # buckets with Object Lock require them
         config["checksum_algorithm"] = "SHA256"
-    retries: Any = {"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=1)}
-    if for_uploads:
-        retries = {
-            "max_retries": UPLOAD_RETRIES,
-            "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
-            "backoff": {"init_backoff": timedelta(seconds=1)},
-        }
-    with translate_store_errors(), _environment_lock, _without_aws_variables():
-        return S3Store(
-            location.bucket,
-            prefix=location.prefix or None,
-            config=config,
-            client_options=options,
-            retry_config=retries,
-            credential_provider=lambda: key,
-        )
+    return config
+
+
+def _s3_key(secrets: DestinationSecrets) -> dict[str, str | None]:
+    return {
+        "access_key_id": secrets.access_key,
+        "secret_access_key": secrets.secret_key,
+        "token": None,
+        "expires_at": None,
+    }
+
+
+def _azure_key(secrets: DestinationSecrets) -> dict[str, str]:
+    """Name the type too, or the client would prefer a workload identity to a SAS."""
+    if secrets.sas_token:
+        return {"credential_type": "sas_token", "sas_key": secrets.sas_token}
+    return {"credential_type": "access_key", "account_key": secrets.secret_key}
+
+
+def _client_options(
+    location: DestinationAddress, *, for_uploads: bool
+) -> dict[str, object]:
+    options: dict[str, object] = {
+        "allow_http": location.server.startswith("http://"),
+        "connect_timeout": timedelta(seconds=30 if for_uploads else 5),
+        "read_timeout": UPLOAD_TIMEOUT if for_uploads else READ_TIMEOUT,
+        "timeout": timedelta(days=1),
+    }
+    if location.ca:
+        options["root_certificate"] = location.ca
+    return options
+
+
+def _retry_config(*, for_uploads: bool) -> dict[str, object]:
+    if not for_uploads:
+        return {"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=1)}
+    return {
+        "max_retries": UPLOAD_RETRIES,
+        "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
+        "backoff": {"init_backoff": timedelta(seconds=1)},
+    }
+
+
+def _proxy_options(source: IdentitySource) -> dict[str, str]:
+    """Keep unencrypted requests away from the environment's proxy.
+
+    It would see the tokens, and a metadata service would answer with the proxy's own
+    identity. The client ignores the environment only if it is given a proxy.
+    """
+    proxies = getproxies_environment()
+    if proxy := proxies.get("https") or proxies.get("all"):
+        service = urlsplit(source.url)
+        plain_host = service.hostname if service.scheme == "http" else None
+        direct = filter(None, (_LOCAL_HOSTS, plain_host, proxies.get("no")))
+        return {"proxy_url": proxy, "proxy_excludes": ",".join(direct)}
+    if proxy := proxies.get("http"):
+        return {"proxy_url": proxy, "proxy_excludes": _ALL_HOSTS}
+    return {}
 
 
 @contextmanager
-def _without_aws_variables() -> Iterator[None]:
-    """Hide AWS_* variables, some of which override a new client's arguments."""
-    hidden = {n: os.environ.pop(n) for n in list(os.environ) if n.startswith("AWS_")}
+def _without_stray_variables() -> Iterator[None]:
+    """Hide AWS_* and AZURE_* variables, some of which override a client's arguments.
+
+    Those of the machine's identity override nothing, unless they are empty. They stay,
+    because another thread may be reading them or starting a process.
+    """
+    hidden = {
+        name: os.environ.pop(name)
+        for name, value in os.environ.copy().items()
+        if name.startswith(("AWS_", "AZURE_"))
+        and not (name in VARIABLES and value.strip())
+    }
     try:
         yield
     finally:

@@ -1,4 +1,4 @@
-"""Plain and encrypted copies in folders and on a real S3 server."""
+"""Plain and encrypted copies in folders, on a real S3 server and on Azurite."""
 
 import errno
 import json
@@ -16,10 +16,13 @@ import obstore
 import pytest
 
 from clusters.backups import object_stores
+from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.encryption import new_identity
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.errors import BackendError, Unavailable
+from tests.cloud.azurite import ACCOUNT_KEY, azurite_server
+from tests.cloud.certificate import write_certificate
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at, s3_server
 from tests.s3_proxy import s3_proxy
@@ -35,11 +38,27 @@ def server(tmp_path_factory):
         yield url
 
 
-@pytest.fixture(params=["folder", pytest.param("bucket", marks=pytest.mark.real)])
+@pytest.fixture(scope="module")
+def azurite(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("azurite")
+    with azurite_server(folder, write_certificate(folder)) as started:
+        yield started
+
+
+@pytest.fixture(
+    params=[
+        "folder",
+        pytest.param("bucket", marks=pytest.mark.real),
+        pytest.param("azure", marks=pytest.mark.real),
+    ]
+)
 def where(request, tmp_path):
     """An unused destination address and its secrets."""
     if request.param == "folder":
         return DestinationAddress(address=str(tmp_path)), DestinationSecrets()
+    if request.param == "azure":
+        azurite = request.getfixturevalue("azurite")
+        return azurite.container_at(tmp_path.name), ACCOUNT_KEY
     url = request.getfixturevalue("server")
     return bucket_at(url, tmp_path.name), KEY
 
@@ -83,6 +102,26 @@ def test_encrypted_destination_requires_the_passphrase(where, monkeypatch):
 def test_passphrase_for_an_unencrypted_destination_is_rejected(where):
     open_destination(where)
     assert open_error_code(where, PASSPHRASE) == "place_open"
+
+
+def test_a_conditional_write_keeps_the_first_file(where, monkeypatch):
+    first, second = open_destination(where), open_destination(where)
+    first._create("contested", b"first")
+    monkeypatch.setattr(second, "_read_small", lambda _: None)  # it looked too early
+    second._create("contested", b"second")
+    assert first._read_small("contested") == b"first"
+
+
+@pytest.mark.parametrize("size", [10, 6 << 20])
+def test_a_segment_can_be_replaced_and_removed(where, size):
+    open_destination(where)
+    destination, content = ChangeLogDestination(*where), os.urandom(size)
+    for written in (b"damaged", content):
+        destination.save_segment("cluster", "segment", written)
+    assert b"".join(destination.read_segment("cluster", "segment")) == content
+    destination.remove_segment("cluster", "segment")
+    with pytest.raises(BackendError, match="no longer exists"):
+        destination.read_segment("cluster", "segment")
 
 
 def test_a_copy_that_fails_leaves_nothing(where):

@@ -11,6 +11,7 @@ check_tools() { # parts…
   local failed=0
   if has_any "$*" "${parts_built_with_go[@]}"; then check_go || failed=1; fi
   if has_any "$*" "${parts_from_conda[@]}"; then check_micromamba || failed=1; fi
+  if has_any "$*" azurite; then check_node || failed=1; fi
   [ "$failed" = 0 ] || die "a tool is missing or too old, see above"
   say "this machine has the tools for these parts"
 }
@@ -33,6 +34,11 @@ check_go() {
 check_micromamba() {
   check_version micromamba "$(micromamba --version)" 2.0 \
     "SeaweedFS, Docker Compose and kube-apiserver come from conda-forge"
+}
+
+check_node() {
+  check_version node "$(node --version)" 20.0 "Azurite runs on it" &&
+    check_version npm "$(npm --version)" 9.0 "Azurite is installed with it"
 }
 
 check_version() { # program, what it prints as its version, the oldest that works, its use

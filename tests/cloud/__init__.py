@@ -1,0 +1,1 @@
+"""Azurite, mock credential services, and the network namespace that they run in."""
