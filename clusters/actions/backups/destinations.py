@@ -36,7 +36,9 @@ from clusters.queries.backups.snapshots import get_snapshot
 
 @sensitive_variables()
 @action("destination.add", Policy.CHANGE_PANEL, subjects.destination)
-def add_destination(actor: Actor, request: DestinationRequest) -> Place:
+def add_destination(
+    actor: Actor, request: DestinationRequest, *, weekly_drill: bool = False
+) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
     if request.where.machine_identity:
         authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
@@ -53,6 +55,7 @@ def add_destination(actor: Actor, request: DestinationRequest) -> Place:
         where=asdict(request.where),
         is_encrypted=bool(request.secrets.passphrase),
         created_by=actor.user,
+        drills_since=timezone.now() if weekly_drill else None,
     ).seal_secrets(request.secrets)
     try:
         with transaction.atomic():
