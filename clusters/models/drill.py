@@ -53,6 +53,7 @@ class DrillResult(models.Model):
             "cluster_uuid": str(operation.cluster_id or ""),
             "cluster_name": operation.cluster_name,
             "destination": operation.request["destination"],
+            "finished_at": timezone.now(),
             "actor_name": operation.actor_name,
             "is_scheduled": operation.via == Via.PANEL,
             "passed": report.passed,

@@ -33,6 +33,7 @@ from clusters.models.checkup import CheckupEvidence
 from etcdpanel import __version__
 from etcdpanel.home import ROOT
 from tests import builders
+from tests.drill_results import drilled
 from tests.prometheus import SHIPPED, promtool
 
 ODD = 'a "b" \\ {c}\nup 1'
@@ -122,6 +123,7 @@ def add_everything(name):
     )
     fire("slow_disk", cluster)
     Place.objects.create(name=name, where={"address": "/mnt/nas"}, code="full")
+    drilled(cluster, at=name)
     Channel.objects.create(name=name + ODD, service="x", failing_since=timezone.now())
     external(f"{name}-far", {'say "x" \\': "http://10.0.0.1:2379", ODD: ""})
 

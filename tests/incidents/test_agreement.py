@@ -30,7 +30,7 @@ from clusters.models import (
     TlsDelivery,
 )
 from clusters.queries.advice.views import finding_tab
-from tests import builders
+from tests import builders, drill_results
 from tests.actions.alerts.test_analyses import explained
 from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
 from tests.engine.conftest import ACTOR
@@ -245,6 +245,28 @@ SITUATIONS = [
     ),
     Situation(
         "plain", warned.copy_overdue, "copy_overdue", PLACES, "destination_failing"
+    ),
+    *(
+        Situation(
+            "plain",
+            partial(drill_results.drilled, report=report),
+            "drill_failed",
+            remedy,
+            "drill_failed",
+            severity,
+        )
+        for report, remedy, severity in (
+            (drill_results.TIMED_OUT, "drill_cluster", "warning"),
+            (drill_results.FAULTY, "repair_destination", "critical"),
+            (drill_results.LOST, SNAPSHOT, "critical"),
+        )
+    ),
+    Situation(
+        "plain",
+        drill_results.overdue,
+        "drill_overdue",
+        "drill_cluster",
+        "drill_overdue",
     ),
     Situation("plain", partial(recorded, lag=90), "change_log_lag", "manual", OTHER),
     Situation("plain", uncopied_log, "change_log_copy", PLACES, OTHER),

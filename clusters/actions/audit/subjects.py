@@ -142,7 +142,8 @@ def destination(arguments: Arguments) -> Subject:
     return Subject(
         target=name,
         settings=location
-        | _read(row, ("is_encrypted", "approved_for_keys", "approved_for_archives")),
+        | _read(row, ("is_encrypted", "approved_for_keys", "approved_for_archives"))
+        | _read(row, ("has_weekly_drill",)),
         hidden=_read(row, ("sealed_secrets",)),
     )
 

@@ -109,8 +109,9 @@ def history(*readings):
 
 
 def test_a_sound_cluster_passes_every_rule():
-    managed = tuple(code for code in ItemCode if code != ItemCode.PEER_CERTIFICATE)
-    assert checkup(placement=PlacementFacts()) == ({}, {}, managed)
+    skipped = {ItemCode.PEER_CERTIFICATE, ItemCode.RECOVERY_DRILL}
+    managed = tuple(code for code in ItemCode if code not in skipped)
+    assert checkup(placement=PlacementFacts()) == ({}, {}, managed, {})
     assert set(RULES) == set(ItemCode)
 
 
