@@ -7,6 +7,8 @@ missing only if it was indexed before the listing, and is still wanted after it.
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from django.utils import timezone
+
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.backups.change_log import LOG_DAMAGED, Segment
 from clusters.core.backups.drill import FaultyFile, FileFault
@@ -24,6 +26,8 @@ from clusters.models.key_backups import current_backups
 from clusters.models.key_files import load_key_files, store_found_key_file
 
 _BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged")
+# A segment that waited for its upload interval may arrive after a later one.
+_UPLOAD_SECONDS = 30
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,14 +227,15 @@ class CopyInspector:
         window = RestoreWindow(filter(None, map(Segment.parse, names)), ())
         ends = {one.log: one.first for one in sorted(copied)}
         rows = self._segments.filter(is_damaged=False, is_foreign=False)
-        for row in rows.only("name", "is_here").order_by("until"):
+        due = timezone.now().timestamp() - _UPLOAD_SECONDS
+        for row in rows.only("name", "is_here", "held_until").order_by("until"):
             if row.name in names:
                 continue
             one = row.segment
             run = window.find_run(one.log, one.last)
             is_covered = one.is_mismatch or (run and run.start < one.first)
             is_passed = row.is_here and one.first <= one.last < ends.get(one.log, 0)
-            if one in copied or (is_passed and not is_covered):
+            if one in copied or (is_passed and not is_covered and row.held_until < due):
                 path = self._files.segment_path(self._uuid, row.name)
                 yield _missing(path, is_here=row.is_here)
 

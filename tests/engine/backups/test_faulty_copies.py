@@ -1,0 +1,367 @@
+"""Missing and damaged files at a destination are named, and a repair replaces them."""
+
+import base64
+import shutil
+import time
+import uuid
+from dataclasses import replace
+
+import pytest
+from django.contrib.auth.models import User
+from django.utils import timezone
+
+from clusters import actions
+from clusters.actions.backups.destination_repair import repair_destination
+from clusters.actions.backups.destinations import approve_archives
+from clusters.actions.takeover import mark_restored
+from clusters.backups import destination, encryption
+from clusters.backups.change_log import ChangeLogFolder, pack_records
+from clusters.backups.destination import SnapshotDestination
+from clusters.core.backups.change_log import GapReason, Segment, name_log
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
+from clusters.core.backups.drill import DrillReport
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE, KeyFiles
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError, PanelError, SpecError
+from clusters.engine import wiring
+from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
+from clusters.management.commands import repair_destination as command
+from clusters.models import (
+    AuditEntry,
+    ChangeSegment,
+    Cluster,
+    DrillResult,
+    Operation,
+    Place,
+    Snapshot,
+)
+from tests.engine.backups.test_destination_sync import sync_destinations
+from tests.engine.conftest import ACTOR
+from tests.key_files import flip_byte, lock_quickly
+from tests.management import conftest as commands
+
+PASSPHRASE, OTHER = "correct horse", "another passphrase"
+SNAPSHOT, MANIFEST, SEGMENT = "*/*.db*", "*/*.json*", "*/changes/*"
+manage = commands.manage
+
+
+@pytest.fixture
+def passphrase():
+    return PASSPHRASE
+
+
+@pytest.fixture
+def vault(monkeypatch, settings, tmp_path, form, passphrase):
+    """Return a folder with a snapshot, three segments and, if encrypted, CA keys."""
+    settings.PANEL_HOME = tmp_path / "home"
+    for module in (destination, encryption):
+        monkeypatch.setattr(module, "lock_identity", lock_quickly)
+    form("snapshot", tls=True)
+    cluster, now = str(Cluster.objects.get().pk), int(time.time()) - 100
+    log = ChangeLogFolder(wiring.get_snapshot_catalog().folder.root, cluster)
+    for n in (1, 2, 3):
+        segment = Segment(
+            name_log(now, "1", GapReason.ENABLED), n, now, n, now, now + n
+        )
+        with log.staging([pack_records(())]) as staged:
+            ChangeSegment.add(cluster, segment, size=log.publish(staged, segment))
+    (folder := tmp_path / "vault").mkdir()
+    where = DestinationAddress(address=str(folder))
+    secrets = DestinationSecrets(passphrase=passphrase)
+    actions.add_destination(
+        ACTOR, DestinationRequest(name="vault", where=where, secrets=secrets)
+    )
+    actions.approve_destination(ACTOR, "vault", approved=bool(passphrase))
+    sync_destinations()
+    return folder
+
+
+def inspector():
+    place = Place.objects.get()
+    return CopyInspector(place, open_read_only(place), str(Cluster.objects.get().pk))
+
+
+def drill():
+    """Inspect and read the copies, store the result, and return the faulty files."""
+    check, files = inspector(), open_read_only(Place.objects.get())
+    faults = list(check.inspect().faults)
+    for key in files.manifest_times():
+        try:
+            list(files.read_chunks(key))
+        except BackendError as error:
+            faults.append(check.explain_snapshot(key, error))
+    for cluster, name in files.list_segments():
+        try:
+            list(files.read_segment(cluster, name))
+        except BackendError as error:
+            faults.append(check.explain_segment(Segment.parse(name), error))
+    request = {"destination": "vault", "drill": Place.objects.get().pk}
+    operation = Operation(
+        pk=uuid.uuid4(), cluster=Cluster.objects.get(), request=request
+    )
+    DrillResult.record(operation, DrillReport(passed=not faults, files=tuple(faults)))
+    return faults
+
+
+def repair(**options):
+    """Return the destination's error code after the sync."""
+    repair_destination(ACTOR, "vault", **options)
+    sync_destinations()
+    return Place.objects.get().code
+
+
+def refusal(**options):
+    with pytest.raises(SpecError) as refused:
+        repair(**options)
+    assert not Place.objects.get().files_to_repair
+    return refused.value.problems[0].code
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def open_as_new_panel(passphrase):
+    files = SnapshotDestination(Place.objects.get().address, DestinationSecrets())
+    files.initialize(passphrase, is_known=False)
+    return files
+
+
+def is_readable_with(passphrase):
+    return open_as_new_panel(passphrase).manifest(Snapshot.objects.get().key)
+
+
+def store_as_earlier_release(content):
+    place = Place.objects.get()
+    locked = base64.b64encode(content).decode()
+    place.is_key_file_tested = False
+    place.seal_secrets(replace(place.secrets, locked_identity=locked)).save()
+
+
+@pytest.mark.parametrize("fault", ["missing", "damaged"])
+def test_each_kind_of_file_is_named_and_copied_again(vault, fault):
+    for pattern in (SNAPSHOT, MANIFEST, SEGMENT, KEY_FILE, MARKER_FILE, "*/tls-keys*"):
+        file = max(vault.glob(pattern))
+        file.unlink() if fault == "missing" else flip_byte(file)
+        before = contents(vault)
+        (found,) = drill()
+        assert (vault / found.name, found.fault, found.is_here) == (file, fault, True)
+        error = inspector().describe([found])
+        assert found.name in str(error.text)
+        assert "(etcdpanel destination repair vault)" in str(error.advice)
+        assert contents(vault) == before
+        assert (repair(), drill()) == ("", [])
+    assert is_readable_with(PASSPHRASE)
+
+
+@pytest.mark.parametrize("passphrase", [""])
+def test_an_altered_manifest_is_found_without_encryption_but_a_pin_is_no_fault(vault):
+    actions.pin_snapshot(ACTOR, Snapshot.objects.get().pk, pinned=True)
+    wiring.get_snapshot_catalog().maintain()
+    assert not drill()
+    (file,) = vault.glob(MANIFEST)
+    file.write_text(file.read_text().replace('"raft_term": ', '"raft_term": 1'))
+    assert [vault / one.name for one in drill()] == [file]
+    assert refusal(passphrase=OTHER) == "not_encrypted"
+    assert (repair(), drill()) == ("", [])
+    assert is_readable_with("").pinned
+
+
+def test_files_that_retention_deletes_during_the_listing_are_no_fault(
+    vault, monkeypatch
+):
+    check, listing = inspector(), destination.list_folder_files
+    key, segment = Snapshot.objects.get().key, ChangeSegment.objects.first().segment
+
+    def delete_and_list(root):
+        for model in (Snapshot, ChangeSegment):
+            model.objects.update(deleted_at=timezone.now())
+        for file in (*vault.glob("*/*Z-r*"), *vault.glob(SEGMENT)):
+            file.unlink()
+        return listing(root)
+
+    monkeypatch.setattr(destination, "list_folder_files", delete_and_list)
+    assert not check.inspect().faults
+    with pytest.raises(BackendError) as gone:
+        open_read_only(Place.objects.get()).read_chunks(key)
+    assert check.explain_snapshot(key, gone.value) is None
+    assert check.explain_segment(segment, gone.value) is None
+
+
+def test_a_gap_that_a_listing_forgot_is_named_but_a_pending_upload_is_not(vault):
+    first, _, last = sorted(vault.glob(SEGMENT))
+    for file in (first, last):
+        file.unlink()
+        ChangeSegment.objects.get(name=file.stem).places.clear()
+    assert [vault / one.name for one in drill()] == [first]
+    assert (repair(), drill()) == ("", [])
+
+
+def test_without_the_original_the_next_step_is_a_new_snapshot(vault, finish):
+    catalog = wiring.get_snapshot_catalog()
+    catalog.folder.remove(Snapshot.objects.get().key)
+    catalog.index()
+    max(vault.glob(MANIFEST)).unlink()
+    assert drill()
+    assert (repair(), drill()) == ("", [])
+    max(vault.glob(SNAPSHOT)).unlink()
+    error = inspector().describe(drill())
+    assert error.code == "drill_files_lost"
+    assert "etcdpanel snapshot save a" in str(error.advice)
+    finish(actions.take_snapshot(ACTOR, "a"))
+    sync_destinations()
+    assert not drill()
+
+
+@pytest.mark.parametrize("pattern", [SNAPSHOT, SEGMENT])
+def test_a_damaged_original_is_reported_and_not_copied(vault, pattern):
+    for root in (vault, wiring.get_snapshot_catalog().folder.root):
+        flip_byte(max(root.glob(pattern)))
+    before = contents(vault)
+    assert drill()
+    assert repair() == "original_damaged"
+    assert contents(vault) == before
+    assert not Place.objects.get().files_to_repair
+
+
+def test_nothing_is_written_to_a_disk_that_was_unmounted_after_the_drill(vault):
+    (vault / MARKER_FILE).unlink()
+    assert drill()
+    shutil.rmtree(vault)
+    vault.mkdir()
+    assert (repair(), contents(vault)) == ("place_empty", {})
+    with pytest.raises(BackendError, match="empty"):
+        drill()
+
+
+@pytest.mark.parametrize("name", [MARKER_FILE, KEY_FILE])
+def test_a_panel_that_awaits_takeover_repairs_nothing(vault, name):
+    (vault / name).unlink()
+    assert drill()
+    repair_destination(ACTOR, "vault")
+    mark_restored()
+    sync_destinations()
+    assert not (vault / name).exists()
+
+
+@pytest.mark.parametrize("entered", [PASSPHRASE, OTHER])
+def test_the_passphrase_decides_between_two_key_files(vault, entered):
+    replaced = lock_quickly(Place.objects.get().secrets.identity, OTHER)
+    (vault / KEY_FILE).write_bytes(replaced)
+    assert "--passphrase-file" in str(inspector_advice())
+    assert refusal() == "passphrase_missing"
+    assert refusal(passphrase="neither of them") == "passphrase_wrong"
+    assert (repair(passphrase=entered), drill()) == ("", [])
+    assert is_readable_with(entered)
+    assert replaced in contents(vault).values()
+    assert not Place.objects.get().secrets.passphrase
+    assert entered not in str(list(AuditEntry.objects.values()))
+
+
+def inspector_advice():
+    faults = drill()
+    return inspector().describe(faults).advice
+
+
+def test_the_key_file_of_another_panels_copies_is_never_replaced(vault):
+    (vault / KEY_FILE).unlink()
+    assert drill()
+    (vault / MARKER_FILE).unlink()
+    other = open_as_new_panel(PASSPHRASE)
+    assert repair() == "key_file_changed"
+    own = Manifest.from_json(Snapshot.objects.get().manifest)
+    other.save(theirs := replace(own, cluster_uuid=str(uuid.uuid4())), [b"data"])
+    assert drill()
+    assert repair(passphrase=PASSPHRASE) == "key_file_in_use"
+    assert open_as_new_panel(PASSPHRASE).manifest(theirs.key) == theirs
+
+
+@pytest.mark.parametrize("has_copy", [True, False])
+def test_an_untested_key_file_is_noted_until_the_passphrase_tests_it(vault, has_copy):
+    assert not inspector().inspect().not_compared
+    store_as_earlier_release((vault / KEY_FILE).read_bytes() if has_copy else b"")
+    before = contents(vault)
+    assert not drill()
+    assert "--passphrase-file" in str(*inspector().inspect().not_compared)
+    assert (repair(passphrase=PASSPHRASE), contents(vault)) == ("", before)
+    assert not inspector().inspect().not_compared
+
+
+@pytest.mark.parametrize("damage", ["deleted", "truncated", "flipped"])
+def test_a_key_file_that_was_faulty_before_it_was_stored_is_written_anew(vault, damage):
+    flip_byte(file := vault / KEY_FILE)
+    if damage == "deleted":
+        file.unlink()
+    elif damage == "truncated":
+        file.write_bytes(file.read_bytes()[:99])
+    store_as_earlier_release(b"")
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    if damage != "flipped":  # which only the passphrase reveals
+        assert "--new-key-file" in str(inspector_advice())
+    assert refusal(passphrase=PASSPHRASE) == "passphrase_wrong"
+    assert refusal(new_key_file=True) == "passphrase_short"
+    assert (repair(passphrase=PASSPHRASE, new_key_file=True), drill()) == ("", [])
+    assert is_readable_with(PASSPHRASE)
+
+
+def test_no_flipped_bit_makes_the_key_file_look_like_another_one():
+    stored = encryption.lock_identity(encryption.new_identity(), PASSPHRASE)
+    assert KeyFiles(stored, stored, is_tested=False).has_copy
+    for n, byte in enumerate(stored):
+        found = stored[:n] + bytes([byte ^ 1]) + stored[n + 1 :]
+        keys = KeyFiles(stored, found, is_tested=True)
+        assert (keys.is_faulty, keys.needs_passphrase) == (True, False)
+
+
+def test_only_an_admin_chooses_a_new_passphrase(vault):
+    actions.approve_destination(ACTOR, "vault", approved=False)
+    operator = replace(ACTOR, user=User.objects.create_user("olga"))
+    assert repair_destination(operator, "vault", passphrase=PASSPHRASE) == (KEY_FILE,)
+    with pytest.raises(PanelError, match=r"(?i)admin"):
+        repair_destination(operator, "vault", passphrase=OTHER, new_key_file=True)
+
+
+def test_what_a_new_panel_lacks_follows_the_files_there(vault):
+    def lacks(**changes):
+        sync_destinations()
+        manifest = replace(
+            Manifest.from_json(Snapshot.objects.get().manifest), **changes
+        )
+        return " ".join(map(str, inspector().find_lacks(manifest)))
+
+    assert "approve vault --archives" in lacks()
+    assert "role root" in lacks(authentication=True, create={})
+    approve_archives(ACTOR, "vault")
+    assert not lacks()
+    actions.approve_destination(ACTOR, "vault", approved=False)
+    assert "The CA keys are not there" in lacks()
+    assert not drill()
+
+
+def test_the_command_and_the_page_copy_the_files(
+    vault, manage, admin_client, monkeypatch
+):
+    monkeypatch.setattr(
+        command, "wait_until", lambda done, _: sync_destinations() or done()
+    )
+    assert "no missing or damaged file" in manage("repair_destination", "vault").out
+    (vault / KEY_FILE).unlink()
+    assert drill()
+    done = manage("repair_destination", "vault")
+    assert (done.code, KEY_FILE in done.out, drill()) == (0, True, [])
+
+    (vault / KEY_FILE).unlink()
+    assert drill()
+    page = "/destinations/vault/repair/"
+    assert KEY_FILE in admin_client.get(page).text
+    for body in ({"passphrase": OTHER}, {"passphrase": OTHER, "new_key_file": "on"}):
+        refused = admin_client.post(page, body)
+        assert (refused.status_code, OTHER in refused.text) == (422, False)
+    assert admin_client.post(page).status_code == 302
+    sync_destinations()
+    assert not drill()
