@@ -7,6 +7,7 @@ from functools import partial
 
 from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
+from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
 from clusters.actions.backups.rewind import retry_rewind
 from clusters.actions.external.connect import retry_connect
@@ -75,6 +76,9 @@ def retry_operation(
     if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
         raise key_reused_error()  # it would return the old operation
     kind = OperationKind(old.kind)
+    if old.is_drill and old.cluster and snapshot:
+        destination = old.request["destination"]
+        return start_drill(actor, old.cluster_name, destination=destination)
     if needs_proof(old):
         return retry_proof(actor, old)
     if old.cluster is not None and kind not in _RECLAIM_SPACE and is_applied(old):
@@ -161,7 +165,7 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
         )
     if kind == OperationKind.CREATE:
         return create_cluster(actor, ClusterRequest.from_json(old.request))
-    if kind == OperationKind.PROVE:
+    if kind == OperationKind.PROVE and not old.is_drill:
         return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
     if kind == OperationKind.REWIND:
         return retry_rewind(actor, old)

@@ -119,6 +119,14 @@ class ChangeLogFolder:
         """Return the file's size."""
         return staged.replace(self.path / segment.name).stat().st_size
 
+    def receive(
+        self, segment: Segment, chunks: Iterable[bytes]
+    ) -> tuple[int, Activity]:
+        """Validate and store a downloaded segment; return its size and activity."""
+        with self.staging(chunks) as staged:
+            activity = self.measure(segment, staged)
+            return self.publish(staged, segment), activity
+
     def remove(self, name: str) -> None:
         with translate_os_errors(self.path):
             (self.path / name).unlink(missing_ok=True)

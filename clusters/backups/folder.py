@@ -15,6 +15,7 @@ from typing import Any
 
 from clusters.backups.checksum import Checksum
 from clusters.backups.contents import read_compaction_mark
+from clusters.backups.drill_folders import DrillFolders
 from clusters.backups.staged_keys import KeyStaging
 from clusters.backups.uploads import UploadStaging
 from clusters.core.backups.manifest import KEY, Manifest
@@ -34,6 +35,7 @@ class SnapshotFolder:
     def __init__(self, root: Path) -> None:
         self._root = root
         self.uploads = UploadStaging(root)
+        self.drills = DrillFolders(root)
         self.imports = KeyStaging(root)
 
     @property
@@ -178,7 +180,7 @@ class SnapshotFolder:
                 for path in self._root.iterdir()
                 if path.is_dir() and path.name != "lost+found"
             )
-            # Skip the staging folders of uploads and imports.
+            # Skip the staging folders of uploads, imports and drills.
             yield from (path for path in folders if not path.name.startswith("."))
 
     def _path(self, key: str, suffix: str) -> Path:

@@ -30,7 +30,7 @@ class Failed:
     """An expected failure, which stops the plan.
 
     `evidence` has messages or verbatim external output. `remedy` is the value of a
-    diagnosis `Remedy`, if the panel can offer one.
+    diagnosis `Remedy`, if the panel can offer one. `result` is stored with the step.
     """
 
     code: str
@@ -39,6 +39,7 @@ class Failed:
     evidence: tuple[str | Text, ...] = ()
     touched: bool = True
     remedy: str = ""
+    result: Mapping[str, Any] = field(default_factory=dict)
 
 
 Outcome = Done | NotYet | Failed

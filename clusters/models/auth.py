@@ -95,7 +95,7 @@ def blocking_operation(cluster: Cluster, kind: ChangeKind) -> Operation | None:
         return active
     is_automatic = active.via == Via.PANEL and active.rules.is_preemptible
     is_switch = kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}
-    return active if is_switch and not is_automatic else None
+    return active if is_switch and not (is_automatic or active.is_drill) else None
 
 
 def unconfirmed_error() -> Unavailable:

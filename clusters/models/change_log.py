@@ -208,10 +208,14 @@ def load_window(cluster_uuid: str) -> RestoreWindow:
 
 
 def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
-    """Return the base snapshots, oldest first, except those that failed their test."""
     rows = Snapshot.taken.filter(
         cluster_uuid=cluster_uuid, deleted_at=None, manifest__has_key="change_log"
     )
+    return select_bases(rows)
+
+
+def select_bases(rows: Iterable[Snapshot]) -> list[BaseSnapshot]:
+    """Return the base snapshots, oldest first, except those that failed their test."""
     return sorted(
         BaseSnapshot(
             get_log(row.manifest["change_log"]),
@@ -222,6 +226,7 @@ def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
             Manifest.from_json(row.manifest).history_start,
         )
         for row in rows
+        if "change_log" in row.manifest and not row.is_for_analysis
         if row.proven_at or not row.manifest.get("proof")
     )
 

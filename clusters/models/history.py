@@ -12,7 +12,7 @@ from clusters.core.plan import StepKind
 from clusters.models.change_log import load_window
 from clusters.models.cluster import Cluster
 from clusters.models.observation import Observation
-from clusters.models.operation import Operation, OperationKind
+from clusters.models.operation import IS_DRILL, Operation, OperationKind
 from clusters.models.revision_time import RevisionTime
 from clusters.models.snapshot import Snapshot
 from clusters.models.step import StepRecord, StepState
@@ -80,7 +80,9 @@ def _load_last_restore(stored: list[Manifest]) -> RunningState | None:
 
 def _load_failures(history: History, cluster: Cluster, rows: list[Snapshot]) -> None:
     """A test whose member could not start leaves no record but its operation."""
-    damaged = Operation.objects.filter(cluster=cluster, code__in=_DAMAGED_SNAPSHOT)
+    damaged = Operation.objects.filter(
+        ~IS_DRILL, cluster=cluster, code__in=_DAMAGED_SNAPSHOT
+    )
     if not (failures := list(damaged.order_by("created_at").defer("plan"))):
         return
     tests = (one for one in failures if one.kind == OperationKind.PROVE)

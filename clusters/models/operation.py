@@ -240,7 +240,7 @@ class Operation(models.Model):
     def is_preemptible(self) -> bool:
         """Return whether a user's request cancels it instead of being refused."""
         is_incidental = self.via == Via.PANEL or SnapshotReason.ANALYSIS in self.request
-        return is_incidental and self.rules.is_preemptible
+        return (is_incidental or self.is_drill) and self.rules.is_preemptible
 
     @property
     def rules(self) -> OperationRules:
@@ -250,6 +250,10 @@ class Operation(models.Model):
     @property
     def is_cut_over(self) -> bool:
         return self.variant in {"cut-over", "proof"}
+
+    @property
+    def is_drill(self) -> bool:
+        return self.variant == DRILL
 
     @property
     def is_rename(self) -> bool:
@@ -281,6 +285,9 @@ class Operation(models.Model):
             created_at__gt=self.created_at,
             state=OperationState.SUCCEEDED,
         )
+        later = later.filter(IS_DRILL if self.is_drill else ~IS_DRILL)
+        if self.is_drill:
+            later = later.filter(request__drill=self.request[DRILL])
         if (
             self.kind not in READ_ONLY_KINDS
         ):  # a snapshot does not finish a failed change
@@ -294,6 +301,10 @@ class Operation(models.Model):
             kind=OperationKind.IMPORT_KEYS, state__in=ACTIVE_STATES
         )
         return {request["file"] for request in rows.values_list("request", flat=True)}
+
+    @classmethod
+    def active_drills(cls) -> models.QuerySet[Self]:
+        return cls.objects.filter(IS_DRILL, state__in=ACTIVE_STATES)
 
     @classmethod
     def claimable(cls) -> models.QuerySet[Self]:

@@ -191,6 +191,12 @@ def get_scenario_key(kind):
 def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
     rewinding = {StepKind.SAVE_HISTORY, StepKind.REWIND_SNAPSHOT}
+    rewinding |= {
+        StepKind.FETCH_BACKUP,
+        StepKind.REPLAY_BACKUP,
+        StepKind.RESTORE_BACKUP,
+        StepKind.COMPARE_BACKUP,
+    }
     writing = {StepKind.RESTORE_KEYS, StepKind.IMPORT_KEYS}
     migrating = {
         *(StepKind.CHECK_SOURCE, StepKind.COPY_SOURCE, StepKind.HASH_SOURCE),

@@ -10,9 +10,11 @@ from dataclasses import dataclass, replace
 from enum import Enum, StrEnum, auto
 from typing import Any
 
+from clusters.core.backups.drill import DRILL
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
+from clusters.core.plan.drill import plan_drill
 from clusters.core.plan.external import plan_connect, plan_disconnect
 from clusters.core.plan.lifecycle import plan_create, plan_removal, plan_repair
 from clusters.core.plan.membership import (
@@ -719,6 +721,16 @@ OPERATIONS |= {
     "analysis": _variant(
         "snapshot", title=lambda name: say("Read {name} for an analysis", name=name)
     ),
+    DRILL: _variant(
+        "prove",
+        planner=plan_drill,
+        target=unchanged_spec,
+        deadline_minutes=27 * 60,  # a download may take a day
+        title=lambda name: say("Run a recovery drill of {name}", name=name),
+        watch_label=say("Watch the drill"),
+        audit_action="cluster.drill",
+        success=say("The cluster's data can be recovered from the destination."),
+    ),
     "rename": _variant(
         "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
     ),
@@ -738,6 +750,8 @@ def get_variant(kind: str, request: Mapping[str, Any]) -> str:
         return "rename"
     if kind == "snapshot" and "analysis" in request:  # which is not a backup
         return "analysis"
+    if kind == "prove" and DRILL in request:
+        return DRILL
     rows = _RESTORE_VARIANTS.items() if kind == "restore" else ()
     return next((variant for field, variant in rows if request.get(field)), kind)
 

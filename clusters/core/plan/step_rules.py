@@ -194,6 +194,18 @@ STEPS: dict[str, StepRules] = {
     StepKind.VERIFY_SNAPSHOT: StepRules(
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
+    StepKind.FETCH_BACKUP: StepRules(
+        say("Download the backup of {name}"), _KEYS, timeout_seconds=24 * _COPY
+    ),
+    StepKind.REPLAY_BACKUP: StepRules(
+        say("Replay the change log of {name}"), _KEYS, timeout_seconds=_COPY
+    ),
+    StepKind.RESTORE_BACKUP: StepRules(
+        say("Start a temporary member of {name}"), _KEYS, timeout_seconds=_COPY
+    ),
+    StepKind.COMPARE_BACKUP: StepRules(
+        say("Compare the backup with {name}"), _KEYS, timeout_seconds=_COPY
+    ),
     StepKind.TIME_RESTORE: StepRules(
         say("Time a test restore on {name}"), _MEMBERS, timeout_seconds=_COPY
     ),

@@ -120,9 +120,8 @@ class SegmentCopier:
     def _download(self, row: ChangeSegment) -> None:
         folder = self._folder(row)
         chunks = self._files.read_segment(row.cluster_uuid, row.name)
-        with folder.staging(chunks) as staged:
-            row.activity = folder.measure(row.segment, staged).as_json()
-            row.size = folder.publish(staged, row.segment)
+        row.size, activity = folder.receive(row.segment, chunks)
+        row.activity = activity.as_json()
 
     def _folder(self, row: ChangeSegment) -> ChangeLogFolder:
         return ChangeLogFolder(self._root, row.cluster_uuid)

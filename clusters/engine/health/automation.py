@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from django.db import IntegrityError, transaction
+from django.db.models import Q
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -26,7 +27,13 @@ from clusters.models import (
 )
 from clusters.models.clock_guard import may_delete_by_age
 from clusters.models.event import LogLine
-from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind, Via
+from clusters.models.operation import (
+    ACTIVE_STATES,
+    IS_DRILL,
+    READ_ONLY_KINDS,
+    OperationKind,
+    Via,
+)
 
 REPLACE_COOLDOWN = timedelta(hours=1)
 CLEAN_UP_COOLDOWN = timedelta(hours=1)
@@ -57,11 +64,11 @@ def start_automatic_operation(
 
 
 def _cancel_automatic_snapshot(cluster: Cluster) -> None:
-    """Cancel an automatic snapshot or verification so that a repair can run."""
+    """Cancel a drill, or an automatic snapshot or verification, for a repair."""
     running = Operation.objects.filter(
+        Q(via=Via.PANEL) | IS_DRILL,
         cluster=cluster,
         kind__in=READ_ONLY_KINDS,
-        via=Via.PANEL,
         state__in=ACTIVE_STATES,
         cancel_requested_at=None,
     )

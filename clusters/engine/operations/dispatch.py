@@ -59,6 +59,9 @@ def advance_operation(operation_id: uuid.UUID) -> bool:
                 "The lease of %s is lost; this worker stops working on it.", operation
             )
             _unblock_successor(operation)
+        finally:
+            if operation.is_drill:
+                wiring.get_snapshot_catalog().remove_ended_drills()
     return True
 
 

@@ -366,7 +366,7 @@ class StepRunner:
         record.finished_at = self.journal.now()
         if isinstance(outcome, Failed):
             record.state, record.message = StepState.FAILED, outcome.why.as_json()
-            record.result = failure_fields(outcome)
+            record.result = {**outcome.result, **failure_fields(outcome)}
             self.failure = self.failure or outcome
             return log_lines.step_failed(record, outcome)
         record.state, record.message = StepState.SUCCEEDED, outcome.message.as_json()

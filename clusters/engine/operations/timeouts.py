@@ -55,6 +55,8 @@ def has_lost_host(job: Job, operation: Operation, *, is_cancelled: bool) -> bool
     will_skip = job.skips is not None
     if lost and is_needed and not will_skip:
         return True
+    if operation.is_drill:  # it needs no quorum
+        return False
     down = {member.name for member in job.spec.voters if member.host in lost}
     # These have a timeout of their own, and may be loading their data.
     starts_members = job.step.kind in WAITS_FOR_QUORUM

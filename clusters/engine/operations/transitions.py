@@ -53,6 +53,7 @@ from clusters.engine.operations.definition import (
     discard_unused_authorities,
     get_planned_spec,
 )
+from clusters.engine.operations.drill_records import record_drill
 from clusters.engine.operations.journal import (
     Journal,
     JournalEntry,
@@ -296,6 +297,7 @@ def _build_end_entry(
         if row.kind == OperationKind.CONNECT and state != OperationState.SUCCEEDED:
             Cluster.objects.filter(operations=row).delete()  # with its credentials
         _discard_import_file(row)
+        record_drill(row, state, problem)
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
     line = log_lines.operation_ended(row, state, reason)

@@ -6,6 +6,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.lease_remainders import (
@@ -166,15 +167,7 @@ class VerifySnapshot(StepHandler):
     def apply(self, job: Job, observed: Manifest | None) -> None:
         if observed is None:
             return
-        result, seconds = try_snapshot(job, observed)
-        verification = build_verification(
-            observed,
-            asdict(result),
-            at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-            seconds=round(seconds),
-            version=job.spec.version,
-            operation=job.operation,
-        )
+        verification, _seconds = run_verification(job, observed)
         job.guard()
         job.backends.catalog.record_verification(observed.key, verification)
 
@@ -185,6 +178,20 @@ class CommitRestore(StepHandler):
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
         result = build_commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
+
+
+def run_verification(job: Job, manifest: Manifest) -> tuple[dict[str, Any], float]:
+    """Test-restore a snapshot; return the record for its manifest and the seconds."""
+    result, seconds = try_snapshot(job, manifest)
+    verification = build_verification(
+        manifest,
+        asdict(result),
+        at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        seconds=round(seconds),
+        version=job.spec.version,
+        operation=job.operation,
+    )
+    return verification, seconds
 
 
 def try_snapshot(job: Job, manifest: Manifest) -> tuple[RestoredState, float]:

@@ -10,9 +10,9 @@ from typing import IO, Any
 
 from django.utils import timezone
 
-from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
-from clusters.backups.lease_ttls import find_ttls
-from clusters.backups.rewind import CompactedError, Rewound, read_users, rewind_database
+from clusters.backups.change_log import DamagedSegmentError
+from clusters.backups.replay import Replay
+from clusters.backups.rewind import Rewound, read_users
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.change_log import (
     GAP_CAUSES,
@@ -32,12 +32,10 @@ from clusters.core.backups.origin import with_owner
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.backups.rewind import (
     UnknownLeases,
-    describe_compacted,
     describe_leases,
 )
-from clusters.core.errors import BackendError, ConflictError, Unavailable
+from clusters.core.errors import ConflictError, Unavailable
 from clusters.core.etcd.releases import is_newer_line
-from clusters.core.keyspace.errors import REVISION_COMPACTED
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED
@@ -318,25 +316,13 @@ def _write(
     job: Job, source: Manifest, observed: RewindState, target: IO[bytes]
 ) -> Manifest:
     snapshots, revision = job.backends.catalog.folder, observed.revision
-    log = ChangeLogFolder(snapshots.root, source.cluster_uuid)
-    changes = partial(log.read_events, observed.segments or ())
     pace, files = partial(_check_stop, job), _find_ttl_sources(source, observed).files
-    ttls = partial(find_ttls, snapshots, source.cluster_uuid, files, pace)
     survivor, users, authentication = observed.survivor, None, source.authentication
     if survivor and survivors.has_newer_users(snapshots, survivor, source):
         with open_intact(snapshots, survivor) as data:
             users, authentication = read_users(data), survivor.authentication
-    try:
-        with open_intact(snapshots, source) as data:
-            rewound = rewind_database(
-                data, target, revision, pace, changes, ttls, users=users
-            )
-    except CompactedError as error:
-        raise BackendError(
-            describe_compacted(revision, error.revision),
-            code=REVISION_COMPACTED,
-            advice=say("Request that revision, or restore an earlier snapshot."),
-        ) from error
+    replay = Replay(source, revision, observed.segments or (), files)
+    rewound = replay.write(snapshots, target, pace, users)
     manifest = _build_manifest(job, observed, source, rewound)
     return replace(manifest, authentication=authentication)
 

@@ -31,7 +31,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
-from clusters.models.operation import FAILED_STATES, OperationKind
+from clusters.models.operation import FAILED_STATES, IS_DRILL, OperationKind
 from clusters.models.snapshot import IS_BACKUP, ORDER
 from clusters.queries.backups.expiry import expiry_times, explain_overdue
 from clusters.queries.cluster_rows import find_cluster
@@ -195,7 +195,7 @@ def _failed_verifications() -> QuerySet[Operation]:
     A test whose member could not start leaves no other record.
     """
     tests = Operation.objects.filter(kind=OperationKind.PROVE, state__in=FAILED_STATES)
-    return tests.order_by("created_at")
+    return tests.exclude(IS_DRILL).order_by("created_at")
 
 
 def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:

@@ -1,0 +1,64 @@
+"""Start a recovery drill."""
+
+from django.db import transaction
+
+from clusters.actions.audit.context import add_details
+from clusters.actions.lookup import find_cluster
+from clusters.actions.operations.preemption import preempt_operation, start_preempting
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor, get_active_operation, run_idempotent
+from clusters.core.backups.drill import DRILL
+from clusters.core.errors import ConflictError
+from clusters.core.text import say
+from clusters.models import Cluster, Operation, Place
+from clusters.models.drill_requests import build_drill_request
+from clusters.models.operation import OperationKind, Via
+from clusters.queries.backups.destinations import find_destination
+
+
+@action("cluster.drill", Policy.CHANGE_CLUSTER, cluster="name")
+def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
+    """Test-restore the newest data at a destination, preempting a scheduled drill."""
+    kind, request = OperationKind.PROVE, {"name": name, DRILL: destination}
+
+    @transaction.atomic
+    def submit() -> Operation:
+        cluster = find_cluster(name)
+        place = find_destination(destination) if destination else _choose(cluster)
+        add_details(destination=place.name)
+        scheduled = Operation.active_drills().filter(via=Via.PANEL).first()
+        free_at = None
+        if (
+            scheduled
+            and scheduled.cluster_id
+            and actor.scope.includes(scheduled.cluster_id)
+        ):
+            free_at = preempt_operation(actor, scheduled)
+        stored = build_drill_request(cluster, place)
+        running = get_active_operation(cluster.name)
+        # A repair is not preempted: restarting members matters more.
+        reading = running if running and running.rules.is_read_only else None
+        operation = start_preempting(actor, kind, cluster, request, reading)
+        operation.request = stored
+        delay = {"next_run_at": free_at} if free_at else {}
+        Operation.objects.filter(pk=operation.pk).update(request=stored, **delay)
+        return operation
+
+    return run_idempotent(actor, kind, request, submit)
+
+
+def _choose(cluster: Cluster) -> Place:
+    """Prefer a destination whose drill failed, then the one drilled longest ago."""
+    if not (places := list(Place.objects.order_by("name"))):
+        raise ConflictError(
+            say("The panel has no backup destination to recover from."),
+            code="no_destination",
+            advice=say("Add a destination first."),
+        )
+    states = cluster.drill_states.select_related("result")
+    last = {s.place_id: (s.result.passed, s.result.pk) for s in states if s.result}
+    with_copies = set(
+        Place.objects.filter(copies__snapshot__cluster_uuid=str(cluster.pk))
+    )
+    used = [place for place in places if place in with_copies or place.pk in last]
+    return min(used or places, key=lambda place: last.get(place.pk, (True, 0)))

@@ -1,0 +1,1 @@
+"""The recovery drill: a test restore from a destination alone."""

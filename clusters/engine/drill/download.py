@@ -1,0 +1,202 @@
+"""Download a drill's files, in slices that stay within a task's time limit."""
+
+import os
+import threading
+import time
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+from django.db import connection
+
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.backups.change_log import Segment
+from clusters.core.backups.drill import DRILL, FaultyFile
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.text import say
+from clusters.disk import translate_os_errors
+from clusters.drivers.restore_support import restore_stopped_error
+from clusters.engine import shutdown
+from clusters.engine.backups.copier import verify_checksum
+from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
+from clusters.engine.drill.selection import GAP, UnusableBackupError, select_data
+from clusters.engine.drill.workspace import Workspace, parse_segments
+from clusters.models import Cluster, Operation, Place
+
+SLICE_SECONDS = 60.0
+# Segments are uploaded in parallel and merged, so one listing may show a false gap.
+GAP_PAUSE_SECONDS, _GAP_LISTINGS = 2.0, 3
+_MAX_LISTINGS = 20
+_THREADS, _CHUNK_BYTES, _POLL_SECONDS = 8, 1 << 20, 0.1
+
+
+class _UnfinishedError(Exception):
+    """The next slice continues."""
+
+
+def download_slice(work: Workspace) -> bool:
+    """Return whether all files have arrived. A failure is noted in the report.
+
+    A call to a destination cannot be interrupted, so a stopped drill leaves it behind.
+    """
+    result: Future[bool] = Future()
+
+    def run() -> None:
+        try:
+            result.set_result(_Download(work).run())
+        except BaseException as error:  # noqa: BLE001 (the caller re-raises it)
+            result.set_exception(error)
+        finally:
+            connection.close()
+
+    threading.Thread(target=run, name="drill", daemon=True).start()
+    while not wait([result], _POLL_SECONDS).done:
+        if work.job.stop():
+            work.is_abandoned = True
+            raise restore_stopped_error()
+    try:
+        return result.result()
+    except _UnfinishedError:
+        pass
+    except BackendError as error:  # also if unreachable: the client has retried
+        work.pace()
+        work.fail(error)
+    if work.report.code not in {"", GAP}:  # the listed data cannot be recovered
+        work.note(revision=None, lost_revisions=None, lost_seconds=None)
+    return False
+
+
+class _Download:
+    """One slice: list and choose unless that is done, then fetch what is missing."""
+
+    def __init__(self, work: Workspace) -> None:
+        request = Operation.objects.get(pk=work.job.operation).request
+        self._work, self._cluster = work, Cluster.objects.get(name=request["name"])
+        if (place := Place.objects.filter(pk=request[DRILL]).first()) is None:
+            text = say(
+                "There is no backup destination named {name}.",
+                name=request["destination"],
+            )
+            raise BackendError(text, code="no_such_place")
+        self._files, uuid = open_read_only(place), str(self._cluster.pk)
+        self._inspector = CopyInspector(place, self._files, uuid, work.pace)
+        self._log = ChangeLogFolder(work.folder.root, uuid)
+        self._until = time.monotonic() + SLICE_SECONDS
+
+    def run(self) -> bool:
+        work = self._work
+        if not work.progress.source:
+            self._select()
+        with work.timing():
+            self._fetch_segments()  # first, because a merge soon deletes them
+            self._fetch_snapshot()
+        if work.report.files:
+            raise self._inspector.describe(work.report.files)
+        return True
+
+    def _select(self) -> None:
+        work = self._work
+        work.progress.listings += 1
+        found = self._inspector.inspect()
+        work.note(files=found.faults)
+        work.progress.notes = [text.as_json() for text in found.not_compared]
+        try:
+            select_data(work, self._files, self._cluster)
+        except UnusableBackupError as error:
+            if found.faults:
+                raise self._inspector.describe(found.faults) from error
+            if error.code != GAP or work.progress.listings >= _GAP_LISTINGS:
+                raise
+            threading.Event().wait(GAP_PAUSE_SECONDS)
+            raise _UnfinishedError from error
+        work.note(lacks=(*work.report.lacks, *self._inspector.find_lacks(work.source)))
+        # The snapshot, the replayed one, and the temporary member's copy.
+        work.require_space((3 if work.progress.segments else 2) * work.source.size)
+
+    def _fetch_segments(self) -> None:
+        progress = self._work.progress
+        names = {*progress.segments, *progress.ttl_segments}
+        names -= {*self._log.list_names(), *progress.faulty}
+        missing = sorted(parse_segments(list(names)), reverse=True)
+        with ThreadPoolExecutor(_THREADS) as threads:
+            for start in range(0, len(missing), _THREADS):
+                self._work.require_space(0)
+                batch = missing[start : start + _THREADS]
+                calls = {one: threads.submit(self._fetch_segment, one) for one in batch}
+                for segment, call in calls.items():
+                    self._collect(segment, call)
+                self._check_time()
+
+    def _fetch_segment(self, segment: Segment) -> int:
+        chunks = self._files.read_segment(str(self._cluster.pk), segment.name)
+        return self._log.receive(segment, self._work.paced(chunks))[0]
+
+    def _collect(self, segment: Segment, call: Future[int]) -> None:
+        try:
+            self._count(call.result())
+        except BackendError as error:
+            self._add_fault(self._inspector.explain_segment(segment, error), error)
+            self._work.progress.faulty.append(segment.name)
+
+    def _fetch_snapshot(self) -> None:
+        work, source = self._work, self._work.source
+        if work.folder.manifest(source.key):
+            return
+        path = work.folder.root / work.folder.data(source.key).name
+        try:
+            with translate_os_errors(work.folder.root):
+                self._continue_file(path)
+                work.folder.discard_partial(source.key)
+                with path.open("rb") as file:
+                    stored = iter(partial(file.read, _CHUNK_BYTES), b"")
+                    chunks = verify_checksum(self._files.decrypt(stored), source.sha256)
+                    work.folder.save(source, work.paced(chunks), work.pace)
+        except BackendError as error:
+            work.pace()
+            path.unlink(missing_ok=True)
+            self._add_fault(self._inspector.explain_snapshot(source.key, error), error)
+        path.unlink(missing_ok=True)
+
+    def _continue_file(self, path: Path) -> None:
+        """Append the stored bytes: decryption cannot begin in the middle of a file."""
+        work, key = self._work, self._work.source.key
+        size, version = self._files.stat_snapshot(key)
+        work.pace()
+        is_same = version == work.progress.version and path.exists()
+        work.progress.version = version
+        with path.open("r+b" if is_same else "wb") as file:
+            if (start := file.seek(0, os.SEEK_END)) >= size:
+                return
+            work.require_space(size - start)
+            try:
+                with closing(self._files.read_stored(key, start)) as chunks:
+                    for chunk in work.paced(chunks):
+                        self._count(file.write(chunk))
+                        work.job.progress(
+                            {"current": file.tell(), "total": size, "unit": "bytes"}
+                        )
+                        self._check_time()
+            except Unavailable as error:
+                if file.tell() == start:
+                    raise
+                raise _UnfinishedError from error
+
+    def _add_fault(self, fault: FaultyFile | None, error: BackendError) -> None:
+        """Without a fault, retention or a merge has deleted the file: choose again."""
+        work = self._work
+        if fault:
+            work.note(files=tuple(dict.fromkeys((*work.report.files, fault))))
+            return
+        if work.progress.listings >= _MAX_LISTINGS:
+            raise error
+        work.progress.source, work.progress.faulty = {}, []
+        raise _UnfinishedError
+
+    def _count(self, size: int) -> None:
+        self._work.note(downloaded_bytes=self._work.report.downloaded_bytes + size)
+
+    def _check_time(self) -> None:
+        self._work.pace()
+        if time.monotonic() > self._until or shutdown.is_stop_requested():
+            raise _UnfinishedError

@@ -1,0 +1,124 @@
+"""A drill's scratch folder and progress, from which any worker can continue."""
+
+import json
+import os
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, field, replace
+from typing import Any, TypeVar
+
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.change_log import Segment
+from clusters.core.backups.drill import DrillReport
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError, PanelError
+from clusters.core.quantities import DISK_NEEDED
+from clusters.core.text import say
+from clusters.disk import read_json, translate_os_errors
+from clusters.drivers.restore_support import restore_stopped_error
+from clusters.engine.job import Job
+from clusters.models.folder_identity import require_folder
+
+_T = TypeVar("_T")
+
+
+@dataclass(kw_only=True, slots=True)
+class Progress:
+    """What the steps pass on, apart from the report."""
+
+    finished: list[str] = field(default_factory=list)
+    listings: int = 0
+    # The chosen snapshot's manifest; empty while the destination must be listed.
+    source: dict[str, Any] = field(default_factory=dict)
+    revision: int = 0
+    segments: list[str] = field(default_factory=list)
+    ttl_segments: list[str] = field(default_factory=list)
+    # The segments that could not be read, and the snapshot file's version.
+    faulty: list[str] = field(default_factory=list)
+    version: str = ""
+    # Messages about files that could not be checked.
+    notes: list[dict[str, Any]] = field(default_factory=list)
+    # The SHA-256 of the cluster's keys at the revision, if it could be read.
+    cluster_digest: str = ""
+    # The message to show if that digest cannot be used.
+    uncompared: dict[str, Any] = field(default_factory=dict)
+    # The manifest of the snapshot with the revision.
+    recovered: dict[str, Any] = field(default_factory=dict)
+    # The time spent on what a new panel would do too.
+    seconds: float = 0
+
+
+class Workspace:
+    """The state of one drill. Changes last once they are saved."""
+
+    def __init__(self, job: Job) -> None:
+        snapshots = job.backends.catalog.folder
+        require_folder(snapshots.root)
+        self.job = job
+        self.folder = SnapshotFolder(snapshots.drills.create(job.operation))
+        self.is_abandoned = False
+        self._path = self.folder.root / "progress.json"
+        stored = read_json(self._path)
+        self.report = DrillReport.from_json(stored.pop("report", {"passed": False}))
+        self.progress = Progress(**stored)
+
+    @property
+    def source(self) -> Manifest:
+        return Manifest.from_json(self.progress.source)
+
+    @property
+    def recovered(self) -> Manifest:
+        return Manifest.from_json(self.progress.recovered)
+
+    def note(self, **fields: Any) -> None:
+        self.report = replace(self.report, **fields)
+
+    def fail(self, error: PanelError) -> None:
+        self.note(code=error.code, why=error.text, advice=error.advice)
+
+    def save(self) -> None:
+        self.job.guard()
+        part = self._path.with_suffix(f".{self.job.fence}")
+        with translate_os_errors(self.folder.root):
+            with part.open("w") as file:
+                json.dump(
+                    asdict(self.progress) | {"report": self.report.as_json()}, file
+                )
+                file.flush()
+                os.fsync(file.fileno())
+            part.replace(self._path)
+
+    def pace(self) -> None:
+        """Raise if the drill was canceled or preempted. Any thread may call it."""
+        if self.is_abandoned or self.job.stop():
+            raise restore_stopped_error()
+
+    def paced(self, items: Iterable[_T]) -> Iterator[_T]:
+        for item in items:
+            self.pace()
+            yield item
+
+    @contextmanager
+    def timing(self) -> Iterator[None]:
+        began = time.monotonic()
+        try:
+            yield
+        finally:
+            self.progress.seconds += time.monotonic() - began
+
+    def require_space(self, size: int) -> None:
+        needed, free = size + DISK_NEEDED, self.folder.free()
+        if free < needed:
+            text = say(
+                "The drill needs {needed} MiB on the panel's disk, and only {free} MiB "
+                "are free. No snapshot was deleted to make room.",
+                needed=f"{needed >> 20:,}",
+                free=f"{free >> 20:,}",
+            )
+            advice = say("Free up disk space, or delete unneeded snapshots.")
+            raise BackendError(text, code="disk_full", advice=advice)
+
+
+def parse_segments(names: list[str]) -> list[Segment]:
+    return list(filter(None, map(Segment.parse, names)))

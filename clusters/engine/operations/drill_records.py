@@ -1,0 +1,24 @@
+"""Store the result of a recovery drill as its operation ends."""
+
+from dataclasses import replace
+
+from clusters.core.backups.drill import DrillReport
+from clusters.core.outcome import Failed
+from clusters.models import DrillResult, Operation
+from clusters.models.operation import OperationState
+
+
+def record_drill(row: Operation, state: OperationState, problem: Failed | None) -> None:
+    """Complete the last step's report. A canceled drill has no result."""
+    if not row.is_drill or state == OperationState.CANCELLED:
+        return
+    results = row.steps.order_by("-seq").values_list("result", flat=True)
+    stored = next((one["report"] for one in results if "report" in one), {})
+    report = DrillReport.from_json(
+        stored | {"passed": state == OperationState.SUCCEEDED}
+    )
+    if problem:
+        report = replace(
+            report, code=problem.code, why=problem.why, advice=problem.advice
+        )
+    DrillResult.record(row, report)

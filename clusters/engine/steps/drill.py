@@ -1,0 +1,153 @@
+"""The steps of a recovery drill. Each step's result has the report so far."""
+
+import tempfile
+from collections import Counter
+from dataclasses import replace
+
+from clusters.backups.replay import Replay
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.verification import verification_outcome
+from clusters.core.errors import BackendError
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import Text, say
+from clusters.disk import translate_os_errors
+from clusters.engine.backups.offline_snapshots import stream_as_snapshot
+from clusters.engine.drill.comparison import compare
+from clusters.engine.drill.download import download_slice
+from clusters.engine.drill.workspace import Workspace, parse_segments
+from clusters.engine.job import Job
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.restore import run_verification
+
+# Each further member on a host adds this share to the time of its restore.
+_FURTHER_MEMBER = 0.4
+
+
+class _DrillStep(StepHandler):
+    """A step whose progress is stored in the drill's scratch folder."""
+
+    def observe(self, job: Job) -> Workspace:
+        return Workspace(job)
+
+    def evaluate(self, job: Job, observed: Workspace) -> Outcome | None:
+        report, finished = observed.report, observed.progress.finished
+        result = {"report": report.as_json()}
+        if report.code:
+            return Failed(
+                code=report.code, why=report.why, advice=report.advice, result=result
+            )
+        if job.step.kind in finished:
+            return Done(message=self.describe(observed), result=result)
+        if finished or job.step.kind == StepKind.FETCH_BACKUP:
+            return None
+        why = say("The drill's scratch folder was deleted.")
+        return Failed(
+            code="snapshot_missing", why=why, advice=say("Run the drill again.")
+        )
+
+    def apply(self, job: Job, observed: Workspace) -> None:
+        if self.run(observed):
+            observed.progress.finished.append(job.step.kind)
+        observed.save()
+
+    def run(self, work: Workspace) -> bool:
+        """Do the step's work, and return whether it is complete."""
+        raise NotImplementedError
+
+    def describe(self, work: Workspace) -> Text:
+        return say("revision {revision}", revision=work.progress.revision)
+
+
+class FetchBackup(_DrillStep):
+    """List the destination, choose its newest data, and download and decrypt it."""
+
+    def run(self, work: Workspace) -> bool:
+        return download_slice(work)
+
+    def verify(self, job: Job, observed: Workspace) -> Outcome:
+        why = say("The backup is being downloaded.")
+        return self.evaluate(job, observed) or NotYet(why=why, retry_in=0)
+
+
+class ReplayBackup(_DrillStep):
+    """Write the snapshot of the last revision in the downloaded change log."""
+
+    def run(self, work: Workspace) -> bool:
+        progress = work.progress
+        with work.timing():
+            recovered = _replay(work) if progress.segments else work.source
+        progress.recovered = recovered.as_json()
+        return True
+
+    def describe(self, work: Workspace) -> Text:
+        count = work.progress.revision - work.source.revision
+        return say("revisions after the snapshot: {count}", count=count)
+
+
+class RestoreBackup(_DrillStep):
+    """Start a temporary member on the recovered data."""
+
+    def run(self, work: Workspace) -> bool:
+        tested, seconds = _test(work, work.recovered)
+        work.progress.recovered = tested.as_json()
+        # A restore tests a replayed snapshot, and then restores it for each member.
+        members = max(Counter(one.host for one in work.job.spec.voters).values())
+        restores = bool(work.progress.segments) + 1 + _FURTHER_MEMBER * (members - 1)
+        total = work.progress.seconds + restores * seconds
+        work.note(keys=tested.proof["keys"], recovery_seconds=round(total, 2))
+        return True
+
+    def describe(self, work: Workspace) -> Text:
+        return say("keys: {count}", count=work.recovered.keys)
+
+
+class CompareBackup(_DrillStep):
+    """Compare the recovered keys and values with the cluster's."""
+
+    def run(self, work: Workspace) -> bool:
+        compared_with, text = compare(work, lambda base: _test(work, base)[0])
+        others = say("Users, roles and the TTLs of leases were not compared.")
+        notes = map(Text.from_json, work.progress.notes)
+        work.note(
+            compared_with=compared_with, comparison=join_sentences(text, others, *notes)
+        )
+        return True
+
+    def describe(self, work: Workspace) -> Text:
+        return work.report.comparison
+
+
+def _replay(work: Workspace) -> Manifest:
+    source, progress, folder = work.source, work.progress, work.folder
+    manifest = replace(source, revision=progress.revision, compaction_mark=0)
+    folder.discard_partial(manifest.key)
+    work.require_space(2 * max(source.size, work.report.downloaded_bytes))
+    segments, ttls = map(parse_segments, (progress.segments, progress.ttl_segments))
+    replay = Replay(source, progress.revision, segments, ttls)
+    with (
+        translate_os_errors(folder.root),
+        tempfile.TemporaryFile(dir=folder.root) as scratch,
+    ):
+        rewound = replay.write(folder, scratch, work.pace)
+        manifest = replace(
+            manifest,
+            compact_revision=rewound.compact_revision,
+            hash_kv=rewound.hash_kv,
+            keys=rewound.keys,
+        )
+        return folder.save(
+            manifest, stream_as_snapshot(work.job, scratch), work.job.guard
+        )
+
+
+def _test(work: Workspace, manifest: Manifest) -> tuple[Manifest, float]:
+    """Verify a snapshot in the scratch folder; return it with the seconds it took."""
+    backends = replace(work.job.backends, catalog=SnapshotCatalog(work.folder, 0))
+    proof, seconds = run_verification(replace(work.job, backends=backends), manifest)
+    tested = replace(manifest, proof=proof)
+    if isinstance(outcome := verification_outcome(tested), Failed):
+        raise BackendError(outcome.why, code=outcome.code, advice=outcome.advice)
+    return tested, seconds
