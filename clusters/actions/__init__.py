@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         fetch_snapshot,
         remove_destination,
     )
+    from clusters.actions.backups.drill import start_drill
     from clusters.actions.backups.restore import (
         recover_cluster,
         restore_in_place,

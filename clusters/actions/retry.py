@@ -76,9 +76,6 @@ def retry_operation(
     if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
         raise key_reused_error()  # it would return the old operation
     kind = OperationKind(old.kind)
-    if old.is_drill and old.cluster and snapshot:
-        destination = old.request["destination"]
-        return start_drill(actor, old.cluster_name, destination=destination)
     if needs_proof(old):
         return retry_proof(actor, old)
     if old.cluster is not None and kind not in _RECLAIM_SPACE and is_applied(old):
@@ -114,7 +111,8 @@ def _resubmit(
         raise ConflictError(gone.text, code=gone.code, advice=gone.advice)
     # The host of a test restore, and the source of a rewind, are chosen again.
     is_tested_elsewhere = "spec" in old.request and kind != OperationKind.RESTORE_KEYS
-    if cluster is None or is_tested_elsewhere or kind == OperationKind.REWIND:
+    is_chosen_again = is_tested_elsewhere or kind == OperationKind.REWIND
+    if cluster is None or is_chosen_again or old.is_drill:
         return _request_again(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept, host = old.request["accept"], old.request.get("host", "")
@@ -165,6 +163,9 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
         )
     if kind == OperationKind.CREATE:
         return create_cluster(actor, ClusterRequest.from_json(old.request))
+    if old.is_drill and old.cluster:
+        destination = old.request["destination"]
+        return start_drill(actor, old.cluster_name, destination=destination)
     if kind == OperationKind.PROVE and not old.is_drill:
         return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
     if kind == OperationKind.REWIND:

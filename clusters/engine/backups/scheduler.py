@@ -7,9 +7,11 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 from django.db.models import Max, Q, QuerySet, prefetch_related_objects
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.backups.change_log import EXPECTED_GAPS, get_etcd_id, get_reason
+from clusters.core.backups.drill import DRILL
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.clock import MAX_SKEW
 from clusters.core.errors import ConflictError
@@ -37,6 +39,7 @@ from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
     FOR_ANALYSIS,
+    IS_DRILL,
     READ_ONLY_KINDS,
     OperationKind,
     OperationState,
@@ -52,6 +55,8 @@ _RETRY_AFTER_FAILURE = timedelta(hours=1)
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
 _RECORDING_SECONDS, _MAX_RECENT_BASES = 30, 3
+# How long a scheduled drill may run before a due snapshot cancels it.
+_DRILL_PATIENCE = timedelta(minutes=15)
 _VERIFY_INTERVAL = timedelta(days=1)
 # How long the snapshot after a restore is tried, if it is preempted or fails.
 _RESTORE_FOLLOW_UP = timedelta(days=1)
@@ -188,7 +193,7 @@ def _verify_one(schedules: QuerySet[SnapshotSchedule]) -> int:
         return 0
     active = Operation.objects.filter(kind=OperationKind.PROVE, state__in=ACTIVE_STATES)
     # One on another worker's machine may wait for as long as that worker is absent.
-    if active.exclude(routing.foreign_operations()).exists():
+    if active.exclude(IS_DRILL | routing.foreign_operations()).exists():
         return 0
     unverified = owners - _find_verified_clusters(now)
     ids = [pk for pk in schedules.values_list("pk", flat=True) if str(pk) in unverified]
@@ -256,8 +261,8 @@ def _current_snapshots() -> QuerySet[Snapshot]:
 
 
 def _past_operations(cluster: Cluster, now: datetime) -> QuerySet[Operation]:
-    """Leave out those for analyses, and those that a wrong clock has postdated."""
-    rows = cluster.operations.exclude(FOR_ANALYSIS)
+    """Leave out analyses, drills, and operations that a wrong clock has postdated."""
+    rows = cluster.operations.exclude(FOR_ANALYSIS | IS_DRILL)
     return rows.filter(created_at__lte=now + timedelta(seconds=MAX_SKEW))
 
 
@@ -308,6 +313,10 @@ def _start_operation(
     earlier = Operation.objects.filter(
         cluster=cluster, kind=kind, via=Via.PANEL, state__in=FAILED_STATES
     )
+    is_drill = DRILL in request
+    earlier = earlier.filter(
+        Q(request__drill=request[DRILL]) if is_drill else ~IS_DRILL
+    )
     try:
         with transaction.atomic():
             earlier.delete()  # report a failure once, not every hour
@@ -320,5 +329,23 @@ def _start_operation(
             )
             Event.first(operation, LogLine(code=f"{kind}_due", text=reason))
     except (IntegrityError, ConflictError):  # busy, or the panel makes no changes
+        if kind == OperationKind.SNAPSHOT:
+            _cancel_long_drill(cluster)
         return False
     return True
+
+
+def _cancel_long_drill(cluster: Cluster) -> None:
+    """Make way for a snapshot. Each further attempt may run longer, so one finishes."""
+    drills = Operation.active_drills().filter(
+        cluster=cluster, via=Via.PANEL, cancel_requested_at=None
+    )
+    if (drill := drills.first()) is None:
+        return
+    state = cluster.drill_states.filter(place=drill.request[DRILL]).first()
+    last = state.result.report.recovery_seconds if state and state.result else None
+    repeats = min(max(state.attempts - 1, 0), 4) if state else 0
+    patience = max(_DRILL_PATIENCE * 4**repeats, timedelta(seconds=2 * (last or 0)))
+    drills.filter(created_at__lt=timezone.now() - patience).update(
+        cancel_requested_at=Now(), cancel_actor="etcdpanel", next_run_at=Now()
+    )

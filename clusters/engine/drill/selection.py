@@ -124,7 +124,8 @@ def _find_last_complete(own: History, choice: Choice) -> float:
     """Return the last time at which the cluster is known to have had no later write."""
     times, branch = [choice.at], own.current
     for lineage in branch.lineages if branch else ():
-        times.append(own.times.written_between(lineage, choice.revision + 1)[0] or 0)
+        before, _ = own.times.written_between(lineage, choice.revision + 1)
+        times.append(before or 0)
     for run in branch.runs if branch else ():
         times += [s.since for s in run.segments if s.first == choice.revision + 1]
         times += [run.until] if run.last == choice.revision else []

@@ -21,8 +21,8 @@ from clusters.core.observed import (
     RunState,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.models import Cluster, Observation, Operation
-from clusters.models.operation import ACTIVE_STATES
+from clusters.models import Cluster, Observation
+from clusters.models.operation import ACTIVE_STATES, IS_DRILL
 
 
 def get_expected_cluster_id(cluster: Cluster, spec: ClusterSpec) -> int:
@@ -117,7 +117,7 @@ def _find_occupied_ports(
 
 def _has_active_operation(cluster: Cluster) -> bool:
     """Return whether an operation may have started members since the host check."""
-    return Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).exists()
+    return cluster.operations.filter(~IS_DRILL, state__in=ACTIVE_STATES).exists()
 
 
 def _find_continuously_running(

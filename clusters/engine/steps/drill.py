@@ -20,10 +20,8 @@ from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.engine.job import Job
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR
 from clusters.engine.steps.restore import run_verification
-
-# Each further member on a host adds this share to the time of its restore.
-_FURTHER_MEMBER = 0.4
 
 
 class _DrillStep(StepHandler):
@@ -95,7 +93,7 @@ class RestoreBackup(_DrillStep):
         work.progress.recovered = tested.as_json()
         # A restore tests a replayed snapshot, and then restores it for each member.
         members = max(Counter(one.host for one in work.job.spec.voters).values())
-        restores = bool(work.progress.segments) + 1 + _FURTHER_MEMBER * (members - 1)
+        restores = bool(work.progress.segments) + 1 + SHARED_HOST_FACTOR * (members - 1)
         total = work.progress.seconds + restores * seconds
         work.note(keys=tested.proof["keys"], recovery_seconds=round(total, 2))
         return True

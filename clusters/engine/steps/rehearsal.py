@@ -21,7 +21,7 @@ from clusters.models.operation import OperationKind, OperationState
 # The least time to check again, save the target's own data, and elect a leader.
 _SWITCH_SECONDS = 2.5
 # What each further member on a host adds to the time of one restore and start.
-_SHARED_HOST_FACTOR = 0.4
+SHARED_HOST_FACTOR = 0.4
 _TRIED = "tried"
 _STARTING = (StepKind.CREATE_MEMBER, StepKind.START_MEMBER, StepKind.AWAIT_HEALTH)
 
@@ -69,7 +69,7 @@ def _predict_seconds(job: Job) -> float:
         return max(
             (
                 (step.finished_at - step.started_at).total_seconds()
-                * (1 + _SHARED_HOST_FACTOR * len(job.spec.on(step.host)[1:]))
+                * (1 + SHARED_HOST_FACTOR * len(job.spec.on(step.host)[1:]))
                 for step in steps.filter(kind__in=kinds)
                 if step.started_at and step.finished_at
             ),

@@ -31,7 +31,12 @@ from clusters.models import (
 )
 from clusters.models.compiled import compiled_once
 from clusters.models.folder_identity import ForeignFolderError
-from clusters.models.operation import ACTIVE_STATES, FAILED_STATES, OperationKind
+from clusters.models.operation import (
+    ACTIVE_STATES,
+    FAILED_STATES,
+    IS_DRILL,
+    OperationKind,
+)
 from clusters.queries.advice.drills import load_drills
 
 all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
@@ -162,14 +167,18 @@ def _events(
 
 def _failures() -> QuerySet[Operation]:
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
-    return rows.filter(kind__in=(OperationKind.SNAPSHOT, OperationKind.PROVE))
+    return rows.filter(
+        ~IS_DRILL, kind__in=(OperationKind.SNAPSHOT, OperationKind.PROVE)
+    )
 
 
 @compiled_once
 def _open_failures(ids: frozenset[UUID]) -> QuerySet[Operation]:
     """Leave out the test restores that a later one has superseded."""
     own, is_test = Q(cluster_name=OuterRef("cluster_name")), Q(kind=OperationKind.PROVE)
-    ended = Operation.objects.filter(own, is_test).exclude(state__in=ACTIVE_STATES)
+    ended = Operation.objects.filter(own, is_test, ~IS_DRILL).exclude(
+        state__in=ACTIVE_STATES
+    )
     retried = Exists(ended.filter(created_at__gt=OuterRef("created_at")))
     passed = Exists(Snapshot.taken.filter(own, proven_at__gt=OuterRef("finished_at")))
     rows = _failures().filter(~is_test | (~retried & ~passed), cluster__in=ids)

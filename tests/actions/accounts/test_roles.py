@@ -52,6 +52,7 @@ MODULE_ACTIONS = {
         "restore_past_as_new",
         "restore_past_keys",
     ),
+    "backups.drill": ("start_drill",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
     "automatic_maintenance": (
         "set_window",

@@ -14,6 +14,7 @@ from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
     FOR_ANALYSIS,
+    IS_DRILL,
     READ_ONLY_KINDS,
     OperationKind,
     OperationState,
@@ -105,14 +106,14 @@ def _report_active(context: Context, operation: Operation) -> None:
 @compiled_once
 def _open_failures(since: datetime) -> QuerySet[Operation]:
     """Return the failures that were not dismissed, retried or superseded."""
-    later = Operation.objects.exclude(FOR_ANALYSIS).filter(
+    later = Operation.objects.exclude(FOR_ANALYSIS | IS_DRILL).filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )
     retried = later.filter(kind=OuterRef("kind")).exclude(state__in=ACTIVE_STATES)
     changed = later.filter(state=OperationState.SUCCEEDED).exclude(
         kind__in=READ_ONLY_KINDS
     )
-    is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
+    is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False) | IS_DRILL
     is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     return (
