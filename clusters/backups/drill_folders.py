@@ -1,7 +1,6 @@
 """The scratch folders of recovery drills, which hold decrypted data."""
 
 import shutil
-from collections.abc import Callable, Collection
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,9 +22,15 @@ class DrillFolders:
             path.mkdir(mode=0o700, exist_ok=True)
         return path
 
-    def remove_ended(self, get_active: Callable[[], Collection[str]]) -> None:
-        """List the folders before the operations, so that a new drill's is safe."""
+    def member_record(self, operation: str) -> Path:
+        """Return the file that exists while a host may have a temporary member."""
+        return self._root / f"{_PREFIX}{operation}.json"
+
+    def list_operations(self) -> set[str]:
         with suppress(OSError):
-            for path in list(self._root.glob(f"{_PREFIX}*")):
-                if path.name.removeprefix(_PREFIX) not in get_active():
-                    shutil.rmtree(path, ignore_errors=True)
+            paths = self._root.glob(f"{_PREFIX}*")
+            return {path.stem.removeprefix(_PREFIX) for path in paths}
+        return set()
+
+    def remove(self, operation: str) -> None:
+        shutil.rmtree(self._root / f"{_PREFIX}{operation}", ignore_errors=True)

@@ -282,6 +282,10 @@ class RestoreDriver(Protocol):
         """
         ...
 
+    def remove_temporary_member(self, cluster: str, volume: str) -> None:
+        """Remove what `try_snapshot` left when its process was killed."""
+        ...
+
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         """Return the last WAL entry in an existing volume; None if it has no WAL."""
         ...

@@ -222,6 +222,9 @@ class MemoryDriver:
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(v for v in self.facts().versions if not v.startswith("3.4."))
 
+    def remove_temporary_member(self, cluster: str, volume: str) -> None:
+        """The simulated test restore leaves nothing."""
+
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         found = self._call("wal_position", request.volume)
         return Position(*found) if found else None

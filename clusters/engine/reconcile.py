@@ -15,6 +15,7 @@ from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
+from clusters.engine.drill.cleanup import clean_up_drills
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
 from clusters.engine.read_requests import ReadRequestJob
@@ -99,6 +100,7 @@ def run_backups(current: Pass) -> None:
 
 
 def maintain_snapshots() -> None:
+    clean_up_drills()
     wiring.get_snapshot_catalog().maintain()
     scheduler.start_due_snapshots()
     scheduler.start_due_verification()

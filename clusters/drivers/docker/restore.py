@@ -101,6 +101,10 @@ class RestoreMixin(DockerInspector):
         versions = ((text, known_version(text)) for text in self.facts().versions)
         return tuple(text for text, v in versions if v and v >= FIRST_ETCDUTL)
 
+    def remove_temporary_member(self, cluster: str, volume: str) -> None:  # noqa: ARG002
+        with self._engine.use_client() as client:
+            _remove_all(client, (f"{volume}-member", f"{volume}-restore"), volume)
+
     def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
         copy = f"{request.volume}-rescue"
         names = _offline_container_names(copy)

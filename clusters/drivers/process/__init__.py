@@ -263,6 +263,11 @@ class ProcessDriver:
             str(b.version) for b in restore.filter_with_etcdutl(self._binaries())
         )
 
+    def remove_temporary_member(self, cluster: str, volume: str) -> None:  # noqa: ARG002
+        folder = self._temporary_member_folder({f"{LABEL}.cluster": cluster})
+        with translate_os_errors(self._root):
+            restore.remove_temporary_member(folder)
+
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         with translate_os_errors(self._root):
             return data_directory.wal_position(

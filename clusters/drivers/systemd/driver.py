@@ -202,6 +202,9 @@ class SystemdDriver(PathProbeMixin):
     ) -> RestoredState:
         return self._restorer.try_snapshot(request, revision, stop)
 
+    def remove_temporary_member(self, cluster: str, volume: str) -> None:  # noqa: ARG002
+        self.remove_volume(volume)
+
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         return self._restorer.wal_position(request)
 

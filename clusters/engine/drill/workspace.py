@@ -108,6 +108,7 @@ class Workspace:
             self.progress.seconds += time.monotonic() - began
 
     def require_space(self, size: int) -> None:
+        self.pace()
         needed, free = size + DISK_NEEDED, self.folder.free()
         if free < needed:
             text = say(

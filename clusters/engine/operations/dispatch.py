@@ -8,6 +8,7 @@ from django.db.models.functions import Now
 
 from clusters.core.plan import PLAN_VERSION
 from clusters.engine import routing, shutdown, wiring
+from clusters.engine.drill.cleanup import clean_up_drills
 from clusters.engine.external.permission import find_rejection
 from clusters.engine.health import lost_keys
 from clusters.engine.health.outdated_definition import DefinitionGuard, OutdatedError
@@ -61,7 +62,7 @@ def advance_operation(operation_id: uuid.UUID) -> bool:
             _unblock_successor(operation)
         finally:
             if operation.is_drill:
-                wiring.get_snapshot_catalog().remove_ended_drills()
+                clean_up_drills()
     return True
 
 

@@ -166,7 +166,6 @@ class SnapshotCatalog:
         if not self.is_usable(writing=False):
             return
         self.folder.uploads.clean_up()
-        self.remove_ended_drills()
         self.folder.imports.expire(Operation.get_import_files)
         self._remove_partial_files()
         self.index()
@@ -187,11 +186,6 @@ class SnapshotCatalog:
             logs.remove_files()
         apply_retention(clusters, self.max_bytes, logs, undecided, clock=clock)
         self._apply_pending_changes()
-
-    def remove_ended_drills(self) -> None:
-        self.folder.drills.remove_ended(
-            lambda: {str(one.pk) for one in Operation.active_drills()}
-        )
 
     def _read_protections(self) -> None:
         """Load pins and key-drop protections from the manifests.

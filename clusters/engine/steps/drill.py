@@ -1,5 +1,6 @@
 """The steps of a recovery drill. Each step's result has the report so far."""
 
+import json
 import tempfile
 from collections import Counter
 from dataclasses import replace
@@ -21,7 +22,7 @@ from clusters.engine.job import Job
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR
-from clusters.engine.steps.restore import run_verification
+from clusters.engine.steps.restore import get_trial_volume, run_verification
 
 
 class _DrillStep(StepHandler):
@@ -143,8 +144,14 @@ def _replay(work: Workspace) -> Manifest:
 
 def _test(work: Workspace, manifest: Manifest) -> tuple[Manifest, float]:
     """Verify a snapshot in the scratch folder; return it with the seconds it took."""
-    backends = replace(work.job.backends, catalog=SnapshotCatalog(work.folder, 0))
-    proof, seconds = run_verification(replace(work.job, backends=backends), manifest)
+    job = work.job
+    record = job.backends.catalog.folder.drills.member_record(job.operation)
+    member = {"host": job.step.host, "cluster": job.spec.name}
+    with translate_os_errors(record.parent):
+        record.write_text(json.dumps(member | {"volume": get_trial_volume(job)}))
+    backends = replace(job.backends, catalog=SnapshotCatalog(work.folder, 0))
+    proof, seconds = run_verification(replace(job, backends=backends), manifest)
+    record.unlink(missing_ok=True)
     tested = replace(manifest, proof=proof)
     if isinstance(outcome := verification_outcome(tested), Failed):
         raise BackendError(outcome.why, code=outcome.code, advice=outcome.advice)

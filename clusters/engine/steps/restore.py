@@ -198,10 +198,14 @@ def try_snapshot(job: Job, manifest: Manifest) -> tuple[RestoredState, float]:
     """Start a temporary member on the step's host; return its state and the seconds."""
     if not job.spec.capabilities.images:
         ensure_image(job, job.step.host, job.spec.version)
-    began, volume = time.monotonic(), f"{job.spec.name}-trial"
+    began, volume = time.monotonic(), get_trial_volume(job)
     request = _build_restore_request(job, manifest, volume, STANDALONE_FLAGS)
     state = job.driver.try_snapshot(request, manifest.revision, job.stop)
     return state, time.monotonic() - began
+
+
+def get_trial_volume(job: Job) -> str:
+    return f"{job.spec.name}-trial"
 
 
 def _with_tested_snapshot(job: Job) -> Job:

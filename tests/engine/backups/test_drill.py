@@ -1,0 +1,240 @@
+"""A recovery drill's faults, its cleanup, and its place among other operations."""
+
+import signal
+import threading
+from datetime import timedelta
+from functools import partial
+
+import pytest
+from django.db.models import F
+
+from clusters import actions, queries
+from clusters.backups import destination
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.errors import ConflictError, NotFoundError, Unavailable
+from clusters.core.text import quote
+from clusters.engine import failpoints
+from clusters.engine.backups import scheduler
+from clusters.engine.drill import download
+from clusters.engine.drill.cleanup import clean_up_drills
+from clusters.engine.health import automation
+from clusters.engine.operations import dispatch
+from clusters.models import (
+    DrillResult,
+    DrillState,
+    Operation,
+    Place,
+    Snapshot,
+    SnapshotSchedule,
+)
+from clusters.models.history import load_history
+from tests.engine.backups import test_destination_sync as syncs
+from tests.engine.backups.test_destination_sync import sync_destinations
+from tests.engine.conftest import ACTOR
+from tests.engine.failpoint_runs import run_in_child, wait_for_status
+
+home, add, take, passphrase_file = (
+    syncs.home,
+    syncs.add,
+    syncs.take,
+    syncs.passphrase_file,
+)
+STEPS = ("fetch_backup", "replay_backup", "restore_backup", "compare_backup")
+
+
+@pytest.fixture
+def nas(take, add):
+    folder = add()
+    take()
+    sync_destinations()
+    return folder
+
+
+@pytest.fixture
+def drill(finish, home):
+    """Return a function that finishes a drill and returns its report, if any."""
+
+    def run(operation=None):
+        done = finish(operation or actions.start_drill(ACTOR, "a"))
+        assert not list(home.glob(".drill*"))
+        result = DrillResult.objects.filter(operation_id=done.id).first()
+        assert (result is None) == (done.state == "cancelled")
+        return result and result.report
+
+    return run
+
+
+def contents(folder):
+    return {p: p.read_bytes() for p in folder.rglob("*") if p.is_file()}
+
+
+def after_listing(monkeypatch, act):
+    """Act once, between the choice of the files and their download."""
+    select = download.select_data
+
+    def select_and_act(*arguments):
+        monkeypatch.setattr(download, "select_data", select)
+        select(*arguments)
+        act()
+
+    monkeypatch.setattr(download, "select_data", select_and_act)
+
+
+def kill_worker(operation, arm):
+    def work():
+        arm()
+        dispatch.advance_operation(operation.pk)
+
+    assert wait_for_status(run_in_child(work)) == signal.SIGKILL
+
+
+def test_a_drill_is_not_the_daily_verification(nas, drill, home):
+    before = contents(home), contents(nas)
+    report = drill()
+    assert (report.passed, report.compared_with) == (True, "digest"), report
+    assert (contents(home), contents(nas)) == before
+    assert scheduler.start_due_verification() == 1
+
+
+def test_a_failed_drill_does_not_blame_the_local_snapshot(nas, drill, world):
+    world.refuse("try_snapshot", code="restore_failed")
+    assert drill().code == "restore_failed"
+    assert not load_history(Snapshot.objects.get().cluster_uuid).failed
+    assert len(queries.snapshot_list()[0]) == 1
+    retried = actions.retry_operation(ACTOR, DrillResult.objects.get().operation_id)
+    assert (retried.variant, retried.request["destination"]) == ("drill", "nas")
+
+
+def test_an_unknown_destination_is_refused(cluster):
+    with pytest.raises(ConflictError, match="no backup destination"):
+        actions.start_drill(ACTOR, "a")
+    with pytest.raises(NotFoundError):
+        actions.start_drill(ACTOR, "a", destination="nas")
+
+
+def test_destinations_take_turns_unless_one_has_failed(nas, add, drill):
+    add("other")
+    sync_destinations()
+    assert [drill().passed, drill().passed] == [True, True]
+    next(nas.glob("*/*.db")).write_bytes(b"")
+    assert [drill().code, drill().code] == ["drill_files_faulty"] * 2
+    names = DrillResult.objects.order_by("pk").values_list("destination", flat=True)
+    assert list(names) == ["nas", "other", "nas", "nas"]
+
+
+def test_only_a_scheduled_drill_yields_to_another(nas):
+    first = actions.start_drill(ACTOR, "a")
+    with pytest.raises(ConflictError, match="Another recovery drill"):
+        actions.start_drill(ACTOR, "a")
+    Operation.objects.filter(pk=first.pk).update(via="panel")
+    assert actions.start_drill(ACTOR, "a") == Operation.active_drills().get()
+
+
+def test_a_drill_yields_to_a_repair(nas, drill):
+    operation = actions.start_drill(ACTOR, "a")
+    automation.start_automatic_operation(operation.cluster, "repair", {})
+    assert drill(operation) is None
+
+
+@pytest.mark.parametrize(
+    ("minutes", "attempts", "yields"), [(10, 1, False), (20, 1, True), (20, 2, False)]
+)
+def test_a_long_drill_yields_to_a_due_snapshot(nas, drill, minutes, attempts, yields):
+    operation = actions.start_drill(ACTOR, "a")
+    DrillState.objects.update_or_create(
+        {"attempts": attempts}, cluster=operation.cluster, place=Place.objects.get()
+    )
+    Operation.objects.update(
+        via="panel", created_at=F("created_at") - timedelta(minutes=minutes)
+    )
+    Snapshot.objects.update(taken_at=F("taken_at") - timedelta(days=2))
+    SnapshotSchedule.objects.update(created_at=F("created_at") - timedelta(days=2))
+    assert scheduler.start_due_snapshots() == 0
+    assert (drill(operation) is None) == yields
+
+
+def test_a_full_disk_fails_before_the_download(nas, drill, monkeypatch):
+    monkeypatch.setattr(SnapshotFolder, "free", lambda _: 1000)
+    report = drill()
+    assert (report.code, report.downloaded_bytes) == ("disk_full", 0)
+    assert Snapshot.objects.get().deleted_at is None
+
+
+def test_a_snapshot_that_is_deleted_meanwhile_is_no_failure(
+    nas, take, drill, monkeypatch
+):
+    older, newer = Snapshot.objects.get(), take()
+    sync_destinations()
+    after_listing(
+        monkeypatch,
+        lambda: (actions.delete_snapshot(ACTOR, newer.pk), sync_destinations()),
+    )
+    report = drill()
+    assert (report.passed, report.snapshot) == (True, older.key)
+
+
+def test_data_from_before_a_restore_fails(nas, take, drill, finish):
+    finish(actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a"))
+    sync_destinations()
+    assert drill().code == "drill_data_replaced"
+    restored = take()
+    sync_destinations()
+    report = drill()
+    assert (report.passed, report.snapshot) == (True, restored.key)
+
+
+@pytest.mark.parametrize("seconds", [0, 60])
+def test_a_download_continues_after_a_slice_or_an_outage(
+    take, add, drill, monkeypatch, seconds
+):
+    folder = add(passphrase=syncs.PASSPHRASE)
+    take()
+    sync_destinations()
+    size = next(folder.glob("*/*.db.age")).stat().st_size
+    read, part, offsets = destination.SnapshotDestination.read_stored, size // 3 + 1, []
+
+    def read_part(files, key, offset):
+        offsets.append(offset)
+        yield b"".join(read(files, key, offset))[:part]
+        raise Unavailable(quote("reset"), code="place_unreachable")
+
+    monkeypatch.setattr(destination.SnapshotDestination, "read_stored", read_part)
+    monkeypatch.setattr(download, "SLICE_SECONDS", seconds)
+    report = drill()
+    assert (report.passed, report.downloaded_bytes) == (True, size)
+    assert offsets == [0, part, 2 * part]
+
+
+@pytest.mark.parametrize("is_preempted", [True, False])
+def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_preempted):
+    operation, released, threads = (
+        actions.start_drill(ACTOR, "a"),
+        threading.Event(),
+        [],
+    )
+
+    def hang():
+        threads.append(threading.current_thread())
+        if is_preempted:
+            actions.take_snapshot(ACTOR, "a")
+        else:
+            actions.cancel_operation(ACTOR, operation.pk)
+        released.wait()
+
+    after_listing(monkeypatch, hang)
+    assert drill(operation) is None
+    released.set()
+    threads[0].join()
+    assert not list(home.glob(".drill*"))
+
+
+@pytest.mark.parametrize("step", STEPS)
+def test_another_worker_continues_after_a_kill(nas, drill, home, step):
+    for boundary in ("before_call", "after_call"):
+        operation = actions.start_drill(ACTOR, "a")
+        kill_worker(
+            operation, partial(failpoints._ARMED.update, {f"{step}.{boundary}": "kill"})
+        )
+        clean_up_drills()
+        assert [p.stat().st_mode & 0o777 for p in home.glob(".drill*")] == [0o700]
+        assert drill(operation).passed

@@ -1,0 +1,160 @@
+"""Recovery drills of a real etcd: the comparison, the figures and the change log."""
+
+import shutil
+import time
+
+import pytest
+
+from clusters import actions
+from clusters.backups.change_log import CHANGES, pack_records
+from clusters.engine.drill import download
+from clusters.engine.health import full_check
+from clusters.models import ChangeSegment, DrillResult, Snapshot
+from tests.engine.backups.test_drill import after_listing, contents
+from tests.engine.conftest import ACTOR
+from tests.engine.external import backups, change_logs, key_restore
+from tests.engine.external.change_logs import Log
+from tests.engine.external.rows import store_external
+from tests.engine.external.test_change_log import add_destination, compact, put, sync
+from tests.external_etcd import running_etcd
+from tests.samples import LINES
+
+broker, connect, keys = key_restore.broker, key_restore.connect, key_restore.keys
+process_host, short_cycles = backups.process_host, change_logs.short_cycles
+
+pytestmark = [pytest.mark.usefixtures("process_host", "short_cycles"), pytest.mark.real]
+
+
+@pytest.fixture
+def etcd(tmp_path):
+    with running_etcd(tmp_path) as running:
+        yield running
+
+
+@pytest.fixture
+def log(keys, finish, tmp_path):
+    """Copy a base at revision 2, and a segment each for the revisions 3 to 5."""
+    log = Log(finish, keys.cluster)
+    add_destination(tmp_path / "nas")
+    put(keys, a="base")
+    with log.recording():
+        log.take_base()
+        for name in "bcd":
+            log.reach(put(keys, **{name: "right"}))
+    sync()
+    return log
+
+
+def drill(log):
+    done = log.finish(actions.start_drill(ACTOR, "prod"))
+    report = DrillResult.objects.get(operation_id=done.id).report
+    assert done.state == ("succeeded" if report.passed else "failed")
+    assert not list(log.catalog.folder.root.glob(".drill*"))
+    return report
+
+
+def copy_of(tmp_path, revision):
+    (path,) = tmp_path.glob(f"nas/*/changes/*_{revision}_{revision}_*")
+    return path
+
+
+def test_a_drill_needs_no_local_file_and_changes_nothing(log, keys, tmp_path):
+    shutil.rmtree(log.folder.path.parent)
+    before = contents(tmp_path / "nas")
+    report = drill(log)
+    assert (report.passed, report.compared_with) == (True, "cluster"), report
+    assert (report.revision, report.keys) == (5, 4)
+    assert (report.lost_revisions, report.lost_seconds) == (0, 0)
+    assert report.downloaded_bytes > Snapshot.objects.get().size
+    assert contents(tmp_path / "nas") == before
+    assert put(keys, e="1") == 6
+
+
+def test_loss_and_digest_are_those_at_the_listing(log, keys, monkeypatch):
+    began = time.time()
+    full_check.observe_cluster(keys.cluster)
+    put(keys, e="lost", f="lost")
+    after_listing(monkeypatch, lambda: compact(keys))
+    report = drill(log)
+    assert (report.compared_with, report.lost_revisions) == ("cluster", 2)
+    assert 0 < report.lost_seconds < time.time() - began
+
+
+def test_a_compaction_after_the_base_still_allows_the_comparison(log, keys):
+    keys.client.compact(5, physical=True)
+    assert drill(log).compared_with == "cluster"
+    compact(keys)
+    report = drill(log)
+    assert (report.passed, report.compared_with) == (True, "nothing")
+    assert "5 were not compared. The cluster has compacted" in str(report.comparison)
+
+
+def test_a_cluster_that_is_down_is_compared_by_its_recorded_hash(log, etcd):
+    log.take_snapshot()
+    sync()
+    etcd.members[0].kill()
+    report = drill(log)
+    assert (report.passed, report.compared_with) == (True, "digest"), report
+    assert (report.lost_revisions, report.lost_seconds) == (None, None)
+
+
+def test_a_wrong_value_with_valid_checksums_fails(log, tmp_path):
+    path = copy_of(tmp_path, 4)
+    records = log.folder.read_records(ChangeSegment.objects.get(name=path.name).segment)
+    wrong = [(CHANGES, at, data.replace(b"right", b"wrong")) for _, at, data in records]
+    path.write_bytes(pack_records(wrong))
+    assert drill(log).code == "drill_differs"
+
+
+def test_all_damaged_segments_are_named(log, tmp_path):
+    paths = {copy_of(tmp_path, 3), copy_of(tmp_path, 5)}
+    for path in paths:
+        path.write_bytes(path.read_bytes()[:-1])
+    assert {tmp_path / "nas" / file.name for file in drill(log).files} == paths
+
+
+def test_a_gap_fails_until_a_new_snapshot_is_copied(log, tmp_path, monkeypatch):
+    monkeypatch.setattr(download, "GAP_PAUSE_SECONDS", 0)
+    (path := copy_of(tmp_path, 4)).unlink()
+    log.folder.remove(path.name)
+    ChangeSegment.objects.filter(name=path.name).delete()
+    report = drill(log)
+    assert (report.code, report.lost_revisions) == ("drill_log_gap", 2)
+    log.take_snapshot()
+    sync()
+    assert drill(log).passed
+
+
+def test_segments_that_are_merged_meanwhile_are_no_failure(log, tmp_path, monkeypatch):
+    path = copy_of(tmp_path, 4)
+
+    def merge():
+        upkeep = change_logs.LogUpkeep(log.row, log.catalog, lambda: None)
+        upkeep._merge(log.window.runs[0].segments)
+        ChangeSegment.objects.exclude(deleted_at=None).update(
+            deleted_at="2020-01-01T00:00Z"
+        )
+        sync()
+
+    after_listing(monkeypatch, merge)
+    report = drill(log)
+    assert not path.exists()
+    assert (report.passed, report.revision) == (True, 5), report
+
+
+@pytest.mark.parametrize("line", LINES)
+def test_authentication_leases_and_deletes_are_recovered(line, tmp_path, finish):
+    with running_etcd(tmp_path, line=line) as etcd:
+        etcd.enable_auth()
+        etcd.etcdctl("put", "gone", "1")
+        log = Log(finish, store_external("prod", etcd.settings))
+        add_destination(tmp_path / "nas")
+        with log.recording():
+            log.take_base()
+            lease = etcd.etcdctl("lease", "grant", "600").split()[1]
+            etcd.etcdctl("put", "leased", "1", f"--lease={lease}")
+            etcd.etcdctl("del", "gone")
+            log.reach(4)
+        sync()
+        report = drill(log)
+    assert (report.compared_with, report.keys) == ("cluster", 1), report
