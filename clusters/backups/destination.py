@@ -231,8 +231,20 @@ class SnapshotDestination:
 
     def read_chunks(self, key: str) -> Generator[bytes]:
         """Stream a snapshot's data, decrypted if necessary."""
-        stream = self._download(key, self._suffix(_DATA_SUFFIX))
-        return decrypt_stream(stream, self._identity) if self._identity else stream
+        return self.decrypt(self.read_stored(key))
+
+    def read_stored(self, key: str, offset: int = 0) -> Generator[bytes]:
+        """Stream a snapshot's file as it is stored, from an offset."""
+        return self._download(key, self._suffix(_DATA_SUFFIX), offset)
+
+    def decrypt(self, stored: Iterable[bytes]) -> Generator[bytes]:
+        yield from decrypt_stream(stored, self._identity) if self._identity else stored
+
+    def stat_snapshot(self, key: str) -> tuple[int, str]:
+        """Return the stored file's size, and a text that changes if it is replaced."""
+        with self._translate_errors(), _reporting_missing(key):
+            found = obstore.head(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
+        return found["size"], f"{found['e_tag']} {found['last_modified']}"
 
     def remove(self, key: str) -> None:
         """Delete a copy if it exists; the manifest goes first to unlist it."""
@@ -300,13 +312,10 @@ class SnapshotDestination:
             )
         self._sync(name)
 
-    def _download(self, key: str, suffix: str) -> Generator[bytes]:
-        with self._translate_errors():
-            try:
-                found = obstore.get(self._store, f"{key}{suffix}")
-            except (obstore_errors.NotFoundError, FileNotFoundError) as error:
-                text = say("The copy {name} no longer exists.", name=key)
-                raise BackendError(text, code="copy_missing") from error
+    def _download(self, key: str, suffix: str, offset: int = 0) -> Generator[bytes]:
+        options: Any = {"range": {"offset": offset}} if offset else None
+        with self._translate_errors(), _reporting_missing(key):
+            found = obstore.get(self._store, f"{key}{suffix}", options=options)
         return self._with_translated_errors(
             map(bytes, found.stream(min_chunk_size=_READ_BYTES))
         )
@@ -453,6 +462,15 @@ class SnapshotDestination:
         with translate_os_errors(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)
+
+
+@contextmanager
+def _reporting_missing(key: str) -> Iterator[None]:
+    try:
+        yield
+    except (obstore_errors.NotFoundError, FileNotFoundError) as error:
+        text = say("The copy {name} no longer exists.", name=key)
+        raise BackendError(text, code="copy_missing") from error
 
 
 def _is_encrypted(marker: bytes) -> bool:

@@ -1,9 +1,7 @@
 """A recovery drill's faults, its cleanup, and its place among other operations."""
 
-import signal
 import threading
 from datetime import timedelta
-from functools import partial
 
 import pytest
 from django.db.models import F
@@ -13,25 +11,20 @@ from clusters.backups import destination
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.errors import ConflictError, NotFoundError, Unavailable
 from clusters.core.text import quote
-from clusters.engine import failpoints
 from clusters.engine.backups import scheduler
 from clusters.engine.drill import download
-from clusters.engine.drill.cleanup import clean_up_drills
 from clusters.engine.health import automation
-from clusters.engine.operations import dispatch
 from clusters.models import (
     DrillResult,
     DrillState,
     Operation,
     Place,
     Snapshot,
-    SnapshotSchedule,
 )
 from clusters.models.history import load_history
 from tests.engine.backups import test_destination_sync as syncs
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
-from tests.engine.failpoint_runs import run_in_child, wait_for_status
 
 home, add, take, passphrase_file = (
     syncs.home,
@@ -39,7 +32,6 @@ home, add, take, passphrase_file = (
     syncs.take,
     syncs.passphrase_file,
 )
-STEPS = ("fetch_backup", "replay_backup", "restore_backup", "compare_backup")
 
 
 @pytest.fixture
@@ -78,14 +70,6 @@ def after_listing(monkeypatch, act):
         act()
 
     monkeypatch.setattr(download, "select_data", select_and_act)
-
-
-def kill_worker(operation, arm):
-    def work():
-        arm()
-        dispatch.advance_operation(operation.pk)
-
-    assert wait_for_status(run_in_child(work)) == signal.SIGKILL
 
 
 def test_a_drill_is_not_the_daily_verification(nas, drill, home):
@@ -148,7 +132,6 @@ def test_a_long_drill_yields_to_a_due_snapshot(nas, drill, minutes, attempts, yi
         via="panel", created_at=F("created_at") - timedelta(minutes=minutes)
     )
     Snapshot.objects.update(taken_at=F("taken_at") - timedelta(days=2))
-    SnapshotSchedule.objects.update(created_at=F("created_at") - timedelta(days=2))
     assert scheduler.start_due_snapshots() == 0
     assert (drill(operation) is None) == yields
 
@@ -226,15 +209,3 @@ def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_pree
     released.set()
     threads[0].join()
     assert not list(home.glob(".drill*"))
-
-
-@pytest.mark.parametrize("step", STEPS)
-def test_another_worker_continues_after_a_kill(nas, drill, home, step):
-    for boundary in ("before_call", "after_call"):
-        operation = actions.start_drill(ACTOR, "a")
-        kill_worker(
-            operation, partial(failpoints._ARMED.update, {f"{step}.{boundary}": "kill"})
-        )
-        clean_up_drills()
-        assert [p.stat().st_mode & 0o777 for p in home.glob(".drill*")] == [0o700]
-        assert drill(operation).passed

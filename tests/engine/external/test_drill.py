@@ -130,7 +130,7 @@ def test_segments_that_are_merged_meanwhile_are_no_failure(log, tmp_path, monkey
 
     def merge():
         upkeep = change_logs.LogUpkeep(log.row, log.catalog, lambda: None)
-        upkeep._merge(log.window.runs[0].segments)
+        upkeep._merge(list(ChangeSegment.objects.order_by("until")))
         ChangeSegment.objects.exclude(deleted_at=None).update(
             deleted_at="2020-01-01T00:00Z"
         )
