@@ -38,12 +38,12 @@ from clusters.backups.object_stores import (
 )
 from clusters.core.backups import panel_archives
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import sync_folder, translate_os_errors
 
-_MARKER_FILE, _KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
 _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
 # S3's limits for multipart uploads: 10,000 parts, less a margin for encryption.
 _MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
@@ -112,7 +112,7 @@ class SnapshotDestination:
         A destination that `is_known` must already be set up: an empty folder may be an
         unmounted disk. An encrypted destination never falls back to unencrypted.
         """
-        marker = self._read_small(_MARKER_FILE)
+        marker = self._read_small(MARKER_FILE)
         if marker is None and (is_known or self._identity):
             raise BackendError(
                 say(
@@ -130,10 +130,10 @@ class SnapshotDestination:
             if passphrase:
                 created_identity = self._create_identity(passphrase)
             marker = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
-            self._create(_MARKER_FILE, marker)
-            self._detect_versioning(_MARKER_FILE)
+            self._create(MARKER_FILE, marker)
+            self._detect_versioning(MARKER_FILE)
             marker = (
-                self._read_small(_MARKER_FILE) or marker
+                self._read_small(MARKER_FILE) or marker
             )  # another panel may have been first
         is_encrypted = _is_encrypted(marker)
         if is_encrypted and not self._identity:
@@ -396,8 +396,8 @@ class SnapshotDestination:
         """
         identity = new_identity()
         locked = lock_identity(identity, passphrase)
-        self._create(_KEY_FILE, locked)
-        return identity if self._read_small(_KEY_FILE) == locked else ""
+        self._create(KEY_FILE, locked)
+        return identity if self._read_small(KEY_FILE) == locked else ""
 
     def _unlock_identity(self, passphrase: str) -> str:
         if not passphrase:
@@ -411,11 +411,11 @@ class SnapshotDestination:
         return unlock_identity(self._read_locked_identity(), passphrase)
 
     def _read_locked_identity(self) -> bytes:
-        locked = self._locked_identity or self._read_small(_KEY_FILE)
+        locked = self._locked_identity or self._read_small(KEY_FILE)
         if locked is None:
             text = say(
                 "The encryption key file ({file}) is missing from the destination.",
-                file=_KEY_FILE,
+                file=KEY_FILE,
             )
             raise BackendError(text, code="place_key_missing")
         self._locked_identity = locked
