@@ -11,7 +11,12 @@ from pkgutil import resolve_name
 from clusters.core.jobs import JOBS, SAME
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
 from clusters.engine.analysis import run as analyses
-from clusters.engine.backups import destination_sync, scheduler, sync_process
+from clusters.engine.backups import (
+    destination_sync,
+    drill_scheduler,
+    scheduler,
+    sync_process,
+)
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
@@ -104,6 +109,7 @@ def maintain_snapshots() -> None:
     wiring.get_snapshot_catalog().maintain()
     scheduler.start_due_snapshots()
     scheduler.start_due_verification()
+    drill_scheduler.start_due_drill()
 
 
 def is_operation_waiting() -> bool:

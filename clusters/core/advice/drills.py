@@ -18,6 +18,8 @@ from clusters.core.text import NOTHING, Text, say
 
 FAILED, OVERDUE = "drill_failed", "drill_overdue"
 LABELS = {FAILED: say("drill failed"), OVERDUE: say("drill overdue")}
+# Other failures, such as a timeout, do not show that the backup is faulty.
+_WRONG_DATA = {"drill_differs", "snapshot_differs"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,11 +48,11 @@ def judge_drills(
 def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
     name, report, schedule = facts.destination, facts.report, facts.schedule
     if report and not report.passed:
+        is_faulty = report.files or report.code in _WRONG_DATA
         yield Finding(
             code=FAILED,
             label=NOTHING if facts.is_dismissed else LABELS[FAILED],
-            # Other failures, such as a timeout, do not show that the backup is faulty.
-            severity=Severity.CRITICAL if report.files else Severity.WARNING,
+            severity=Severity.CRITICAL if is_faulty else Severity.WARNING,
             text=say(
                 "The recovery drill from {name} failed at {when} UTC.",
                 name=name,
@@ -107,7 +109,7 @@ def _remedies(cluster: str, name: str, report: DrillReport) -> tuple[Remedy, ...
     again = say("Run the drill again.")
     if report.code == "drill_files_faulty":
         first = panel_remedy(name, report.advice, RemedyKind.REPAIR_DESTINATION)
-    elif report.code == "drill_files_lost":
+    elif report.code in {"drill_files_lost", *_WRONG_DATA}:
         first = panel_remedy(cluster, report.advice, RemedyKind.SNAPSHOT_CLUSTER)
     else:
         return (_run_drill(cluster, name, report.advice or again),)

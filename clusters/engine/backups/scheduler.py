@@ -72,7 +72,7 @@ def start_due_snapshots() -> int:
     restored = sum(
         _start_snapshot_after(restore, now)
         for restore in _find_recent_restores(now)
-        if restore.cluster and _is_serving(restore.cluster)
+        if restore.cluster and is_serving(restore.cluster)
     )
     schedules = _all_schedules()
     recorders = ChangeRecorder.objects.filter(
@@ -89,7 +89,7 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
         OperationKind.SNAPSHOT,
         recorder.schedule.cluster,
     )
-    is_waiting = Text.from_json(recorder.reason) and _is_serving(cluster)
+    is_waiting = Text.from_json(recorder.reason) and is_serving(cluster)
     is_recording = now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
     is_same = recorder.log and get_etcd_id(recorder.log) == cluster.etcd_id
     if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
@@ -107,7 +107,7 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     if recent.count() >= _MAX_RECENT_BASES or recent.filter(state__in=FAILED_STATES):
         return False
     reason = say("The change log needs a base snapshot.")
-    return _start_operation(cluster, kind, {"base_of": recorder.log}, reason)
+    return start_operation(cluster, kind, {"base_of": recorder.log}, reason)
 
 
 def continue_restore(finished: uuid.UUID) -> bool:
@@ -151,7 +151,7 @@ def _start_snapshot_after(restore: Operation, now: datetime) -> bool:
     reason = say("The restored cluster has no snapshot yet.")
     # As a scheduled one, it would replace the last one from before the incident.
     request = {SnapshotReason.AFTER_RESTORE.value: True}
-    return _start_operation(cluster, kind, request, reason)
+    return start_operation(cluster, kind, request, reason)
 
 
 def continue_first_backup(finished: uuid.UUID) -> bool:
@@ -175,9 +175,9 @@ def _start_snapshots(schedules: list[SnapshotSchedule], now: datetime) -> int:
     due, kind = _find_due_clusters(schedules, now), OperationKind.SNAPSHOT
     reason = say("A snapshot is due.")
     return sum(
-        _start_operation(cluster, kind, {}, reason)
+        start_operation(cluster, kind, {}, reason)
         for cluster in due
-        if _is_serving(cluster) and _may_try(cluster, kind, now)
+        if is_serving(cluster) and _may_try(cluster, kind, now)
     )
 
 
@@ -205,7 +205,7 @@ def _verify_one(schedules: QuerySet[SnapshotSchedule]) -> int:
         if request is None:
             continue
         reason = say("The last test restore was more than a day ago.")
-        if _start_operation(row.cluster, OperationKind.PROVE, request, reason):
+        if start_operation(row.cluster, OperationKind.PROVE, request, reason):
             return 1
     return 0
 
@@ -294,7 +294,7 @@ def _get_retry_delay(latest: Operation) -> timedelta:
     return _RETRY_AFTER_DISMISSAL if latest.dismissed_at else _RETRY_AFTER_FAILURE
 
 
-def _is_serving(cluster: Cluster) -> bool:
+def is_serving(cluster: Cluster) -> bool:
     """Return whether the cluster serves.
 
     A down cluster is already reported, and its existing snapshots are what matters.
@@ -306,17 +306,15 @@ def _is_serving(cluster: Cluster) -> bool:
     return bool(facts.get("serving") or has_read)
 
 
-def _start_operation(
+def start_operation(
     cluster: Cluster, kind: OperationKind, request: Mapping[str, Any], reason: Text
 ) -> bool:
     """Start the operation even if repair is paused: it changes no member."""
     earlier = Operation.objects.filter(
         cluster=cluster, kind=kind, via=Via.PANEL, state__in=FAILED_STATES
     )
-    is_drill = DRILL in request
-    earlier = earlier.filter(
-        Q(request__drill=request[DRILL]) if is_drill else ~IS_DRILL
-    )
+    # A failed drill is not retried, and its operation records a dismissal.
+    earlier = earlier.none() if DRILL in request else earlier.exclude(IS_DRILL)
     try:
         with transaction.atomic():
             earlier.delete()  # report a failure once, not every hour

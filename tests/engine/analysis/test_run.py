@@ -412,7 +412,7 @@ def test_a_snapshot_that_takes_too_long_is_not_awaited(row, monkeypatch):
 def test_a_backup_in_progress_is_awaited_and_not_cancelled(
     cluster, finish, monkeypatch
 ):
-    assert scheduler._start_operation(cluster, "snapshot", {}, quote("It is due."))
+    assert scheduler.start_operation(cluster, "snapshot", {}, quote("It is due."))
     backup = Operation.objects.get(kind="snapshot")
     pause = SimpleNamespace(wait=lambda _: finish(backup))
     monkeypatch.setattr(snapshots, "threading", SimpleNamespace(Event=lambda: pause))
