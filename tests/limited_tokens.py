@@ -7,6 +7,7 @@ from clusters.actions.audit import record
 from clusters.models import Alert, ApiToken, Cluster, Operation, Silence, Snapshot
 from clusters.models.operation import Via
 from tests import builders
+from tests.drill_reports import store_result
 from tests.stored_alerts import store_alert, store_silence
 
 # No response to a token for OWN may contain the name OTHER.
@@ -35,6 +36,7 @@ class ClusterObjects:
 def store_cluster(name, first_port):
     cluster = builders.cluster_row(name, first_port=first_port)
     record(builders.make_actor(), "cluster.change", cluster=cluster)
+    store_result(cluster)
     return ClusterObjects(
         cluster=cluster,
         operation=builders.end(builders.operation_row(name), "failed"),

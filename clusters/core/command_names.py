@@ -63,6 +63,8 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "undo-restore": Verb("undo_restore"),
         "recover": Verb("recover_cluster"),
         "check": Verb("show_checkup"),
+        "drill": Verb("drill_cluster"),
+        "list-drills": Verb("list_drills", first=_CLUSTER),
         "analyze": Verb("analyze_cluster"),
         "compact": Verb("compact_cluster"),
         "defrag": Verb("defragment_cluster"),
@@ -334,6 +336,10 @@ NOUNS: dict[str, dict[str, Verb]] = {
             "approve_destination",
             "--withdraw",
             _("Stop copying CA keys or panel archives to a destination."),
+        ),
+        "enable-drills": Verb("schedule_drills"),
+        "disable-drills": Verb(
+            "schedule_drills", "--off", _("Stop the weekly drills from a destination.")
         ),
     },
     "channel": {

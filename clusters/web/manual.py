@@ -40,6 +40,7 @@ TOPICS = {
     # Backups
     "snapshots": "guides/backups/",
     "destinations": "guides/backups/#add-a-destination",
+    "drills": "guides/drills/",
     "upload": "guides/restore/#upload-a-snapshot",
     # Alerts
     "current": "guides/alerts/#current-and-past-alerts",

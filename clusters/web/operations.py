@@ -10,6 +10,7 @@ from django.views.decorators.http import require_POST, require_safe
 from clusters import actions, queries
 from clusters.models.operation import OperationState
 from clusters.queries.audit.entries import operation_entries
+from clusters.queries.backups.drill_reports import operation_drill
 from clusters.queries.operations.progress import EventLine
 from clusters.web.migration_links import migration_url
 from clusters.web.parameters import (
@@ -57,6 +58,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     progress = queries.operation_progress(operation_id)
     context: dict[str, Any] = {
         "operation": progress,
+        "drill": operation_drill(progress),
         "timeline": build_timeline(progress),
         "ways_out": remedy_links(progress),
         "migration_url": migration_url(request, progress),

@@ -44,7 +44,7 @@ _MINUTE, _HOUR, _DAY = 60, 3600, 86400
 _NAV_SECTIONS = {
     **dict.fromkeys(("", "clusters"), "clusters"),
     **dict.fromkeys(("hosts", "add-host", "stores", "tokens"), "hosts"),
-    **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
+    **dict.fromkeys(("snapshots", "destinations", "places", "drills"), "backups"),
     "alerts": "alerts",
     "help": "help",
     **dict.fromkeys(

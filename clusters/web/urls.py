@@ -11,6 +11,7 @@ from clusters.web.auth import views as auth
 from clusters.web.backups import (
     destination_repair,
     destinations,
+    drills,
     recorded_changes,
     recovery,
     restore,
@@ -225,6 +226,9 @@ urlpatterns = [
     path(
         "snapshots/<uuid:snapshot_id>/fetch/", destinations.fetch, name="snapshot_fetch"
     ),
+    path("clusters/<slug:name>/drill/", drills.start, name="cluster_drill"),
+    path("drills/", drills.history, name="drills"),
+    path("drills/<uuid:drill_id>/", drills.report, name="drill"),
     path("destinations/", destinations.destination_list, name="places"),
     path("destinations/new/", destinations.add, name="place_new"),
     path("destinations/<slug:name>/key/", destinations.change_key, name="place_key"),
@@ -237,6 +241,9 @@ urlpatterns = [
         "destinations/<slug:name>/archive-approval/",
         destinations.archive_approval,
         name="place_archive_approval",
+    ),
+    path(
+        "destinations/<slug:name>/drill-schedule/", drills.schedule, name="place_drills"
     ),
     path("destinations/<slug:name>/check/", destinations.sync, name="place_look"),
     path(

@@ -43,7 +43,7 @@ READS = {
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
     *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),
     *("show_rollout", "analyze_cluster", "show_migration", "status"),
-    *("list_members", "list_options", "show_snapshot"),
+    *("list_members", "list_options", "show_snapshot", "list_drills"),
     *("list_etcd_users", "list_etcd_roles"),
     "export_client_access",  # its action gives a viewer no certificate
 }
@@ -63,6 +63,7 @@ FILTERED = {
     *("list_alerts", "list_alert_rules", "list_silences", "silence_alerts"),
     *("expire_silence", "whoami", "list_audit", "set_maintenance_window"),
     *("apply", "upgrade_clusters", "show_rollout", "control_rollout", "status"),
+    "list_drills",
 }
 REFUSAL_CODES = {"only_looks", "superuser_needed", "token_read_only", "token_limited"}
 

@@ -28,6 +28,7 @@ FILTERED = {
     "list_alerts": ("--json", f'"{OWN}"'),
     "list_silences": ("--json", f'"{OWN}"'),
     "list_audit": ("--json", f'"{OWN}"'),
+    "list_drills": ("--json", f'"{OWN}"'),
     "status": ("--json", f'"{OWN}"'),
     "whoami": ("--json", f'"{OWN}"'),
     "list_alert_rules": ("--json", "member_down"),

@@ -23,6 +23,7 @@ row("snapshots/schedule/", form(OPERATOR, "snapshot.change_schedule", {"hours": 
 row("snapshots/point-in-time/",
     form(OPERATOR, "snapshot.rewind", {"revision": 1},
         prepare=given.with_timed_revision))
+row("drill/", post(OPERATOR, "cluster.drill", prepare=given.at_destination))
 row("changes/", get(VIEWER))
 row("restore/",
     form(OPERATOR, "cluster.restore", {**_IN_PLACE, "shown": 1},
@@ -39,6 +40,8 @@ row("recover/", form(OPERATOR, "cluster.recover", prepare=given.without_quorum),
 
 row = section(CLUSTER_API, token=Token.TARGET, external=External.WORKS)
 row("snapshots/", get(VIEWER), post(OPERATOR, "snapshot.take"))
+row("drill/", get(VIEWER),
+    post(OPERATOR, "cluster.drill", prepare=given.at_destination))
 row("restore-window/", get(VIEWER))
 row("restore/",
     post(OPERATOR, "cluster.restore_keys", {"at": "latest", "prefix": "a"}))
@@ -89,6 +92,10 @@ row("<uuid:snapshot_id>/verify/", post(OPERATOR, "snapshot.verify"),
     was="<uuid:snapshot_id>/prove/")
 
 row = section()
+row("drills/", get(VIEWER))
+row("drills/<uuid:drill_id>/", get(VIEWER))
+row("destinations/<slug:name>/drill-schedule/",
+    form(OPERATOR, "destination.schedule_drills", {"weekly_drill": "yes"}))
 row("destinations/", get(VIEWER), was="places/")
 row("destinations/new/",
     form(OPERATOR, "destination.add",
@@ -105,7 +112,13 @@ row("destinations/<slug:name>/repair/", form(OPERATOR, "destination.repair"))
 row("destinations/<slug:name>/remove/", form(OPERATOR, "destination.remove"),
     was="places/<slug:name>/remove/")
 
+row = section("api/v1/drills/", token=Token.FILTERED)
+row("", get(VIEWER))
+row("export/", get(VIEWER))
+
 row = section("api/v1/", token=Token.REFUSED)
+row("destinations/<str:name>/drill-schedule/", get(VIEWER),
+    put(OPERATOR, "destination.schedule_drills", {"weekly_drill": True}))
 row("destinations/<str:name>/key-approval/",
     put(ADMIN, "destination.approve", {"approved": True}))
 row("destinations/<str:name>/archive-approval/",

@@ -11,7 +11,9 @@ from tests.routes.rows import SAMPLE_UUID
 
 PARAMETER = re.compile(r"<(?:(\w+):)?(\w+)>")  # its converter and name
 SAMPLES = {
-    **dict.fromkeys(("operation_id", "check_id", "run_id", "rollout_id"), SAMPLE_UUID),
+    **dict.fromkeys(
+        ("operation_id", "check_id", "run_id", "rollout_id", "drill_id"), SAMPLE_UUID
+    ),
     **dict.fromkeys(("token_id", "channel_id", "snapshot_id"), SAMPLE_UUID),
     **dict.fromkeys(("alert_id", "silence_id", "analysis_id"), SAMPLE_UUID),
     "member": "etcd1",

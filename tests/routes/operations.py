@@ -20,6 +20,7 @@ row("retry/", post(OPERATOR, "operation.retry"))
 row("dismiss/", post(OPERATOR, "operation.dismiss"))
 
 row = section("api/v1/operations/<uuid:operation_id>/", token=Token.TARGET)
+row("drill/", get(VIEWER))
 row("", get(VIEWER))
 row("events/", get(VIEWER))
 row("cancel/", post(OPERATOR, "operation.cancel", prepare=given.rolling))

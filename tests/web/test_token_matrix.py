@@ -145,7 +145,8 @@ def test_lists_have_nothing_of_another_cluster(limited, other):
 
 
 @pytest.mark.parametrize(
-    "name", ["clusters", "operations", "snapshots", "alerts", "silences", "audit"]
+    "name",
+    ["clusters", "operations", "snapshots", "alerts", "silences", "audit", "drills"],
 )
 def test_lists_filter_before_paging(admin, other, name):
     """Each token gets its row on the first page, whichever comes first."""

@@ -8,7 +8,7 @@ from clusters.api.fields import (
     StrictSerializer,
     body_fields,
 )
-from clusters.api.requests.base import text_parameter
+from clusters.api.requests.base import optional_flag, text_parameter
 from clusters.core.backups.destination_fields import (
     CREDENTIAL_FIELDS,
     DESTINATION_FIELDS,
@@ -29,6 +29,9 @@ class PlaceBody(StrictSerializer):
             "name": StrictCharField(help_text="Lowercase letters, digits and hyphens."),
             **body_fields(DESTINATION_FIELDS),
             **body_fields(secret, write_only=True),
+            "weekly_drill": optional_flag(
+                "Drill each cluster weekly. The response has the download size."
+            ),
         }
 
     def as_request(self) -> DestinationRequest:

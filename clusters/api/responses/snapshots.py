@@ -69,6 +69,7 @@ class PlaceAnswer(Answer):
         "The copies are encrypted with the destination's passphrase."
     )
     approved_for_keys = described("An admin approved it for the clusters' CA keys.")
+    weekly_drill = described("Each cluster's recovery from it is drilled weekly.")
     key_copies = described("Number of clusters whose CA keys it stores.")
     approved_for_archives = described("An admin approved it for archives of the panel.")
     archives = described("Number of this panel's archives there.")

@@ -24,9 +24,11 @@ from clusters.api.requests.destinations import (
     PlaceDeleteQuery,
 )
 from clusters.api.responses.base import serialize, serialize_many
+from clusters.api.responses.drills import AddedPlaceAnswer
 from clusters.api.responses.snapshots import PlaceAnswer, SnapshotAnswer
 from clusters.api.schema import page_serializer
 from clusters.api.throttles import CheckThrottle
+from clusters.queries.backups.drill_reports import drill_schedule
 
 
 class Destinations(ApiView):
@@ -49,16 +51,23 @@ class Destinations(ApiView):
         "and copies all existing and future snapshots to it.",
         request=PlaceBody,
         responses={
-            201: OpenApiResponse(PlaceAnswer, "Added; a worker checks the destination.")
+            201: OpenApiResponse(
+                AddedPlaceAnswer, "Added; a worker checks the destination."
+            )
         },
     )
     def post(self, request: Request) -> Response:
         parse_query(request, NoQuery)
         body = PlaceBody(data=request.data)
         body.is_valid(raise_exception=True)
-        destination = actions.add_destination(self.get_actor(), body.as_request())
+        destination = actions.add_destination(
+            self.get_actor(),
+            body.as_request(),
+            weekly_drill=body.validated_data["weekly_drill"],
+        )
         return Response(
-            serialize(PlaceAnswer, queries.destination_row(destination.name)),
+            serialize(PlaceAnswer, queries.destination_row(destination.name))
+            | drill_schedule(destination.name),
             status.HTTP_201_CREATED,
             headers={"Location": reverse("api:place", args=[destination.name])},
         )

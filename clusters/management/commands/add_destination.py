@@ -19,6 +19,12 @@ from clusters.management.destinations import (
     wait_for_sync,
 )
 from clusters.management.progress import explain_delay
+from clusters.queries import DestinationRow
+from clusters.queries.backups.drill_reports import (
+    describe_schedule,
+    describe_weekly_download,
+)
+from clusters.queries.backups.drill_results import weekly_drill_bytes
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.texts import translate
 
@@ -49,14 +55,22 @@ class Command(PanelCommand):
             metavar="FILE",
             help=_("file with the passphrase that encrypts copies"),
         )
+        parser.add_argument(
+            "--weekly-drill",
+            action="store_true",
+            help=_("test each cluster's recovery from it once a week"),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
         values = read_destination_values(args) | {"name": args.name}
         if not values["passphrase"] and (warning := unencrypted_copies_warning()):
             self.print_error(warning)
-        destination = wait_for_sync(
-            actions.add_destination(self.actor, build_destination_request(values)).name
+        added = actions.add_destination(
+            self.actor,
+            build_destination_request(values),
+            weekly_drill=args.weekly_drill,
         )
+        destination = wait_for_sync(added.name)
         is_refused = destination.code in _PASSPHRASE_CODES
         if is_refused:
             actions.remove_destination(
@@ -65,7 +79,8 @@ class Command(PanelCommand):
             advice = _("The destination was not added. Check --passphrase-file.")
             destination = replace(destination, cure=advice)
         if args.json:
-            self.print_json(asdict(destination))
+            size = {"weekly_drill_bytes": weekly_drill_bytes()}
+            self.print_json(asdict(destination) | size)
         elif not is_refused:
             self.print_table(destination_table([destination]))
             for line in storage_warnings([destination]):
@@ -74,6 +89,17 @@ class Command(PanelCommand):
                 self.print_line(
                     explain_delay(_("No worker has checked the destination yet."))
                 )
+            self._offer_drills(destination)
         if destination.reason and not args.json:
             self.print_error(f"{destination.reason} {destination.cure}".rstrip())
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
+
+    def _offer_drills(self, destination: DestinationRow) -> None:
+        if destination.usable is False:
+            return
+        self.print_line(describe_weekly_download())
+        if destination.weekly_drill:
+            self.print_line(describe_schedule(destination.name, is_weekly=True))
+        else:
+            line = self.command_line("schedule_drills", destination.name)
+            self.print_line(_("They are off. To turn them on: %s") % line)

@@ -14,6 +14,7 @@ from clusters.management.destinations import (
     key_notes,
     storage_warnings,
 )
+from clusters.queries.backups.drill_reports import describe_schedule
 
 
 class Command(PanelCommand):
@@ -37,6 +38,8 @@ class Command(PanelCommand):
         for line in (*storage_warnings(destinations), *key_notes(destinations)):
             self.print_line(line)
         for destination in destinations:
+            if destination.weekly_drill:
+                self.print_line(describe_schedule(destination.name, is_weekly=True))
             if destination.reason:
                 self.print_line(
                     f"{destination.name}: {destination.reason} "

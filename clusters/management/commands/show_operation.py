@@ -15,11 +15,13 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management import durations
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.drill_lines import report_json, report_lines
 from clusters.management.progress import NullDisplay, follow_operation
 from clusters.management.progress_display import LineDisplay
 from clusters.management.tables import format_table
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
+from clusters.queries.backups.drill_reports import operation_drill
 from clusters.queries.codes import translate_code
 from clusters.queries.lookup import find_operation
 from clusters.queries.operations.progress import StepLine
@@ -63,7 +65,8 @@ class Command(PanelCommand):
             progress = queries.operation_progress(operation_id)
         if args.json:
             log = [asdict(line) for line in _read_log(operation_id)]
-            self.print_json({"operation": progress.id, **asdict(progress), "log": log})
+            data = {"operation": progress.id, **asdict(progress), "log": log}
+            self.print_json(data | report_json(progress))
         else:
             if not args.follow:
                 display.show(progress, tuple(_read_log(operation_id)))
@@ -84,6 +87,8 @@ class Command(PanelCommand):
             self.print_table(["", *format_table(rows)])
         self.print_line()
         self.print_line(_("State: %s") % translate_code(progress.condition))
+        if drill := operation_drill(progress):
+            self.print_line("\n".join(report_lines(drill)))
         evidence = (f"  | {line}" for line in progress.evidence)
         details = (progress.explanation, progress.how_far, progress.advice, *evidence)
         for line in filter(None, details):

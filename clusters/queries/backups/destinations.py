@@ -51,6 +51,7 @@ class DestinationRow:
     archives: int = 0
     archived_at: datetime | None = None
     is_versioned: bool = False
+    weekly_drill: bool = False
     account: str = ""
     machine_identity: bool = False
     sas_expires_at: datetime | None = None
@@ -184,6 +185,7 @@ def _row(destination: Place) -> DestinationRow:
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,
         is_versioned=destination.is_versioned,
+        weekly_drill=destination.has_weekly_drill,
         approved_for_keys=destination.approved_for_keys,
         approved_for_archives=destination.approved_for_archives,
         archives=destination.archive_count,

@@ -80,6 +80,9 @@ class DestinationForm(_CredentialsForm):
         help_text=_("Lowercase letters, digits and hyphens."),
     )
     encrypt = forms.CharField(label=_("Encryption"), max_length=20, required=False)
+    weekly_drill = forms.BooleanField(
+        label=_("Test each cluster's recovery from here once a week"), required=False
+    )
     passphrase_again = forms.CharField(
         label=_("Repeat the passphrase"),
         max_length=DESTINATION_FIELDS["passphrase"].max_length,

@@ -20,6 +20,7 @@ from clusters.actions.backups.destinations import (
 )
 from clusters.core.errors import SpecError
 from clusters.queries.backups.destinations import passphrase_entered_by
+from clusters.queries.backups.drill_reports import describe_weekly_download
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.checkup.report import archive_item
 from clusters.web.backups.destination_forms import (
@@ -66,7 +67,11 @@ def add(request: HttpRequest) -> HttpResponse:
     if not form.is_valid():
         return _render_form(request, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     try:
-        destination = actions.add_destination(get_actor(request), form.to_request())
+        destination = actions.add_destination(
+            get_actor(request),
+            form.to_request(),
+            weekly_drill=form.cleaned_data["weekly_drill"],
+        )
     except SpecError as error:
         form.add_problems(error.problems)
         return _render_form(request, form, error_status(error))
@@ -80,7 +85,11 @@ def add(request: HttpRequest) -> HttpResponse:
 def _render_form(
     request: HttpRequest, form: DestinationForm, status: int
 ) -> HttpResponse:
-    context = {"form": form, "external_warning": unencrypted_copies_warning()}
+    context = {
+        "form": form,
+        "weekly_download": describe_weekly_download(),
+        "external_warning": unencrypted_copies_warning(),
+    }
     return render(request, "destinations/form.html", context, status=status)
 
 

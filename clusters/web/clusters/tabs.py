@@ -17,6 +17,7 @@ from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress, maintenance
 from clusters.queries.authentication import auth_events, is_auth_enabled
+from clusters.queries.backups.drill_reports import cluster_drills
 from clusters.queries.clusters.client_commands import client_commands, panel_commands
 from clusters.queries.exports import DEFINITION, FORMATS
 from clusters.queries.external.certificates import stored_certificates
@@ -152,6 +153,7 @@ def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
 def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "destinations": queries.destination_list(),
+        "drills": cluster_drills(cluster.name),
         "attempt": next((o for o in cluster.operations if o.kind == "snapshot"), None),
         **snapshots.card_context(cluster),
         **recorded_changes.timeline_context(cluster.name),

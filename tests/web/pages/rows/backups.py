@@ -21,13 +21,14 @@ from clusters.models import (
 )
 from clusters.queries.backups.restore_window import to_datetime
 from tests import builders
+from tests.drill_reports import FAILED, store_drill
 from tests.stored_snapshots import store_snapshot
 from tests.web.pages.rows.clusters import NO_ENGINE, TRY_AGAIN, observe, store_cluster
 from tests.web.pages.worker import KEY
 
 
 def store_backups():
-    """Store them, and return the IDs of three snapshots."""
+    """Store them, and return the IDs of three snapshots and a drill."""
     cluster = Cluster.objects.get(name="shop-eu")
     schedule = SnapshotSchedule.objects.create(cluster=cluster, hours=1)
     snapshot = _store_change_log(cluster, schedule)
@@ -53,7 +54,10 @@ def store_backups():
     failed = builders.operation_row("k8s", "snapshot", actor_name="root")
     builders.end(failed, "failed", explanation=NO_ENGINE.as_json())
     bucket = Place.objects.create(
-        name="s3-eu", where={"address": "s3://backups/etcd"}, is_encrypted=True
+        name="s3-eu",
+        where={"address": "s3://backups/etcd"},
+        is_encrypted=True,
+        drills_since=timezone.now(),
     )
     PlaceCopy.objects.create(place=bucket, snapshot=snapshot)
     azure = {"address": "az://b-1", "account": "shop1", "machine_identity": True}
@@ -65,9 +69,12 @@ def store_backups():
         code="place_full",
         reason=NO_ENGINE.as_json(),
     )
+    store_drill(external, bucket)
+    drill = store_drill(cluster, bucket, FAILED)
     _store_restored()
     _store_recovered()
     return {
+        "drill_id": drill.pk,
         "snapshot_id": snapshot.pk,
         "deleted_cluster_snapshot_id": gone.pk,
         "external_snapshot_id": remote.pk,

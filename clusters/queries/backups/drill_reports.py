@@ -1,0 +1,275 @@
+"""The reports of recovery drills, in the one wording of all interfaces."""
+
+import uuid
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from datetime import datetime
+
+from django.template.defaultfilters import filesizeformat
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from clusters.core.backups.drill import DRILL, ComparedWith, FaultyFile, FileFault
+from clusters.core.errors import NotFoundError
+from clusters.core.quantities import describe_duration
+from clusters.core.text import say
+from clusters.models.cluster_scope import ClusterScope
+from clusters.queries.audit.filters import parse_text, parse_time
+from clusters.queries.backups.destinations import find_destination
+from clusters.queries.backups.drill_results import (
+    DrillRecord,
+    drill_list,
+    drill_statuses,
+    find_drill_record,
+    weekly_drill_bytes,
+)
+from clusters.queries.codes import format_actor
+from clusters.queries.operations.progress import OperationRow
+from clusters.queries.texts import translate
+
+FILTER_NAMES = ("cluster", "destination", "since", "until")
+
+_SHOWN_FILES = 20
+_TWO_MINUTES = 120
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DrillFile(FaultyFile):
+    """A missing or damaged file, which describes itself."""
+
+    def __str__(self) -> str:
+        if self.fault == FileFault.MISSING:
+            return _("%s is missing") % self.name
+        return _("%s is damaged") % self.name
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DrillRow:
+    """A drill's result with its translated report. An unknown figure is None."""
+
+    id: int
+    finished_at: datetime
+    cluster: str
+    cluster_id: str
+    destination: str
+    passed: bool
+    recovery_seconds: float | None
+    lost_seconds: float | None
+    lost_revisions: int | None
+    snapshot: str
+    revision: int | None
+    keys: int | None
+    downloaded_bytes: int
+    compared_with: str
+    comparison: str
+    lacks: tuple[str, ...]
+    code: str
+    explanation: str
+    advice: str
+    files: tuple[DrillFile, ...]
+    actor: str
+    is_scheduled: bool
+    operation: str
+
+    @property
+    def outcome(self) -> str:
+        return _("passed") if self.passed else _("failed")
+
+    @property
+    def headline(self) -> str:
+        names = {"cluster": self.cluster, "destination": self.destination}
+        if self.passed:
+            return _("The drill of %(cluster)s from %(destination)s passed.") % names
+        return _("The drill of %(cluster)s from %(destination)s failed.") % names
+
+    @property
+    def recovery_time(self) -> str:
+        return _format_seconds(self.recovery_seconds)
+
+    @property
+    def loss(self) -> str:
+        """Describe the writes that a disaster would have lost."""
+        seconds, count = _format_seconds(self.lost_seconds), self.lost_revisions
+        if count is None and not seconds:
+            return _("unknown") if self.passed else ""
+        revisions = _("an unknown number of revisions")
+        if count is not None:
+            revisions = ngettext("%s revision", "%s revisions", count) % f"{count:,}"
+        return _(", ").join((seconds or _("an unknown time"), revisions))
+
+    @property
+    def caveat(self) -> str:
+        """Return what a list must not omit: a failure's reason, or no comparison."""
+        if not self.passed:
+            return self.explanation
+        return self.comparison if self.compared_with == ComparedWith.NOTHING else ""
+
+    @property
+    def facts(self) -> list[tuple[str, list[str]]]:
+        """Return the label and the lines of each part that the drill determined."""
+        files = [str(file) for file in self.files[:_SHOWN_FILES]]
+        if more := len(self.files) - len(files):
+            files.append(_("and %s more, which the export lists") % f"{more:,}")
+        size = _format_size(self.downloaded_bytes) if self.downloaded_bytes else ""
+        parts = (
+            (_("Faulty files"), files),
+            (_("Recovery time"), [self.recovery_time]),
+            (_("Would have lost"), [self.loss]),
+            (_("Recovered data"), [self._describe_data()]),
+            (_("Downloaded"), [size]),
+            (_("Comparison"), [self.comparison]),
+            (_("A new panel lacks"), list(self.lacks)),
+        )
+        return [(label, lines) for label, lines in parts if any(lines)]
+
+    def _describe_data(self) -> str:
+        if self.keys is None or self.revision is None:
+            return ""
+        return ngettext(
+            "%(keys)s key at revision %(revision)s",
+            "%(keys)s keys at revision %(revision)s",
+            self.keys,
+        ) % {"keys": f"{self.keys:,}", "revision": self.revision}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DestinationDrills:
+    """A cluster's last and next drill at one destination."""
+
+    destination: str
+    weekly_drill: bool
+    has_copies: bool
+    download_bytes: int
+    next_due_at: datetime | None
+    last: DrillRow | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DrillFilter:
+    """Which results to list, by the rules of the audit log's filters."""
+
+    cluster: str = ""
+    destination: str = ""
+    since: datetime | None = None
+    until: datetime | None = None
+
+
+def parse_drill_filter(values: Mapping[str, str | None]) -> DrillFilter:
+    """Return the filter that the values describe; raise SpecError if one is invalid."""
+    given = {name: (values.get(name) or "").strip() for name in FILTER_NAMES}
+    return DrillFilter(
+        cluster=parse_text("cluster", given["cluster"]),
+        destination=parse_text("destination", given["destination"]),
+        since=parse_time("since", given["since"]),
+        until=parse_time("until", given["until"], is_end=True),
+    )
+
+
+def drill_rows(
+    selection: DrillFilter,
+    scope: ClusterScope,
+    *,
+    before: int | None = None,
+    limit: int = 50,
+) -> tuple[list[DrillRow], int | None]:
+    """Return a page of results, newest first, and the cursor of the next page."""
+    records, cursor = drill_list(
+        **asdict(selection), scope=scope, before=before, limit=limit
+    )
+    return list(map(_build_row, records)), cursor
+
+
+def get_drill(operation_id: uuid.UUID) -> DrillRow:
+    """Return a drill's result, even if its operation has been deleted."""
+    if record := find_drill_record(operation_id):
+        return _build_row(record)
+    text = say("Only a drill that has passed or failed has a report.")
+    raise NotFoundError(text, code="no_such_drill")
+
+
+def operation_drill(operation: OperationRow) -> DrillRow | None:
+    """Return the result of an operation, if it is a drill that has one."""
+    if operation.variant != DRILL or not operation.is_over:
+        return None
+    record = find_drill_record(operation.id)
+    return _build_row(record) if record else None
+
+
+def cluster_drills(name: str) -> list[DestinationDrills]:
+    return [
+        DestinationDrills(
+            destination=status.destination,
+            weekly_drill=status.is_weekly,
+            has_copies=status.has_copies,
+            download_bytes=status.download_bytes,
+            next_due_at=status.next_due_at,
+            last=_build_row(status.last) if status.last else None,
+        )
+        for status in drill_statuses(name)
+    ]
+
+
+def drill_schedule(destination: str) -> dict[str, int]:
+    return {
+        "weekly_drill": find_destination(destination).has_weekly_drill,
+        "weekly_drill_bytes": weekly_drill_bytes(),
+    }
+
+
+def describe_schedule(destination: str, *, is_weekly: bool) -> str:
+    if is_weekly:
+        return _("Weekly drills from %s are on.") % destination
+    return _("Weekly drills from %s are off.") % destination
+
+
+def describe_weekly_download() -> str:
+    """Say how much the weekly drills of all clusters download from one destination."""
+    if size := weekly_drill_bytes():
+        text = _("Weekly recovery drills download about %s a week, at current sizes.")
+        return text % _format_size(size)
+    return _(
+        "Weekly recovery drills download each cluster's newest snapshot and the "
+        "changes after it. There are no snapshots yet."
+    )
+
+
+def _build_row(record: DrillRecord) -> DrillRow:
+    report = record.report
+    return DrillRow(
+        id=record.id,
+        finished_at=record.finished_at,
+        cluster=record.cluster,
+        cluster_id=record.cluster_uuid,
+        destination=record.destination,
+        passed=report.passed,
+        recovery_seconds=report.recovery_seconds,
+        lost_seconds=report.lost_seconds,
+        lost_revisions=report.lost_revisions,
+        snapshot=report.snapshot,
+        revision=report.revision,
+        keys=report.keys,
+        downloaded_bytes=report.downloaded_bytes,
+        compared_with=report.compared_with.value,
+        comparison=translate(report.comparison),
+        lacks=tuple(map(translate, report.lacks)),
+        code=report.code,
+        explanation=translate(report.why),
+        advice=translate(report.advice),
+        files=tuple(DrillFile(**asdict(file)) for file in report.files),
+        actor=format_actor(record.actor),
+        is_scheduled=record.is_scheduled,
+        operation=record.operation,
+    )
+
+
+def _format_seconds(seconds: float | None) -> str:
+    if seconds is None:
+        return ""
+    if seconds < _TWO_MINUTES:
+        return _("{n} s").format(n=f"{round(seconds, 1):g}")
+    exact = _("{n} s").format(n=f"{seconds:,.0f}")
+    return f"{exact} ({translate(describe_duration(seconds))})"
+
+
+def _format_size(count: int) -> str:
+    return filesizeformat(count).replace("\xa0", " ")
