@@ -92,7 +92,7 @@ def _adapt_to_azure(error: BackendError, message: str, sas_token: str) -> Backen
     if invalid := _INVALID_AZURE_KEY.search(message):
         error = _access_denied_error(invalid[0])
     if error.code == "place_refused" and sas_token:
-        if problem := sas_problem(sas_token, datetime.now(UTC)):
+        if problem := sas_problem(sas_token, datetime.now(UTC).timestamp()):
             return BackendError(error.text, code=error.code, advice=problem.text)
         advice = say(
             "Check that the SAS token is valid for this container, and may read, "

@@ -33,6 +33,12 @@ def parse_time(text: str) -> float:
     return datetime.fromisoformat(text).timestamp()
 
 
+def parse_utc_time(text: str) -> float:
+    """Parse an ISO 8601 date or time to the second, in UTC unless it has a zone."""
+    time = datetime.fromisoformat(text).replace(microsecond=0)
+    return time.replace(tzinfo=time.tzinfo or UTC).astimezone(UTC).timestamp()
+
+
 def find_latest_times(stamps: Sequence[float], now: float) -> list[float]:
     """Return when events in a known order happened at the latest.
 

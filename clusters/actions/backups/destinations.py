@@ -45,7 +45,7 @@ def add_destination(
     request = parse_request(request)
     if errors := (
         *destination_problems(request),
-        *sas_problems(request.secrets, timezone.now()),
+        *sas_problems(request.secrets, timezone.now().timestamp()),
         *destination_name_problems(request.name),
     ):
         raise SpecError(errors)
@@ -113,7 +113,7 @@ def change_key(
         secrets = parse_azure_secrets(where, secrets)
     if errors := (
         *key_problems(where, secrets),
-        *sas_problems(secrets, timezone.now()),
+        *sas_problems(secrets, timezone.now().timestamp()),
     ):
         raise SpecError(errors)
     destination.where = asdict(where)

@@ -104,7 +104,7 @@ def find_archive(request: DestinationRequest, name: str) -> ArchiveSource:
     checked = replace(request, name="source", where=where)
     if problems := (
         *destination_problems(checked),
-        *sas_problems(request.secrets, timezone.now(), READ_ACCESS),
+        *sas_problems(request.secrets, timezone.now().timestamp(), READ_ACCESS),
     ):
         raise SpecError(problems)
     files = SnapshotDestination(where, request.secrets)

@@ -1,9 +1,9 @@
 """Azure's shared access signatures (SAS): their form, expiry and permissions."""
 
-from datetime import UTC, datetime
 from urllib.parse import quote, unquote
 
 from clusters.core.backups.destinations import DestinationSecrets
+from clusters.core.clock import format_time, parse_utc_time
 from clusters.core.errors import Problem, field_problem
 from clusters.core.text import say
 
@@ -21,37 +21,36 @@ def normalize_sas(text: str) -> str:
     )
 
 
-def sas_expiry(token: str) -> datetime | None:
+def sas_expiry(token: str) -> float | None:
     """Return when a token expires, or None if only its stored access policy knows."""
     try:
-        expiry = datetime.fromisoformat(_parse(token).get("se", ""))
-        return expiry.replace(tzinfo=expiry.tzinfo or UTC).astimezone(UTC)
+        return max(parse_utc_time(_parse(token).get("se", "")), 0)
     except (ValueError, OverflowError):
         return None
 
 
 def sas_problems(
-    secrets: DestinationSecrets, now: datetime, needed: str = FULL_ACCESS
+    secrets: DestinationSecrets, now: float, needed: str = FULL_ACCESS
 ) -> tuple[Problem, ...]:
     """Validate a destination's token, if it has one."""
     problem = sas_problem(secrets.sas_token, now, needed) if secrets.sas_token else None
     return (problem,) if problem else ()
 
 
-def sas_problem(token: str, now: datetime, needed: str = FULL_ACCESS) -> Problem | None:
+def sas_problem(token: str, now: float, needed: str = FULL_ACCESS) -> Problem | None:
     """Return why Azure would refuse a token, as far as the token itself shows it."""
     given, expiry = _parse(token), sas_expiry(token)
-    has_terms = given.get("si") or (given.get("sp") and expiry)
+    has_terms = given.get("si") or (given.get("sp") and expiry is not None)
     if not (given.get("sig") and given.get("sv") and has_terms):
         text = say(
             "The SAS token is incomplete. Copy all of it, and put it in quotes in a "
             "shell."
         )
         return field_problem("secret_key", "sas_invalid", text)
-    if expiry and expiry <= now:
+    if expiry is not None and expiry <= now:
         text = say(
             "The SAS token expired at {time} UTC. Create a new one.",
-            time=f"{expiry:%Y-%m-%d %H:%M}",
+            time=format_time(expiry),
         )
         return field_problem("secret_key", "sas_expired", text)
     if not _covers_container(given):

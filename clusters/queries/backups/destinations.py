@@ -2,7 +2,7 @@
 
 import uuid
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 
 from django.db.models import Count, Max, Q, Sum
 
@@ -161,9 +161,10 @@ def destination_name_problems(name: str) -> tuple[Problem, ...]:
 
 def _find_sas_expiry(destination: Place) -> datetime | None:
     try:
-        return sas_expiry(destination.secrets.sas_token)
+        expiry = sas_expiry(destination.secrets.sas_token)
     except DecryptionError:  # the next sync reports it
         return None
+    return None if expiry is None else datetime.fromtimestamp(expiry, UTC)
 
 
 def _row(destination: Place) -> DestinationRow:

@@ -21,7 +21,7 @@ GOVERNMENT = "https://shop.blob.core.usgovcloudapi.net"
 AZURITE = "http://127.0.0.1:10000/devstoreaccount1"
 KEY = "canary+/AA=="
 SAS = "sp=racwdl&se=2030-01-01T00%3A00%3A00Z&sv=2022-11-02&sr=c&sig=canary%2B%2F%3D"
-NOW = datetime(2027, 1, 1, tzinfo=UTC)
+NOW = datetime(2027, 1, 1, tzinfo=UTC).timestamp()
 
 
 def parse(address, secret_key=KEY, **more):
@@ -149,7 +149,7 @@ def test_the_machines_identity_needs_https_beyond_loopback(host):
 @pytest.mark.parametrize(
     ("token", "expected"),
     [
-        (SAS.replace("2030", "2026"), "expired at 2026-01-01 00:00 UTC"),
+        (SAS.replace("2030", "2026"), "expired at 2026-01-01 00:00:00 UTC"),
         (SAS.replace("racwdl", "rl"), "permissions: w, d."),
         (SAS.replace("sr=c", "sr=b"), "does not cover"),
         (SAS.replace("sr=c", "ss=b&srt=o"), "does not cover"),

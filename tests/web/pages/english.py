@@ -13,7 +13,7 @@ UNTRANSLATED = {
     *("Google", "Chat", "Linux", "Autobase", "APISIX", "PostgreSQL", "English"),
     *("Apprise", "OpenID", "Connect", "AWS", "ARN", "Debian", "Ubuntu", "YAML"),
     *("gRPC", "fsync", "CRLF", "LF", "TTL", "min", "http", "https", "tcp", "zip"),
-    *("CSV", "Lines", "gzip", "zstd", "xz", "tar"),
+    *("CSV", "Lines", "gzip", "zstd", "xz", "tar", "Azure", "Blob", "SAS", "URI"),
     # etcd's terms
     *("alarm", "watch", "warn", "read", "write", "readwrite", "ROLE", "NAME"),
     # Commands, and examples of input
