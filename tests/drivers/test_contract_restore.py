@@ -10,6 +10,8 @@ from clusters.core.errors import BackendError
 from clusters.core.hosts.flags import member_flags, start_flags
 from clusters.core.spec import HostKind
 from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
+from clusters.drivers.docker import restore as docker_restore
+from clusters.drivers.process import restore as process_restore
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from tests.drivers.sites import INSTALLATION
 
@@ -111,6 +113,30 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
         assert not any(site.host_setup.folder.glob("trial*"))
     if machine := site.host_setup.machine:
         assert volume not in machine.run("ls -A /var/lib/etcdpanel; systemctl -a")
+
+
+def test_an_abandoned_temporary_member_is_removed(site, copied, monkeypatch):
+    name, kind = site.spec.name, site.host_setup.kind
+    request = build_restore_request(site, copied[0], f"{name}-trial", STANDALONE_FLAGS)
+    remove = docker_restore._remove
+
+    def keep_member(client, container, *volumes):
+        if not container.endswith("-member"):
+            remove(client, container, *volumes)
+
+    def is_left():
+        if kind == HostKind.PROCESS:
+            return any(site.host_setup.folder.rglob("trial-*"))
+        return site.driver.find_volume(request.volume) is not None
+
+    with monkeypatch.context() as killed:
+        killed.setattr(docker_restore, "_remove", keep_member)
+        killed.setattr(process_restore, "remove_temporary_member", lambda _: None)
+        site.driver.try_snapshot(request, copied[1], never)
+    assert is_left() == (kind in {HostKind.PROCESS, HostKind.DOCKER})
+    for _repeat in range(2):
+        site.driver.remove_temporary_member(name, request.volume)
+        assert not is_left()
 
 
 def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):

@@ -1,6 +1,7 @@
 """Download a drill's files, in slices that stay within a task's time limit."""
 
 import os
+import shutil
 import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor, wait
@@ -97,6 +98,8 @@ class _Download:
 
     def _select(self) -> None:
         work = self._work
+        if not work.progress.listings:  # a killed worker's downloads were not timed
+            shutil.rmtree(self._log.path.parent, ignore_errors=True)
         work.progress.listings += 1
         found = self._inspector.inspect()
         work.note(files=found.faults)

@@ -1,5 +1,7 @@
 """A recovery drill's faults, its cleanup, and its place among other operations."""
 
+import socket
+import sys
 import threading
 from datetime import timedelta
 
@@ -7,13 +9,16 @@ import pytest
 from django.db.models import F
 
 from clusters import actions, queries
-from clusters.backups import destination
+from clusters.backups import destination, object_stores
 from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.destinations import DestinationRequest
 from clusters.core.errors import ConflictError, NotFoundError, Unavailable
 from clusters.core.text import quote
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine.backups import scheduler
 from clusters.engine.drill import download
 from clusters.engine.health import automation
+from clusters.engine.reconcile import maintain_snapshots
 from clusters.models import (
     DrillResult,
     DrillState,
@@ -25,6 +30,7 @@ from clusters.models.history import load_history
 from tests.engine.backups import test_destination_sync as syncs
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.s3 import KEY, bucket_at
 
 home, add, take, passphrase_file = (
     syncs.home,
@@ -179,7 +185,7 @@ def test_a_download_continues_after_a_slice_or_an_outage(
     def read_part(files, key, offset):
         offsets.append(offset)
         yield b"".join(read(files, key, offset))[:part]
-        raise Unavailable(quote("reset"), code="place_unreachable")
+        raise Unavailable(quote("reset"), code="place_silent")
 
     monkeypatch.setattr(destination.SnapshotDestination, "read_stored", read_part)
     monkeypatch.setattr(download, "SLICE_SECONDS", seconds)
@@ -209,3 +215,48 @@ def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_pree
     released.set()
     threads[0].join()
     assert not list(home.glob(".drill*"))
+
+
+def test_the_sweep_removes_what_a_killed_and_preempted_drill_left(
+    nas, finish, home, monkeypatch
+):
+    operation, removed = actions.start_drill(ACTOR, "a"), []
+    monkeypatch.setattr(MemoryDriver, "try_snapshot", lambda *_: sys.exit())
+    monkeypatch.setattr(
+        MemoryDriver, "remove_temporary_member", lambda _, *a: removed.append(a)
+    )
+    with pytest.raises(SystemExit):
+        finish(operation)
+    scratch = home / f".drill-{operation.pk}"
+    assert scratch.stat().st_mode & 0o777 == 0o700
+    successor = actions.take_snapshot(ACTOR, "a")
+    maintain_snapshots()
+    assert (scratch.exists(), removed) == (False, [])
+    finish(successor)
+    maintain_snapshots()
+    assert (list(home.glob(".drill*")), removed) == ([], [("a", "a-trial")])
+
+
+def test_a_bucket_that_hangs_fails_the_drill(take, drill, monkeypatch):
+    monkeypatch.setattr(object_stores, "READ_TIMEOUT", timedelta(seconds=0.1))
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        where = bucket_at(f"http://127.0.0.1:{silent.getsockname()[1]}", "drill")
+        actions.add_destination(
+            ACTOR, DestinationRequest(name="s3", where=where, secrets=KEY)
+        )
+        report = drill()
+    assert (report.code, report.files) == ("place_silent", ()), report
+
+
+def test_a_destination_without_a_snapshot_fails(cluster, add, drill):
+    add()
+    sync_destinations()
+    assert drill().code == "drill_no_backup"
+
+
+def test_a_wrong_passphrase_fails(cluster, add, drill):
+    add(passphrase=syncs.PASSPHRASE)
+    sync_destinations()
+    Place.objects.all().delete()
+    add(passphrase=syncs.PASSPHRASE + "!")
+    assert drill().code == "passphrase_wrong"
