@@ -1,6 +1,7 @@
 """Store the result of a recovery drill as its operation ends."""
 
 from dataclasses import replace
+from typing import Any
 
 from clusters.core.backups.drill import DrillReport
 from clusters.core.outcome import Failed
@@ -13,7 +14,9 @@ def record_drill(row: Operation, state: OperationState, problem: Failed | None) 
     if not row.is_drill or state == OperationState.CANCELLED:
         return
     results = row.steps.order_by("-seq").values_list("result", flat=True)
-    stored = next((one["report"] for one in results if "report" in one), {})
+    stored: dict[str, Any] = next(
+        (one["report"] for one in results if "report" in one), {}
+    )
     report = DrillReport.from_json(
         stored | {"passed": state == OperationState.SUCCEEDED}
     )

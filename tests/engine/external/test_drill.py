@@ -7,9 +7,11 @@ import pytest
 
 from clusters import actions
 from clusters.backups.change_log import CHANGES, pack_records
+from clusters.engine import wiring
 from clusters.engine.drill import download
 from clusters.engine.health import full_check
 from clusters.models import ChangeSegment, DrillResult, Snapshot
+from tests import dependencies
 from tests.engine.backups.test_drill import after_listing, contents
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups, change_logs, key_restore
@@ -143,7 +145,12 @@ def test_segments_that_are_merged_meanwhile_are_no_failure(log, tmp_path, monkey
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_authentication_leases_and_deletes_are_recovered(line, tmp_path, finish):
+def test_authentication_leases_and_deletes_are_recovered(
+    line, tmp_path, finish, settings, process_host
+):
+    settings.PANEL_ETCD_DIRS += [dependencies.etcd_dir(line)]
+    wiring._driver.cache_clear()
+    full_check.observe_host(process_host)
     with running_etcd(tmp_path, line=line) as etcd:
         etcd.enable_auth()
         etcd.etcdctl("put", "gone", "1")
