@@ -1,6 +1,7 @@
 """Snapshots, destinations and the change log of `shop-eu`, and past restores."""
 
 import time
+from dataclasses import replace
 
 from django.conf import settings  # noqa: TID251 (the home)
 from django.utils import timezone
@@ -70,7 +71,8 @@ def store_backups():
         reason=NO_ENGINE.as_json(),
     )
     store_drill(external, bucket)
-    drill = store_drill(cluster, bucket, FAILED)
+    lost = replace(FAILED.files[0], name=f"{snapshot.key}.db.age", is_here=False)
+    drill = store_drill(cluster, bucket, replace(FAILED, files=(*FAILED.files, lost)))
     _store_restored()
     _store_recovered()
     return {
