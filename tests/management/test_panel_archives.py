@@ -18,6 +18,7 @@ from clusters.models.folder_identity import require_folder
 from clusters.models.panel_state import may_make_changes
 from etcdpanel.home import read_lines
 from tests import builders
+from tests.drill_results import FAULTY, drilled
 from tests.panel_archives import (
     PASSPHRASE,
     passphrase_file,  # noqa: F401 (a fixture)
@@ -52,6 +53,7 @@ def original(settings, tmp_path, client):
     MetricChunk.objects.create(
         cluster=cluster, every=30, start=2**40, data=bytes(range(256))
     )
+    drilled(cluster, FAULTY)
     client.force_login(User.objects.create_user("ann"))
     return {
         "deleted_id": (user := User.objects.create_user("bob")).pk,

@@ -40,6 +40,41 @@ def test_three_faults_of_backups_are_three_alerts(panel, on_call, name, tmp_path
     assert f"The backup destination {name} is failing" in failing["cause"]
 
 
+def test_a_weekly_drill_is_overdue_fails_and_passes(panel, on_call, name, tmp_path):
+    create(panel, name)
+    take_snapshot(panel, name)
+    tab, at = f"/clusters/{name}/backups/", f"/destinations/{name}"
+    with destination(panel, name, tmp_path / "disk") as disk:
+        status, answer = panel.ask(
+            "PUT", f"{at}/drill-schedule/", {"weekly_drill": True}
+        )
+        assert status == 200, answer
+        (first,) = until(lambda: panel.get(f"/drills/?cluster={name}")["results"], 180)
+        assert first["passed"], first
+
+        # The scheduler's last start is still recent, so it starts no other.
+        times = (
+            ("clusters_drillresult", "finished_at", f"cluster_name = '{name}'"),
+            ("clusters_drillstate", "created_at", "TRUE"),
+            ("clusters_place", "drills_since", "TRUE"),
+        )
+        backdate(panel.panel, times, hours=9 * 24)
+        overdue = on_call.await_firing("drill_overdue", name, tab)
+
+        (file,) = (disk / snapshot_folder(panel, name).name).glob("*.db*")
+        file.write_bytes(file.read_bytes()[::-1])
+        started = (("clusters_drillstate", "attempted_at", "TRUE"),)
+        backdate(panel.panel, started, hours=9 * 24)
+        failed = on_call.await_firing("drill_failed", name, tab, file.name)
+        on_call.await_repeat(failed)
+
+        assert f"destination repair {name}" in failed["next_step"]
+        panel.ask("POST", f"{at}/repair/", {})
+        until(lambda: not panel.get(f"{at}/repair/")["pending"])
+        panel.run("POST", f"/clusters/{name}/drill/", {}).require_success()
+        on_call.await_resolved(overdue, failed)
+
+
 def take_snapshot(panel, name):
     path = f"/clusters/{name}/snapshots/"
     panel.run("POST", path).require_success()

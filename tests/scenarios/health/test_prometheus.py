@@ -240,10 +240,14 @@ def test_charts_agree_with_prometheus(site):
     eventually(Comparison(site).differences)
 
 
-def test_every_dashboard_query_returns_data(site):
+def test_every_dashboard_query_returns_data(site, tmp_path):
     run(site.panel, "/clusters/shop/snapshots/")
     newest = site.panel.get("/clusters/shop/snapshots/")["results"][0]
     run(site.panel, f"/snapshots/{newest['id']}/verify/")
+    site.panel.ask("POST", "/destinations/", {"name": "nas", "address": str(tmp_path)})
+    path = "/destinations/nas/"
+    until(lambda: (row := site.panel.get(path))["copies"] and not row["waiting"])
+    run(site.panel, "/clusters/shop/drill/")
     queries = [
         query.replace("$cluster", "shop").replace("$__rate_interval", "2m")
         for query in dashboard_queries()
