@@ -103,7 +103,8 @@ class RestoreMixin(DockerInspector):
 
     def remove_temporary_member(self, cluster: str, volume: str) -> None:  # noqa: ARG002
         with self._engine.use_client() as client:
-            _remove_all(client, (f"{volume}-member", f"{volume}-restore"), volume)
+            _remove(client, f"{volume}-restore")
+            _remove(client, f"{volume}-member", volume)
 
     def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
         copy = f"{request.volume}-rescue"

@@ -40,4 +40,4 @@ def test_a_drill_passes_although_its_worker_is_killed_at_each_step(driven, tmp_p
     assert not list(tmp_path.glob("*_backup.*"))
     (report,) = driven.get("/drills/")["results"]
     assert (report["revision"], report["compared_with"]) == (2, "cluster")
-    until(lambda: not list(driven.panel.home.glob("snapshots/.drill*")))
+    until(lambda: not list(driven.panel.home.path.glob("snapshots/.drill*")))
