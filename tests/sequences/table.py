@@ -250,6 +250,12 @@ STEP_DEFINITIONS = (
     StepDefinition(
         backups.add_destination, needs=(lambda w: not w.has_destination,), weight=1
     ),
+    StepDefinition(
+        backups.drill,
+        "prove",
+        (has_space, lambda w: w.has_destination),
+        interruptions=(*WORKER, "cancel"),
+    ),
     StepDefinition(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
     StepDefinition(
         restores.restore, "restore", (), OWN, 7, RESTORING, promises_writes=True

@@ -79,6 +79,12 @@ RUNS = {
         sequence="recover-outdated:analysis analyze age:144 analyze restore-latest "
         "analyze recover-from-snapshot restore-by-name roll-forward restore-latest",
     ),
+    "drills": Run(
+        host="processes",
+        tls=True,
+        sequence="add-destination snapshot drill record drill+kill-worker@50 "
+        "restore:2 drill+cancel@30 drill recover:killed drill",
+    ),
     "space fixes": Run(
         host="processes",
         sequence="fill fix-space:raise+cancel@50 fix-space:keep fill "

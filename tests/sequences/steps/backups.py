@@ -63,6 +63,37 @@ def add_destination(world: World, _: str) -> None:
         world.rest.run("PUT", path, {"approved": True}).require_success()
 
 
+def drill(world: World, _: str) -> None:
+    """Recover from the destination, once it has a snapshot of the live branch."""
+    world.await_idle()
+    if not (stored := _list_live_revisions(world)):
+        before = world.acknowledged()
+        world.rest.run("POST", world.path("snapshots/")).require_success()
+        stored = [world.require_snapshot(before, is_manual=True).row["revision"]]
+    until(
+        lambda: world.rest.get("/destinations/second-disk/"),
+        300,
+        holds=lambda place: place["usable"] and not place["waiting"],
+    )
+    if not world.change("drill/", {}):
+        return
+    (status,) = world.rest.get(world.path("drill/"))["results"]
+    report, current = status["last"], world.read().revision
+    if not (report["passed"] and max(stored) <= report["revision"] <= current):
+        raise GuaranteeError(9, f"the drill did not recover the newest data: {report}")
+    if (report["lost_revisions"] or 0) > current - report["revision"]:
+        raise SequenceError(f"the drill counts writes that nobody made: {report}")
+
+
+def _list_live_revisions(world: World) -> list[int]:
+    return [
+        row["revision"]
+        for row in list_own(world, world.name)
+        if row["reason"] not in {"point_in_time", "analysis"}
+        and world.snapshots.read(row).cluster_id == world.branch.cluster_id
+    ]
+
+
 def age(world: World, hours: str) -> None:
     """Make all snapshots older, and wait for the scheduled one that is then due."""
     before = world.acknowledged()
