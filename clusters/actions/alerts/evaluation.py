@@ -173,11 +173,12 @@ def delete_expired_history() -> bool:
     _, now = _read_last_evaluation()
     count = delete_expired_entries(now)
     resolved = Alert.objects.filter(state=AlertState.RESOLVED)
-    for rows in (
+    expired: tuple[QuerySet[Any], ...] = (
         resolved.filter(resolved_at__lt=now - RETENTION),
         Silence.objects.filter(ends_at__lt=now - RETENTION),
         DrillResult.expired(now),
-    ):
+    )
+    for rows in expired:
         if ids := list(rows.values_list("pk", flat=True)[:_DELETE_BATCH]):
             count += rows.filter(pk__in=ids).delete()[0]
     return count > 0

@@ -11,7 +11,15 @@ from clusters.models.cluster_scope import ClusterScope
 from clusters.queries.checkup.report import checkup_report
 from clusters.queries.prometheus.collector import PanelCollector
 from tests.alert_evaluation import Evaluations, ago, checked_cluster
-from tests.drill_results import PASSED, TIMED_OUT, copied, drilled, overdue, place
+from tests.drill_results import (
+    FAULTY,
+    PASSED,
+    TIMED_OUT,
+    copied,
+    drilled,
+    overdue,
+    place,
+)
 from tests.web.health.test_cluster_warnings import command
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -150,3 +158,16 @@ def test_the_download_is_the_newest_snapshot_and_the_log_after_it(cluster):
     assert (
         queries.weekly_drill_bytes(ClusterScope(frozenset({str(cluster.pk)}))) == 1020
     )
+
+
+def test_failures_at_two_destinations_are_both_shown(cluster, admin_client, visitor):
+    for name in ("nas", "s3"):
+        drilled(cluster, FAULTY, at=name)
+
+    page, metrics = visitor.get("/clusters/a/"), admin_client.get("/metrics").text
+
+    assert page.html.count('data-finding="drill_failed"') == 2
+    for name in ("nas", "s3"):
+        assert f"etcdpanel destination repair {name}" in page.text
+        assert f"etcdpanel cluster drill a --destination {name}" in page.text
+    assert metrics.count('code="drill_failed"') == 1
