@@ -45,17 +45,17 @@ _FLAGS = (f"--max-txn-ops={_BATCH}", "--unsafe-no-fsync")
 
 def measure_writing(_count: int) -> list[Outcome]:
     """Replay the revisions into the etcd that has the base, and write the same file."""
-    with scratch("change-log") as folder, _etcd(folder) as (etcd, client):
+    with scratch("change-log") as folder, started_etcd(folder) as (etcd, client):
         keys, snapshots = BASE_MB * 970, EtcdSnapshots(etcd.urls[0][7:])
         for first in range(0, keys, _BATCH):
-            puts = [{"request_put": _put(n)} for n in range(first, first + _BATCH)]
+            puts = [{"request_put": build_put(n)} for n in range(first, first + _BATCH)]
             last = client.kvstub.Txn(etcdrpc.TxnRequest(success=puts)).header.revision
         with (folder / "base.db").open("wb") as file:
             file.writelines(snapshots.copy(lambda: False))
         log, segments, replayed = ChangeLogFolder(folder, "c"), [], 0.0
         for first in range(0, REVISIONS, _BATCH):
             requests = [
-                etcdrpc.PutRequest(**_put(keys + first + n)) for n in range(_BATCH)
+                etcdrpc.PutRequest(**build_put(keys + first + n)) for n in range(_BATCH)
             ]
             began = time.monotonic()
             for request in requests:
@@ -72,7 +72,7 @@ def measure_writing(_count: int) -> list[Outcome]:
     ratio = ratios_of([Pair(ours=seconds, theirs=replayed)])
     return [
         of_ratios("write a snapshot from the change log", 0.2, ratio, notes),
-        _report("memory meanwhile", 300, "MB", [peak]),
+        summarize("memory meanwhile", 300, "MB", [peak]),
     ]
 
 
@@ -80,11 +80,11 @@ def measure_recording(count: int) -> list[Outcome]:
     cpu, latency, rates = [], [], []
     with (
         scratch("recording") as folder,
-        _etcd(folder) as (etcd, client),
-        _panel(etcd) as (panel, api),
+        started_etcd(folder) as (etcd, client),
+        connected_panel(etcd) as (panel, api),
     ):
         for number in range(count):
-            sides = (partial(_recorder, panel, api), partial(_etcdctl, etcd))
+            sides = (partial(recording, panel, api), partial(_etcdctl, etcd))
             found = {}
             for side in sides[:: -1 if number % 2 else 1]:
                 with side() as process:
@@ -106,14 +106,14 @@ def measure_recording(count: int) -> list[Outcome]:
 
 def measure_disaster(count: int) -> list[Outcome]:
     lost = [_destroy_under_writer() for _ in range(count)]
-    return [_report("writes lost with all members and the panel", 15, "s", lost)]
+    return [summarize("writes lost with all members and the panel", 15, "s", lost)]
 
 
 def _destroy_under_writer() -> float:
     with (
         scratch("disaster") as folder,
-        _etcd(folder, 3) as (etcd, client),
-        _panel(etcd) as (panel, api),
+        started_etcd(folder, 3) as (etcd, client),
+        connected_panel(etcd) as (panel, api),
     ):
         (copies := folder / "copies").mkdir()
         body = {
@@ -123,7 +123,7 @@ def _destroy_under_writer() -> float:
         }
         api.rest.call("POST", "/destinations/", body)
         until(lambda: api.rest.get("/destinations/nas/")["usable"])
-        with _recorder(panel, api, stays=True):
+        with recording(panel, api, stays=True):
             until(lambda: not api.rest.get("/destinations/nas/")["waiting"])
             acknowledged, end = {}, time.monotonic() + random.uniform(15, 25)
             while time.monotonic() < end:
@@ -139,7 +139,7 @@ def _destroy_under_writer() -> float:
 
 
 @contextmanager
-def _etcd(folder: Path, size: int = 1) -> Iterator[tuple[ExternalEtcd, Any]]:
+def started_etcd(folder: Path, size: int = 1) -> Iterator[tuple[ExternalEtcd, Any]]:
     line = dependencies.etcd_dir("3").name
     with (
         running_etcd(folder / "etcd", size, line, flags=_FLAGS) as etcd,
@@ -153,7 +153,7 @@ def _connect(etcd: ExternalEtcd) -> Any:
 
 
 @contextmanager
-def _panel(etcd: ExternalEtcd) -> Iterator[tuple[Panel, PanelApi]]:
+def connected_panel(etcd: ExternalEtcd) -> Iterator[tuple[Panel, PanelApi]]:
     with running(ETCDPANEL_ETCD_DIRS=str(dependencies.etcd_dir("3"))) as (panel, api):
         api.usable_host("local")
         api.timed("/external-clusters/", {"name": "busy", **etcd.body})
@@ -163,7 +163,7 @@ def _panel(etcd: ExternalEtcd) -> Iterator[tuple[Panel, PanelApi]]:
 
 
 @contextmanager
-def _recorder(
+def recording(
     panel: Panel, api: PanelApi, *, stays: bool = False
 ) -> Iterator[psutil.Process]:
     schedule, window = (
@@ -205,7 +205,7 @@ def _write_at_full_rate(etcd: ExternalEtcd) -> list[float]:
         took, end = [], time.monotonic() + _WRITE_SECONDS
         with _connect(etcd) as client:
             while (began := time.monotonic()) < end:
-                client.kvstub.Put(etcdrpc.PutRequest(**_put(len(took) % 1000)))
+                client.kvstub.Put(etcdrpc.PutRequest(**build_put(len(took) % 1000)))
                 took.append(time.monotonic() - began)
         return took
 
@@ -213,7 +213,7 @@ def _write_at_full_rate(etcd: ExternalEtcd) -> list[float]:
         return [one for took in threads.map(write, range(_WRITERS)) for one in took]
 
 
-def _put(number: int) -> dict[str, bytes]:
+def build_put(number: int) -> dict[str, bytes]:
     value = os.urandom(_VALUE_BYTES // 2).hex().encode()
     return {"key": b"/app/" + (b"%08d" % number)[::-1], "value": value}
 
@@ -255,7 +255,7 @@ def _write(folder: Path, segments: list[Segment]) -> tuple[float, float, int]:
     return time.monotonic() - began, peak, found.hash_kv
 
 
-def _report(figure: str, target: float, unit: str, values: list[float]) -> Outcome:
+def summarize(figure: str, target: float, unit: str, values: list[float]) -> Outcome:
     numbers = {
         "median": statistics.median(values),
         "least": min(values),
