@@ -2,7 +2,7 @@
 
 import re
 
-from clusters.core.command_names import VERBS
+from clusters.core.command_names import TOP_LEVEL, VERBS
 
 # Names, protocols, formats and units. Code is in <code> or <pre>.
 UNTRANSLATED = {
@@ -36,7 +36,7 @@ UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
 CHINESE_CHARACTER = re.compile("[\u4e00-\u9fff]")
 SHOWN = ("title", "aria-label", "placeholder", "alt", "data-label", "data-word")
 CODE = {"code", "pre", "script", "style", "title"}
-COMMAND = re.compile(rf"etcdpanel ({'|'.join(VERBS)})(?![a-z-])")
+COMMAND = re.compile(rf"etcdpanel ({'|'.join([*VERBS, *TOP_LEVEL])})(?![a-z-])")
 WORD = re.compile(r"(?<![\w./:@={-])[A-Za-z]{2,}(?!\w|[./:@=}-]+\w|})")
 
 
