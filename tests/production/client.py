@@ -53,6 +53,18 @@ class ProxiedPanel(PanelClient):
         )
         return answer["operation"]
 
+    def assert_drill_passes(self, cluster: str, folder: str) -> None:
+        """Copy the cluster's backups to a folder of the workers, and recover them."""
+        body = {"name": "nas", "address": folder, "passphrase": "a long passphrase"}
+        assert self.ask("POST", "/destinations/", body)[0] == 201
+        until(
+            lambda: self.get("/destinations/nas/"),
+            holds=lambda found: found["usable"] and not found["waiting"],
+        )
+        self.succeeded(drill := self.submit(f"/clusters/{cluster}/drill/", {}))
+        assert self.get(f"/operations/{drill}/drill/")["compared_with"] == "cluster"
+        assert self.ask("DELETE", "/destinations/nas/")[0] == 204
+
     def command_line(self, folder: Path) -> RemoteClient:
         return RemoteClient(
             folder,

@@ -155,6 +155,9 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     shell(f"docker stop {second}")
     assert_snapshot_and_check(panel, cluster_name)
     assert_apply_and_import(panel, cluster_name)
+    worker = shell("docker compose ps --quiet --status running worker").strip()
+    folder = shell(f"docker exec {worker} mktemp --directory").strip()
+    panel.assert_drill_passes(cluster_name, folder)
 
     # A stopped worker cannot start if it is still connected to a removed network.
     panel.succeeded(panel.delete(cluster_name))

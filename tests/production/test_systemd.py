@@ -254,6 +254,13 @@ def test_killed_processes_come_back_and_members_keep_running(server, panel):
     assert server.member_pids() == members
 
 
+def test_a_drill_recovers_from_a_destination(server, panel):
+    panel.succeeded(panel.submit(f"/clusters/{NAME}/snapshots/", {}))
+    server.run("install --directory --owner etcdpanel-server /mnt/backup")
+
+    panel.assert_drill_passes(NAME, "/mnt/backup")
+
+
 def test_the_upgrade_of_the_panel_restarts_no_member(server, panel):
     members = server.member_pids()
     before = {server.show(unit, "MainPID") for unit in PROCESSES}
