@@ -31,7 +31,9 @@ def s3_proxy(url: str, intercept: Intercept) -> Iterator[str]:
             for name, value in headers:
                 if name.lower() not in {"content-length", "transfer-encoding"}:
                     self.send_header(name, value)
-            self.send_header("Content-Length", str(len(body)))
+            # The answer to HEAD has the file's length, but no body.
+            length = dict(headers).get("Content-Length", len(body))
+            self.send_header("Content-Length", str(length))
             with suppress(ConnectionError):  # the client has given up
                 self.end_headers()
                 self.wfile.write(body)

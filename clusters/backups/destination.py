@@ -22,7 +22,11 @@ from typing import Any
 import obstore
 from obstore import exceptions as obstore_errors
 
-from clusters.backups.destination_errors import UNSUPPORTED, translate_store_errors
+from clusters.backups.destination_errors import (
+    MISSING,
+    UNSUPPORTED,
+    translate_store_errors,
+)
 from clusters.backups.encryption import (
     decrypt_stream,
     encrypt_stream,
@@ -242,7 +246,7 @@ class SnapshotDestination:
 
     def stat_snapshot(self, key: str) -> tuple[int, str]:
         """Return the stored file's size, and a text that changes if it is replaced."""
-        with self._translate_errors(), _reporting_missing(key):
+        with self._translate_errors(reading=key):
             found = obstore.head(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
         return found["size"], f"{found['e_tag']} {found['last_modified']}"
 
@@ -314,14 +318,12 @@ class SnapshotDestination:
 
     def _download(self, key: str, suffix: str, offset: int = 0) -> Generator[bytes]:
         options: Any = {"range": {"offset": offset}} if offset else None
-        with self._translate_errors(), _reporting_missing(key):
+        with self._translate_errors(reading=key):
             found = obstore.get(self._store, f"{key}{suffix}", options=options)
-        return self._with_translated_errors(
-            map(bytes, found.stream(min_chunk_size=_READ_BYTES))
-        )
+        return self._stream(key, map(bytes, found.stream(min_chunk_size=_READ_BYTES)))
 
-    def _with_translated_errors(self, chunks: Iterable[bytes]) -> Generator[bytes]:
-        with self._translate_errors():
+    def _stream(self, key: str, chunks: Iterable[bytes]) -> Generator[bytes]:
+        with self._translate_errors(reading=key):
             yield from chunks
 
     def _delete(self, name: str) -> None:
@@ -422,14 +424,14 @@ class SnapshotDestination:
         return locked
 
     def _read_small(self, name: str, limit: int = _MAX_MANIFEST_BYTES) -> bytes | None:
-        with self._translate_errors():
-            try:
+        try:
+            with self._translate_errors(reading=name):
                 found = obstore.get(self._store, name)
-            except (obstore_errors.NotFoundError, FileNotFoundError):
-                return None
-            if found.meta["size"] > limit:
-                return None
-            return bytes(found.bytes())
+                return bytes(found.bytes()) if found.meta["size"] <= limit else None
+        except BackendError as error:
+            if error.code != MISSING:
+                raise
+            return None
 
     def _create(self, name: str, content: bytes) -> None:
         """Write a file unless it exists. The caller reads back the one that won.
@@ -462,15 +464,6 @@ class SnapshotDestination:
         with translate_os_errors(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)
-
-
-@contextmanager
-def _reporting_missing(key: str) -> Iterator[None]:
-    try:
-        yield
-    except (obstore_errors.NotFoundError, FileNotFoundError) as error:
-        text = say("The copy {name} no longer exists.", name=key)
-        raise BackendError(text, code="copy_missing") from error
 
 
 def _is_encrypted(marker: bytes) -> bool:

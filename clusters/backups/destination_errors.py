@@ -13,7 +13,7 @@ from clusters.core.backups.sas_tokens import sas_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, quote, say
 
-UNSUPPORTED = "place_unsupported"
+UNSUPPORTED, MISSING = "place_unsupported", "copy_missing"
 # Azure deletes in batches, whose errors have the second form.
 _STATUS = re.compile(r"(?:status |\()code: (\d{3})")
 # Most errors also carry a code: <Code>SignatureDoesNotMatch</Code>.
@@ -46,15 +46,45 @@ _INVALID_AZURE_KEY = re.compile("Invalid Access Key|InvalidAuthenticationInfo")
 _ENTRA_CODE = re.compile(r"(AADSTS\d{1,10})")
 _QUERY = re.compile(r"""\?[^\s"')]+""")
 
+_ARCHIVED = {"InvalidObjectState", "BlobArchived"}
+# Refusals that more permissions would not end, by the store's error code.
+_REFUSAL_ADVICE = {
+    **dict.fromkeys(
+        _ARCHIVED,
+        say(
+            "Restore the archived files, and exclude the destination from lifecycle "
+            "rules that archive files."
+        ),
+    ),
+    **dict.fromkeys(
+        ("BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold"),
+        say(
+            "The panel replaces and deletes files. Use a container without an "
+            "immutability policy or legal hold."
+        ),
+    ),
+    "AuthorizationFailure": say(
+        "Check that the storage account's firewall allows the panel's machine, and "
+        "that the credentials are valid."
+    ),
+    "KeyBasedAuthenticationNotPermitted": say(
+        "The storage account forbids account keys and the SAS tokens that they sign. "
+        "Use the machine's identity."
+    ),
+    "RequestTimeTooSkewed": say("Correct the clock of the panel's machine."),
+}
+
 
 @contextmanager
 def translate_store_errors(
     location: DestinationAddress | None = None,
     secrets: DestinationSecrets | None = None,
+    *,
+    reading: str = "",
 ) -> Iterator[None]:
     """Convert object store client errors into BackendError or Unavailable.
 
-    If "not found" is an expected result, the caller catches it inside this block.
+    While `reading` a file, "not found" refers to that file and not to the bucket.
     The client's error is not chained: its URLs and response bodies may hold tokens.
     """
     try:
@@ -62,15 +92,32 @@ def translate_store_errors(
     except BaseException as error:
         if not _is_client_error(error):
             raise
-        message = str(error)
-        found = _match_address_error(message) or _translate_message(message)
-        if location and location.is_azure:
-            found = _adapt_to_azure(
-                found, message, secrets.sas_token if secrets else ""
-            )
-        if location and location.machine_identity:
-            found = _adapt_to_identity(found, message, location)
+        is_missing = isinstance(error, obstore_errors.NotFoundError | FileNotFoundError)
+        found = _translate(str(error), location, reading)
+        # If the client resumes a broken download, a 404 becomes a generic error.
+        if reading and (is_missing or found.code == "bucket_missing"):
+            text = say("The copy {name} no longer exists.", name=reading)
+            found = BackendError(text, code=MISSING)
+        if found.code == "place_refused" and secrets and secrets.sas_token:
+            found = _adapt_to_sas(found, secrets.sas_token)
         raise found from None
+
+
+def _translate(
+    message: str, location: DestinationAddress | None, reading: str
+) -> BackendError:
+    found = _match_address_error(message) or _translate_message(message)
+    if location and location.is_azure:
+        found = _adapt_to_azure(found, message)
+    if location and location.machine_identity:
+        found = _adapt_to_identity(found, message, location)
+    code = _CODE.search(message)
+    if not (code and code[1] in _REFUSAL_ADVICE and found.code == "place_refused"):
+        return found
+    text = found.text
+    if reading and code[1] in _ARCHIVED:
+        text = say("{name} is in an archive tier and cannot be read.", name=reading)
+    return BackendError(text, code=found.code, advice=_REFUSAL_ADVICE[code[1]])
 
 
 def _is_client_error(error: BaseException) -> bool:
@@ -79,7 +126,9 @@ def _is_client_error(error: BaseException) -> bool:
     return isinstance(error, expected) or type(error).__name__ == "PanicException"
 
 
-def _adapt_to_azure(error: BackendError, message: str, sas_token: str) -> BackendError:
+def _adapt_to_azure(error: BackendError, message: str) -> BackendError:
+    if invalid := _INVALID_AZURE_KEY.search(message):
+        return _access_denied_error(invalid[0])
     if error.code == "bucket_missing":
         text = say("There is no such container.")
         return BackendError(text, code=error.code, advice=error.advice)
@@ -89,17 +138,19 @@ def _adapt_to_azure(error: BackendError, message: str, sas_token: str) -> Backen
             code="endpoint_wrong",
             advice=say("Use the account's Blob service URL, without the container."),
         )
-    if invalid := _INVALID_AZURE_KEY.search(message):
-        error = _access_denied_error(invalid[0])
-    if error.code == "place_refused" and sas_token:
-        if problem := sas_problem(sas_token, datetime.now(UTC).timestamp()):
-            return BackendError(error.text, code=error.code, advice=problem.text)
-        advice = say(
-            "Check that the SAS token is valid for this container, and may read, "
-            "write, delete and list."
-        )
-        return BackendError(error.text, code=error.code, advice=advice)
     return error
+
+
+def _adapt_to_sas(error: BackendError, token: str) -> BackendError:
+    if problem := sas_problem(token, datetime.now(UTC).timestamp()):
+        return BackendError(error.text, code=error.code, advice=problem.text)
+    if error.advice in _REFUSAL_ADVICE.values():
+        return error
+    advice = say(
+        "Check that the SAS token is valid for this container, and may read, "
+        "write, delete and list."
+    )
+    return BackendError(error.text, code=error.code, advice=advice)
 
 
 def _adapt_to_identity(
@@ -118,9 +169,15 @@ def _adapt_to_identity(
             why=_describe_status(message),
         )
         advice = (
-            say("Give it the role Storage Blob Data Contributor for the container.")
+            say(
+                "Give the identity the role Storage Blob Data Contributor for the "
+                "container."
+            )
             if location.is_azure
-            else say("Allow its role to list the bucket, and to get, put and delete.")
+            else say(
+                "Allow the role to list the bucket, and to read, write and delete its "
+                "objects."
+            )
         )
         return BackendError(text, code="place_refused", advice=advice)
     return error
@@ -164,6 +221,12 @@ def _match_address_error(message: str) -> BackendError | None:
             code="region_wrong",
             advice=say("Remove this destination and add it with the bucket's region."),
         )
+    if "<Code>InvalidAuthenticationInfo" in message:
+        return BackendError(
+            say("The server answers like Azure Blob Storage, not like S3."),
+            code="endpoint_wrong",
+            advice=say("Add it again with its storage account (--storage-account)."),
+        )
     if _NOT_S3.search(message):
         return BackendError(
             say("The server does not answer like an S3 server."),
@@ -177,7 +240,8 @@ def _translate_message(message: str) -> BackendError:
     status = _STATUS.search(message)
     code = _CODE.search(message)
     status_code = status[1] if status else ""
-    if status_code in _FORBIDDEN or "Permission denied" in message:
+    is_refused = status_code in _FORBIDDEN or (code and code[1] in _REFUSAL_ADVICE)
+    if is_refused or "Permission denied" in message:
         return _access_denied_error(code[1] if code else status_code)
     if status_code == _NOT_FOUND and "NoSuchUpload" not in message:
         return BackendError(

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import threading
 import time
+from contextlib import closing
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -89,6 +90,28 @@ def test_copy_can_be_read_by_another_panel(where, passphrase):
     destination.remove(TAKEN.key)
     destination.remove(TAKEN.key)  # idempotent
     assert destination.keys() == frozenset()
+
+
+@pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
+def test_a_download_continues_from_an_offset(where, passphrase):
+    destination, content = open_destination(where, passphrase), os.urandom(6 << 20)
+    destination.save(TAKEN, [content])
+    size, version = destination.stat_snapshot(TAKEN.key)
+    with closing(destination.read_stored(TAKEN.key)) as interrupted:
+        start = next(interrupted)[:100_001]
+    stored = start + b"".join(destination.read_stored(TAKEN.key, len(start)))
+    assert (len(stored), version) == destination.stat_snapshot(TAKEN.key)
+    assert b"".join(destination.decrypt([stored])) == content
+    for offset in (5 << 20, size - 1):  # the upload's second part, and the last byte
+        assert b"".join(destination.read_stored(TAKEN.key, offset)) == stored[offset:]
+
+    destination.save(TAKEN, [content[::-1]])
+    assert destination.stat_snapshot(TAKEN.key)[1] != version
+    destination.remove(TAKEN.key)
+    with pytest.raises(BackendError, match="no longer exists"):
+        destination.stat_snapshot(TAKEN.key)
+    with pytest.raises(BackendError, match="no longer exists"):
+        destination.read_stored(TAKEN.key, len(start))
 
 
 def test_encrypted_destination_requires_the_passphrase(where, monkeypatch):

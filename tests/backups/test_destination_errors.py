@@ -9,6 +9,7 @@ import pytest
 
 from clusters.backups import destination as destination_module
 from clusters.backups import object_stores
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.errors import BackendError, Unavailable
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at
@@ -18,14 +19,14 @@ ERROR = b"<?xml version='1.0'?><Error><Code>%s</Code><Message>x</Message></Error
 
 @contextmanager
 def fake_s3(answer):
-    """Serve `answer(method, path)`, which returns a status and a body."""
+    """Serve `answer(method, path)`, which returns a status, a body and a lost size."""
 
     class Handler(BaseHTTPRequestHandler):
         def _any(self):
             self.rfile.read(int(self.headers.get("Content-Length") or 0))
-            status, body = answer(self.command, self.path)
+            status, body, *lost = answer(self.command, self.path)
             self.send_response(status)
-            self.send_header("Content-Length", str(len(body)))
+            self.send_header("Content-Length", str(len(body) + sum(lost)))
             self.send_header("ETag", '"1"')
             self.send_header("Last-Modified", "Fri, 18 Dec 2026 14:00:00 GMT")
             self.end_headers()
@@ -56,6 +57,7 @@ def fake_s3(answer):
         (404, ERROR % b"NoSuchBucket", "bucket_missing", "no such bucket"),
         (301, ERROR % b"PermanentRedirect", "region_wrong", "another region"),
         (400, ERROR % b"AuthorizationHeaderMalformed", "region_wrong", "region"),
+        (400, ERROR % b"InvalidAuthenticationInfo", "endpoint_wrong", "like Azure"),
         (507, b"", "place_full", "no space"),
         (500, b"<html>proxy</html>", "place_failed", "500"),
     ],
@@ -116,3 +118,47 @@ def test_nothing_is_written_to_a_server_that_cannot_list():
             "", is_known=False
         )
     assert (refused.value.code, methods) == ("endpoint_wrong", {"GET"})
+
+
+def client_of(store, url):
+    where = bucket_at(url, "a"), KEY
+    if store == "azure":
+        where = (
+            DestinationAddress(address="az://backups", account="shop", endpoint=url),
+            DestinationSecrets(sas_token="sp=rwdl&se=2999-01-01&sv=1&sr=c&sig=x"),
+        )
+    return destination_module.SnapshotDestination(*where)
+
+
+@pytest.mark.parametrize("store", ["s3", "azure"])
+def test_a_file_that_is_deleted_during_its_download_is_missing(store):
+    answers = iter([(200, b"half", 4), (404, b"")] * 2)
+    with fake_s3(lambda *_: next(answers)) as url:
+        destination = client_of(store, url)
+        chunks = destination.read_stored("a/b")
+        with pytest.raises(BackendError) as caught:
+            list(chunks)
+        assert caught.value.code == "copy_missing"
+        assert destination.manifest("a/b") is None
+
+
+@pytest.mark.parametrize(
+    ("store", "status", "code", "words", "advice"),
+    [
+        ("s3", 403, b"InvalidObjectState", "a/b.json is in an archive", "lifecycle"),
+        ("s3", 403, b"RequestTimeTooSkewed", "refused", "clock"),
+        ("azure", 409, b"BlobArchived", "a/b.json is in an archive", "lifecycle"),
+        ("azure", 409, b"BlobImmutableDueToPolicy", "refused", "immutability"),
+        ("azure", 403, b"AuthorizationFailure", "refused", "firewall"),
+        ("azure", 403, b"KeyBasedAuthenticationNotPermitted", "refused", "identity"),
+        ("azure", 403, b"AuthorizationPermissionMismatch", "refused", "may read"),
+    ],
+)
+def test_the_advice_follows_the_stores_error_code(store, status, code, words, advice):
+    with (
+        fake_s3(lambda *_: (status, ERROR % code)) as url,
+        pytest.raises(BackendError, match=words) as caught,
+    ):
+        client_of(store, url).manifest("a/b")
+    assert caught.value.code == "place_refused"
+    assert advice in str(caught.value.advice)
