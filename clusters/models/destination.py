@@ -2,16 +2,24 @@
 
 from dataclasses import asdict
 from datetime import timedelta
-from typing import ClassVar, Self
+from typing import Any, ClassVar, Self
 
 from django.conf import settings as django_settings  # noqa: TID251 (the user model)
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
-from clusters.models.encryption import decrypt_fields, encrypt_fields
+from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
+
+# A worker of an earlier release cannot load a row that has one of these fields.
+_STORED_ONLY_IF_SET = {"account", "machine_identity", "sas_token"}
+
+
+def _as_stored(value: DestinationAddress | DestinationSecrets) -> dict[str, Any]:
+    fields = asdict(value).items()
+    return {name: one for name, one in fields if one or name not in _STORED_ONLY_IF_SET}
 
 
 class Place(Leased):
@@ -102,6 +110,10 @@ class Place(Leased):
     def address(self) -> DestinationAddress:
         return DestinationAddress(**self.where)
 
+    @address.setter
+    def address(self, address: DestinationAddress) -> None:
+        self.where = _as_stored(address)
+
     @property
     def has_weekly_drill(self) -> bool:
         return self.drills_since is not None
@@ -111,8 +123,15 @@ class Place(Leased):
         """Return the secrets; DecryptionError if the secret key has changed."""
         return DestinationSecrets(**decrypt_fields(self.sealed_secrets))
 
+    @property
+    def sas_token(self) -> str:
+        try:
+            return self.secrets.sas_token if self.where.get("account") else ""
+        except DecryptionError:  # the next sync reports it
+            return ""
+
     def seal_secrets(self, secrets: DestinationSecrets) -> Self:
-        self.sealed_secrets = encrypt_fields(asdict(secrets))
+        self.sealed_secrets = encrypt_fields(_as_stored(secrets))
         return self
 
     # Earlier releases exported these three methods.

@@ -32,7 +32,9 @@ from clusters.models import (
 from clusters.queries.advice.views import finding_tab
 from tests import builders, drill_results
 from tests.actions.alerts.test_analyses import explained
+from tests.actions.alerts.test_backups_and_operations import destination_with_sas
 from tests.alert_evaluation import Evaluations, ago, check, checked_cluster
+from tests.builders import snapshot_row
 from tests.engine.conftest import ACTOR
 from tests.engine.external.surveys import NAMES, answers_of, check_with
 from tests.incidents.shortages import short_of_space
@@ -131,6 +133,11 @@ def uncopied_log(cluster):
 def newer_keys(cluster):
     copies = warned.destination(approved_for_keys=True).key_copies
     copies.create(cluster_uuid=cluster.pk, is_foreign=True, saved_at=ago())
+
+
+def expiring_sas(_cluster):
+    snapshot_row()
+    destination_with_sas(days=13)
 
 
 def stored(code, cluster):
@@ -270,6 +277,7 @@ SITUATIONS = [
     ),
     Situation("plain", partial(recorded, lag=90), "change_log_lag", "manual", OTHER),
     Situation("plain", uncopied_log, "change_log_copy", PLACES, OTHER),
+    Situation("plain", expiring_sas, "sas_expiring", PLACES, OTHER),
     Situation("tls", newer_keys, "key_copy_newer", "manual", OTHER),
     Situation("plain", gap, "change_log_gap", "manual", OTHER),
     Situation(

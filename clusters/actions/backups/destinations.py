@@ -2,7 +2,7 @@
 
 import os
 import uuid
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
@@ -52,11 +52,11 @@ def add_destination(
     _reject_snapshot_folder(request)
     destination = Place(
         name=request.name,
-        where=asdict(request.where),
         is_encrypted=bool(request.secrets.passphrase),
         created_by=actor.user,
         drills_since=timezone.now() if weekly_drill else None,
     ).seal_secrets(request.secrets)
+    destination.address = request.where
     try:
         with transaction.atomic():
             destination.save(force_insert=True)
@@ -116,7 +116,7 @@ def change_key(
         *sas_problems(secrets, timezone.now().timestamp()),
     ):
         raise SpecError(errors)
-    destination.where = asdict(where)
+    destination.address = where
     destination.seal_secrets(secrets).save(update_fields=["where", "sealed_secrets"])
     return _sync_now(destination)
 

@@ -18,6 +18,7 @@ from clusters.core.cluster_finding import (
 from clusters.core.text import NOTHING, Text, say
 
 NO_OFFSITE, FAILED_TEST = "no_offsite_backup", "backup_verification_failed"
+SAS_EXPIRING = "sas_expiring"
 LABELS = {
     **{code: texts[0] for code, texts in MESSAGES.items()},
     "snapshot_folder_mismatch": say("wrong snapshot folder"),
@@ -29,6 +30,7 @@ LABELS = {
     "change_log_copy": say("copy overdue"),
     "copy_overdue": say("copy overdue"),
     "destination_failing": say("destination failing"),
+    SAS_EXPIRING: say("SAS token expiring"),
     "key_copy_newer": say("CA keys not saved"),
     **drills.LABELS,
 }
@@ -67,6 +69,7 @@ class Destination:
     copied: Mapping[str, float] = field(default_factory=dict)
     late_changes: Collection[str] = ()
     newer_keys: Collection[str] = ()
+    near_sas_expiry: float | None = None
 
 
 class Offsite(NamedTuple):
@@ -122,6 +125,20 @@ def is_verification_old(taken_at: float, now: float) -> bool:
 def failing_destination(name: str, failure: Event) -> Finding:
     what = say("The backup destination {name} is failing.", name=name)
     return _finding("destination_failing", what, _CHECK_LINK, failure, destination=name)
+
+
+def expiring_sas(name: str, expiry: float) -> Finding:
+    what = say(
+        "The SAS token of the destination {name} is not valid after {when} UTC.",
+        name=name,
+        when=_minute(expiry),
+    )
+    remedy = Remedy(
+        text=say("Create a new token, and change the destination's credentials."),
+        kind=RemedyKind.LIST_DESTINATIONS,
+        commands=(f"etcdpanel destination set {name} --secret-key-file FILE",),
+    )
+    return _finding(SAS_EXPIRING, what, remedy, destination=name)
 
 
 def _finding(
@@ -191,6 +208,8 @@ def _copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
             uuid=facts.uuid,
         )
         yield _finding("key_copy_newer", what, Remedy(text=do))
+    if place.near_sas_expiry and (facts.newest or facts.interval_hours):
+        yield expiring_sas(name, place.near_sas_expiry)
     if place.failure:
         if facts.newest or facts.interval_hours:
             yield failing_destination(name, place.failure)

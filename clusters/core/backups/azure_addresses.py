@@ -31,6 +31,7 @@ _CONNECTION_STRING = re.compile(
     re.IGNORECASE,
 )
 _SAS = re.compile(r"(^|[?&])(sig|sv|sp)=[^=]")
+_ACCOUNT_KEY = re.compile(r"[A-Za-z0-9+/]{86}==")
 _EMULATOR_ACCOUNT = "devstoreaccount1"
 # What UseDevelopmentStorage=true stands for. Microsoft publishes this key.
 _EMULATOR = {
@@ -66,6 +67,7 @@ def names_azure(request: DestinationRequest) -> bool:
         path.partition("/")[0] == _EMULATOR_ACCOUNT
         or _CONNECTION_STRING.search(secret)
         or _SAS.search(secret)
+        or _ACCOUNT_KEY.fullmatch(secret)
     )
 
 

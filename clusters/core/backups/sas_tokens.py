@@ -3,7 +3,7 @@
 from urllib.parse import quote, unquote
 
 from clusters.core.backups.destinations import DestinationSecrets
-from clusters.core.clock import format_time, parse_utc_time
+from clusters.core.clock import DAY, format_time, parse_utc_time
 from clusters.core.errors import Problem, field_problem
 from clusters.core.text import say
 
@@ -23,10 +23,20 @@ def normalize_sas(text: str) -> str:
 
 def sas_expiry(token: str) -> float | None:
     """Return when a token expires, or None if only its stored access policy knows."""
-    try:
-        return max(parse_utc_time(_parse(token).get("se", "")), 0)
+    given = _parse(token)
+    expiry = given.get("se", "")
+    try:  # a user delegation SAS also ends with the key that signed it
+        return max(min(map(parse_utc_time, (expiry, given.get("ske", expiry)))), 0)
     except (ValueError, OverflowError):
         return None
+
+
+def near_sas_expiry(token: str, now: float) -> float | None:
+    """Return the expiry of a token that is due for replacement."""
+    # A user delegation SAS lasts at most a week.
+    notice = (2 if "ske" in _parse(token) else 14) * DAY
+    expiry = sas_expiry(token)
+    return expiry if expiry and expiry - now < notice else None
 
 
 def sas_problems(

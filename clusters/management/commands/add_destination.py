@@ -91,8 +91,15 @@ class Command(PanelCommand):
                 )
             self._offer_drills(destination)
         if destination.reason and not args.json:
-            self.print_error(f"{destination.reason} {destination.cure}".rstrip())
+            self._explain_failure(destination, is_kept=not is_refused)
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
+
+    def _explain_failure(self, destination: DestinationRow, *, is_kept: bool) -> None:
+        self.print_error(f"{destination.reason} {destination.cure}".rstrip())
+        if is_kept:
+            kept = _("It was added, and the panel keeps trying. To remove it: %s")
+            line = self.command_line("remove_destination", destination.name)
+            self.print_error(kept % line)
 
     def _offer_drills(self, destination: DestinationRow) -> None:
         if destination.usable is False:

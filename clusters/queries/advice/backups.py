@@ -18,6 +18,7 @@ from clusters.core.advice.backups import (
     Offsite,
 )
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
+from clusters.core.backups.sas_tokens import near_sas_expiry
 from clusters.core.text import Text
 from clusters.models import (
     ChangeRecorder,
@@ -107,6 +108,10 @@ def destination_failure(place: Place) -> Event:
     return Event(0, Text.from_json(place.reason), Text.from_json(place.cure))
 
 
+def find_near_sas_expiry(place: Place) -> float | None:
+    return near_sas_expiry(place.sas_token, timezone.now().timestamp())
+
+
 def _newest(keys: Sequence[str], **where: object) -> dict[str, float]:
     """Return when each cluster's newest matching snapshot was taken."""
     if not keys:
@@ -130,6 +135,7 @@ def _destination(
         is_offsite=not place.on_panel_disk,
         failure=destination_failure(place) if place.code else None,
         copied=_newest(due, copies__place=place),
+        near_sas_expiry=find_near_sas_expiry(place),
         late_changes=late.intersection(recorded),
         newer_keys={key for key in newer if not clusters[key].taken_over_by},
     )

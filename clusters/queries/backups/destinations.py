@@ -13,7 +13,6 @@ from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
-from clusters.models.encryption import DecryptionError
 from clusters.models.machines import machine_key
 from clusters.models.snapshot import STAYS_LOCAL
 from clusters.queries.texts import translate, translate_stored
@@ -159,20 +158,13 @@ def destination_name_problems(name: str) -> tuple[Problem, ...]:
     return (Problem(field="name", code="name_taken", text=text),)
 
 
-def _find_sas_expiry(destination: Place) -> datetime | None:
-    try:
-        expiry = sas_expiry(destination.secrets.sas_token)
-    except DecryptionError:  # the next sync reports it
-        return None
-    return None if expiry is None else datetime.fromtimestamp(expiry, UTC)
-
-
 def _row(destination: Place) -> DestinationRow:
     totals = Snapshot.objects.filter(
         copies__place=destination, deleted_at=None
     ).aggregate(count=Count("pk"), size=Sum("size"))
     local = Snapshot.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
     location, creator = destination.address, destination.created_by
+    expiry = sas_expiry(destination.sas_token)
     is_s3 = location.is_bucket and not location.is_azure
     return DestinationRow(
         name=destination.name,
@@ -181,7 +173,7 @@ def _row(destination: Place) -> DestinationRow:
         region=location.home_region if is_s3 else "",
         account=location.account,
         machine_identity=location.machine_identity,
-        sas_expires_at=_find_sas_expiry(destination) if location.is_azure else None,
+        sas_expires_at=datetime.fromtimestamp(expiry, UTC) if expiry else None,
         is_bucket=location.is_bucket,
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,

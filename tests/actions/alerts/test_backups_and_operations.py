@@ -3,6 +3,7 @@
 import pytest
 from django.utils import timezone
 
+from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.cluster_finding import build_warning
 from clusters.core.text import say
 from clusters.models import (
@@ -103,6 +104,29 @@ def test_destination_that_fails_and_then_lags_is_one_alert(alerts):
     assert alerts.events[1].clusters == ("a", "b")
     Place.objects.all().delete()
     assert alerts.lasting(60) == [("resolved", "destination_failing", "nas")]
+
+
+def destination_with_sas(days):
+    where = {
+        "address": "az://etcd",
+        "account": "shop",
+        "endpoint": "http://127.0.0.1:1",
+    }
+    place, _ = Place.objects.get_or_create(name="az", defaults={"where": where})
+    token = f"sp=rwdl&se={ago(days=-days):%Y-%m-%d}&sv=2022-11-02&sr=c&sig=x"
+    place.seal_secrets(DestinationSecrets(sas_token=token)).save()
+
+
+def test_an_expiring_sas_token_is_one_alert_until_it_is_replaced(alerts):
+    checked_cluster("b")
+    for name in "ab":
+        snapshot_row(name)
+    destination_with_sas(days=13)
+    assert alerts.lasting(300) == [("firing", "needs_attention", "az")]
+    destination_with_sas(days=-1)
+    assert alerts.lasting(60) == []
+    destination_with_sas(days=16)
+    assert alerts.lasting(60) == [("resolved", "needs_attention", "az")]
 
 
 def test_failed_verification_lasts_until_one_passes(alerts):

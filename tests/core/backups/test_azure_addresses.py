@@ -9,7 +9,7 @@ from clusters.core.backups.destinations import (
     build_destination_request,
     destination_problems,
 )
-from clusters.core.backups.sas_tokens import READ_ACCESS, sas_problem
+from clusters.core.backups.sas_tokens import READ_ACCESS, near_sas_expiry, sas_problem
 from clusters.core.errors import SpecError
 
 pytestmark = pytest.mark.quick
@@ -165,3 +165,16 @@ def test_account_tokens_stored_policies_and_reading_are_accepted():
     assert not sas_problem(SAS.replace("sr=c", "ss=bfqt&srt=sco"), NOW)
     assert not sas_problem("si=backup&sv=2022-11-02&sr=c&sig=a", NOW)
     assert not sas_problem(SAS.replace("racwdl", "rl"), NOW, READ_ACCESS)
+
+
+def test_a_user_delegation_token_ends_with_its_key():
+    token, end = f"{SAS}&ske=2027-01-08T00%3A00%3A00Z", NOW + 7 * 86_400
+    assert near_sas_expiry(token, NOW) is None
+    assert near_sas_expiry(token, end - 86_400) == end
+    assert sas_problem(token, end).code == "sas_expired"
+
+
+def test_an_account_key_for_an_unknown_server_asks_for_the_account():
+    with pytest.raises(SpecError) as refused:
+        parse("https://a.example/backups/etcd", "A" * 86 + "==")
+    assert [one.field for one in refused.value.problems] == ["account"]

@@ -9,9 +9,11 @@ from django.core.management import call_command, load_command_class
 
 from clusters.actions import Actor
 from clusters.backups.destination import SnapshotDestination
+from clusters.core.text import say
 from clusters.management import destinations
 from clusters.models import Place
 from clusters.models.audit import AuditEntry
+from clusters.models.encryption import decrypt_fields
 from clusters.models.operation import Via
 from etcdpanel.logs import EscapingFormatter
 
@@ -149,3 +151,25 @@ def test_a_commands_error_does_not_repeat_a_token(words, capsys, monkeypatch):
 def test_a_logged_traceback_has_no_signature():
     record = logging.makeLogRecord({"exc_info": (OSError, OSError(SAS_URL), None)})
     assert EscapingFormatter().format(record).endswith("&sig=[redacted]")
+
+
+def test_a_folder_is_stored_without_fields_that_earlier_workers_reject(tmp_path):
+    call_command("add_destination", "nas", str(tmp_path))
+    place = Place.objects.get()
+    assert set(place.where) == {"address", "endpoint", "region", "virtual_host", "ca"}
+    assert "sas_token" not in decrypt_fields(place.sealed_secrets)
+
+
+def test_the_command_says_that_it_keeps_an_unusable_destination(
+    tmp_path, monkeypatch, capsys
+):
+    failure = {"code": "place_full", "reason": say("There is no space left.").as_json()}
+    monkeypatch.setattr(
+        destinations,
+        "wait_until",
+        lambda *_: Place.objects.update(looked_at="2026-12-18T14Z", **failure),
+    )
+    with pytest.raises(SystemExit):
+        call_command("add_destination", "nas", str(tmp_path))
+    assert "To remove it: manage.py remove_destination nas" in capsys.readouterr().err
+    assert Place.objects.exists()

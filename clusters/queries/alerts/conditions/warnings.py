@@ -11,7 +11,12 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
-from clusters.core.advice.backups import FAILED_TEST, failing_destination
+from clusters.core.advice.backups import (
+    FAILED_TEST,
+    SAS_EXPIRING,
+    expiring_sas,
+    failing_destination,
+)
 from clusters.core.advice.certificates import CLIENT, SERVER
 from clusters.core.alerts.conditions import (
     Absence,
@@ -30,7 +35,11 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, SupersededMember
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind
-from clusters.queries.advice.backups import all_destinations, destination_failure
+from clusters.queries.advice.backups import (
+    all_destinations,
+    destination_failure,
+    find_near_sas_expiry,
+)
 from clusters.queries.advice.isolation import NOT_JUDGED
 from clusters.queries.advice.views import finding_tab
 from clusters.queries.alerts.conditions import certificates, space
@@ -55,7 +64,7 @@ _BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION, *_DRILL_RULES = RULES = (
 )
 # Other rules read the same data themselves.
 COVERED_ELSEWHERE = {"operation_paused", "host_unusable", "destination_failing"}
-COVERED_ELSEWHERE |= {SERVER, CLIENT, "ca_expiring", "ca_expired"}
+COVERED_ELSEWHERE |= {SERVER, CLIENT, "ca_expiring", "ca_expired", SAS_EXPIRING}
 # Stages in which a user may leave a cluster on purpose, while clients are switched.
 PLANNED = frozenset({"tls_unfinished", "rotation_unfinished"})
 # Problems of the panel's snapshot folder: one alert lists all their clusters.
@@ -198,6 +207,10 @@ def _report_destinations(
             next_step=failing.advice,
             path="/destinations/",
         )
+        if expiry := find_near_sas_expiry(destination):
+            cause, do = _describe([expiring_sas(destination.name, expiry)])
+            own = replace(condition, rule=_ATTENTION, key=f"{key}/{SAS_EXPIRING}")
+            context.findings.add(replace(own, cause=cause, next_step=do))
         if destination.code:
             context.findings.add(condition)
         elif missing and not context.clock.has_caught_up:
