@@ -58,7 +58,7 @@ from clusters.engine.steps.snapshots import (
     cap_reached_failure,
     disk_full_failure,
 )
-from clusters.models import ChangeSegment, Operation, Place
+from clusters.models import ChangeSegment, Operation, Place, Snapshot
 from clusters.models.change_log import (
     TtlSources,
     discard_damaged,
@@ -240,6 +240,7 @@ def _check_source(job: Job, observed: RewindState) -> Outcome | None:
             why=say("The change log is being copied to the panel's disk."), retry_in=0
         )
     if (source := observed.source) is None:
+        _request_segments(observed)
         spec = replace(job.spec, snapshot=observed.source_key)
         return await_download(replace(job, spec=spec))
     is_new = job.spec.snapshot in {"", REWOUND_SNAPSHOT}
@@ -273,6 +274,15 @@ def _describe_written(written: Manifest) -> Text:
 
 def _find_ttl_sources(source: Manifest, observed: RewindState) -> TtlSources:
     return find_ttl_sources(source, observed.revision, observed.data_time)
+
+
+def _request_segments(observed: RewindState) -> None:
+    """Let the sync that downloads the source download its change log too."""
+    for row in Snapshot.objects.filter(key=observed.source_key, deleted_at=None):
+        source = Manifest.from_json(row.manifest)
+        if segments := find_segments(source, observed.revision):
+            ttls = _find_ttl_sources(source, observed).segments
+            _await_segments(row.key, (*segments, *ttls))
 
 
 def _await_segments(source_key: str, segments: Sequence[Segment]) -> NotYet | None:
