@@ -4,6 +4,7 @@ import hashlib
 import json
 from collections.abc import Iterable
 from contextlib import suppress
+from datetime import UTC, datetime
 
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.core.backups.drill import FileFault
@@ -15,9 +16,8 @@ class RepairableDestination(ChangeLogDestination):
     """A destination whose files are addressed by their paths."""
 
     def list_paths(self) -> set[str]:
-        """Return the paths of the files in the clusters' folders."""
-        segments = (self.segment_path(*one) for one in self.list_segments())
-        return {*self._list_files(), *segments}
+        """Return the paths of the files, which in a folder omit the segments."""
+        return set(self._list_files())
 
     def has_file(self, path: str) -> bool:
         """Return whether a small file exists now, whatever the listing showed."""
@@ -69,3 +69,5 @@ class RepairableDestination(ChangeLogDestination):
 
     def replace_manifest(self, manifest: Manifest, panel: str) -> None:
         self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
+        if self._listing is not None:
+            self._listing[self.manifest_path(manifest.key)] = datetime.now(UTC)

@@ -7,7 +7,7 @@ from typing import ClassVar, Self
 from django.db import models, transaction
 from django.utils import timezone
 
-from clusters.core.backups.drill import DRILL, DrillReport
+from clusters.core.backups.drill import DRILL, DrillReport, FaultyFile
 from clusters.core.backups.drill_schedule import DrillSchedule
 from clusters.models.cluster import Cluster
 from clusters.models.destination import Place
@@ -106,6 +106,18 @@ class DrillState(models.Model):
 
     def __str__(self) -> str:
         return f"{self.cluster} ({self.place})"
+
+    def find_faults(self) -> tuple[FaultyFile, ...]:
+        """Return the files of the last drill that passed or named any."""
+        # A removed destination may have had the same name.
+        since_added = models.Q(finished_at__gte=self.place.created_at)
+        results = DrillResult.objects.filter(
+            since_added | models.Q(pk=self.result_id),
+            cluster_uuid=str(self.cluster_id),
+            destination=self.place.name,
+        )
+        reports = (row.report for row in results.iterator(20))
+        return next((one.files for one in reports if one.passed or one.files), ())
 
     @property
     def pair(self) -> tuple[str, int]:

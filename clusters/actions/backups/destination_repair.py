@@ -4,6 +4,7 @@ import base64
 from dataclasses import replace
 
 from django.db import transaction
+from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
 from clusters.actions.backups.destinations import (
@@ -11,10 +12,10 @@ from clusters.actions.backups.destinations import (
     check_destination,
 )
 from clusters.actions.policy import Policy, action
-from clusters.actions.submission import Actor
+from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.backups.destinations import MIN_PASSPHRASE_LENGTH
 from clusters.core.backups.faulty_files import advise_passphrase
-from clusters.core.backups.key_file import KEY_FILE
+from clusters.core.backups.key_file import KEY_FILE, KeyFiles
 from clusters.core.errors import BackendError, SpecError, field_problem
 from clusters.core.text import Text, say
 from clusters.models import Place
@@ -24,6 +25,7 @@ from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.destinations import find_destination
 
 
+@sensitive_variables()
 @action("destination.repair", Policy.CHANGE_PANEL, target="name")
 def repair_destination(
     actor: Actor, name: str, *, passphrase: str = "", new_key_file: bool = False
@@ -38,6 +40,8 @@ def repair_destination(
     # Whoever knows the passphrase can read the CA keys and archives there.
     if new_key_file or (passphrase and is_approved):
         authorize_key_approval(actor)
+    if passphrase and place.address.machine_identity:
+        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
     key_file = b""
     if passphrase or new_key_file:
         key_file = _choose_key_file(place, passphrase, is_new=new_key_file)
@@ -72,16 +76,25 @@ def _choose_key_file(place: Place, passphrase: str, *, is_new: bool) -> bytes:
                 raise _passphrase_error(error.code, error.text) from error
         except UnicodeDecodeError:  # another file with the same passphrase
             continue
+    _require_new_key_file(keys, passphrase, is_new=is_new)
+    return lock_identity(identity, passphrase)
+
+
+def _require_new_key_file(keys: KeyFiles, passphrase: str, *, is_new: bool) -> None:
+    """Refuse a passphrase that opens no key file, unless it may encrypt a new one."""
+    if keys.is_tested:
+        text = say("The passphrase is wrong: it does not open the intact key file.")
+        raise _passphrase_error("passphrase_wrong", text)
     if not is_new:
         text = say(
-            "The passphrase decrypts no key file of these copies. If it is correct, "
-            "an admin can write a new key file (--new-key-file)."
+            "The passphrase opens neither the destination's key file nor the panel's "
+            "copy. If you are sure of it, an admin can write a new key file "
+            "(--new-key-file), which makes it the destination's passphrase."
         )
         raise _passphrase_error("passphrase_wrong", text)
     if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         raise _passphrase_error("passphrase_short", text)
-    return lock_identity(identity, passphrase)
 
 
 def _get_identity(place: Place) -> str:

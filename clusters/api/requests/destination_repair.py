@@ -12,10 +12,10 @@ class DestinationRepairBody(StrictSerializer):
         allow_blank=True,
         max_length=DESTINATION_FIELDS["passphrase"].max_length,
         write_only=True,
-        help_text="The panel keeps the key file that it decrypts. It is not stored.",
+        help_text="Used once to find the valid key file, and not stored.",
     )
     new_key_file = StrictBooleanField(
         default=False,
-        help_text="Write a new key file if the passphrase decrypts none. Requires the "
+        help_text="Write a new key file if the panel has no intact one. Requires the "
         "Admin role.",
     )

@@ -1,8 +1,8 @@
 """Messages about the faulty files that a drill found, with the next step."""
 
 from collections.abc import Sequence
-from functools import reduce
 
+from clusters.core.alerts.conditions import join_first_sentences, join_sentences
 from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.key_file import KEY_FILE, KeyFiles
 from clusters.core.errors import BackendError
@@ -10,7 +10,6 @@ from clusters.core.text import Text, say
 
 # The next step is a repair of the destination, or a new snapshot.
 FILES_FAULTY, FILES_LOST = "drill_files_faulty", "drill_files_lost"
-_MAX_NAMED = 3
 
 
 def is_repairable(file: FaultyFile) -> bool:
@@ -19,11 +18,15 @@ def is_repairable(file: FaultyFile) -> bool:
 
 
 def faulty_files_error(
-    files: Sequence[FaultyFile], keys: KeyFiles, cluster: str, destination: str
+    files: Sequence[FaultyFile],
+    keys: KeyFiles,
+    cluster: str,
+    destination: str,
+    *,
+    is_repeated: bool = False,
 ) -> BackendError:
-    named = [_describe(file, keys) for file in files[:_MAX_NAMED]]
-    if rest := files[_MAX_NAMED:]:
-        named.append(say("Not listed: {count} more.", count=len(rest)))
+    """A fault `is_repeated` if the previous drill named its file too."""
+    named = join_first_sentences(_describe(file, keys) for file in files)
     steps = []
     if keys.needs_passphrase and any(file.name == KEY_FILE for file in files):
         steps.append(advise_passphrase(keys, destination))
@@ -38,20 +41,28 @@ def faulty_files_error(
     if not all(map(is_repairable, files)):
         steps.append(
             say(
-                "The panel no longer has every file, so take a new snapshot (etcdpanel "
-                "snapshot save {name}) and wait for its copy.",
+                "The panel no longer has some of these files, so take a new snapshot "
+                "(etcdpanel snapshot save {name}) and wait for its copy.",
+                name=cluster,
+            )
+        )
+    elif is_repeated:
+        steps.append(
+            say(
+                "If that has already failed, take a new snapshot (etcdpanel snapshot "
+                "save {name}) and wait for its copy.",
                 name=cluster,
             )
         )
     steps.append(say("Then repeat the drill."))
-    return BackendError(_join(named), code=code, advice=_join(steps))
+    return BackendError(named, code=code, advice=join_sentences(*steps))
 
 
 def advise_passphrase(keys: KeyFiles, destination: str) -> Text:
     if keys.has_copy or keys.is_replaced:
         return say(
-            "Enter the passphrase, so that the panel keeps the key file that it "
-            "decrypts (etcdpanel destination repair {name} --passphrase-file FILE).",
+            "Enter the passphrase, so that the panel can find the valid key file "
+            "(etcdpanel destination repair {name} --passphrase-file FILE).",
             name=destination,
         )
     return say(
@@ -68,7 +79,7 @@ def describe_untested(keys: KeyFiles, destination: str) -> Text:
             "The key file equals the panel's copy, but that copy was not tested with "
             "the passphrase."
         )
-    return _join([text, advise_passphrase(keys, destination)])
+    return join_sentences(text, advise_passphrase(keys, destination))
 
 
 def _describe(file: FaultyFile, keys: KeyFiles) -> Text:
@@ -81,7 +92,3 @@ def _describe(file: FaultyFile, keys: KeyFiles) -> Text:
             name=file.name,
         )
     return say("The file {name} is damaged at the destination.", name=file.name)
-
-
-def _join(sentences: Sequence[Text]) -> Text:
-    return reduce(lambda a, b: say("{first} {then}", first=a, then=b), sentences)

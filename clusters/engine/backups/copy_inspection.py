@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from django.utils import timezone
 
 from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import LOG_DAMAGED, Segment
 from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.faulty_files import describe_untested, faulty_files_error
@@ -41,7 +42,8 @@ class Inspection:
 def open_read_only(place: Place) -> RepairableDestination:
     """Open a destination, also if its marker or key file is missing."""
     files, secrets = create_client(place), place.secrets
-    if secrets.passphrase:  # no sync has unlocked the key, so it may be wrong
+    # No sync has unlocked the key, so the passphrase may be wrong.
+    if secrets.passphrase and files.has_file(MARKER_FILE):
         files.initialize(secrets.passphrase, is_known=True)
     return files
 
@@ -104,42 +106,73 @@ class CopyInspector:
                 *self._find_missing_segments(segments),
                 *(self._check_tls_keys(paths) if had_tls_keys else ()),
             )
-        return Inspection(faults, key_file.not_compared)
+            notes = key_file.not_compared
+            if self._has_archive():
+                notes += (say("The panel's archive was not tested."),)
+        return Inspection(faults, notes)
 
     def explain_snapshot(self, key: str, error: BackendError) -> FaultyFile | None:
         """Name the file of a failed download; None if retention has deleted it.
 
         An error that is not about the file is raised again.
         """
-        row = self._snapshots.filter(key=key).first()
-        return _explain(self._files.data_path(key), row, error)
+        rows = self._snapshots.filter(key=key)
+        own = rows.filter(copies__place=self._place, copies__is_foreign=False)
+        if _is_missing(error) and not own.exists():
+            return None
+        return _build_fault(self._files.data_path(key), rows.first(), error)
 
     def explain_segment(
         self, segment: Segment, error: BackendError
     ) -> FaultyFile | None:
         """Do as `explain_snapshot`; a merge deletes segments too."""
         row = self._segments.filter(name=segment.name, is_damaged=False).first()
-        return _explain(self._files.segment_path(self._uuid, segment.name), row, error)
+        if _is_missing(error) and (row is None or row.is_foreign):
+            return None
+        if row is None and self._is_replaced(segment):
+            return None
+        path = self._files.segment_path(self._uuid, segment.name)
+        return _build_fault(path, row, error)
+
+    def _is_replaced(self, segment: Segment) -> bool:
+        """Return whether a replay from a new listing would no longer read it."""
+        listed = set(self._list_segments())
+        run = RestoreWindow(listed, ()).find_run(segment.log, segment.last)
+        needed = run.select(segment.first - 1, segment.last) if run else []
+        return segment not in (needed or listed)
+
+    def _list_segments(self) -> Iterator[Segment]:
+        names = (n for uuid, n in self._files.list_segments() if uuid == self._uuid)
+        return filter(None, map(Segment.parse, names))
 
     def describe(self, faults: Sequence[FaultyFile]) -> BackendError:
         keys, name = load_key_files(self._place), self._cluster.get().name
-        return faulty_files_error(faults, keys, name, self._place.name)
+        state = self._place.drill_states.filter(cluster=self._uuid).first()
+        repeated = set(faults).intersection(state.find_faults() if state else ())
+        # A new snapshot is no substitute for keys or the marker.
+        fixed = {KEY_FILE, MARKER_FILE, self._files.tls_keys_path(self._uuid)}
+        is_repeated = any(file.name not in fixed for file in repeated)
+        return faulty_files_error(
+            faults, keys, name, self._place.name, is_repeated=is_repeated
+        )
 
     def find_lacks(self, manifest: Manifest) -> tuple[Text, ...]:
         """Say what a new panel would need besides the data, and not find there."""
-        lacks, mark = list(self._find_lacking_keys(manifest)), Installation.mark()
-        if any(one.panel == mark for one in self._files.archives()):
+        has_archive = self._has_archive()
+        lacks = list(self._find_lacking_keys(manifest, has_archive=has_archive))
+        if has_archive:
             return tuple(lacks)
         if manifest.authentication and not manifest.create.get("tls"):
             lacks.append(
                 say(
-                    "The password of an etcd user with the role root is not there. A "
-                    "new panel needs it, unless it restores the cluster with TLS."
+                    "The destination has no password of an etcd user with the role "
+                    "root. A new panel needs one, unless it restores the cluster with "
+                    "TLS."
                 )
             )
         archive = say(
-            "No archive of the panel is there, so a new panel would lack its hosts, "
-            "users and settings."
+            "The destination has no panel archive, so a new panel would lack this "
+            "one's hosts, users and settings."
         )
         approve = say(
             "An admin can approve the destination (etcdpanel destination approve "
@@ -149,14 +182,24 @@ class CopyInspector:
         is_approved = self._place.approved_for_archives
         return (*lacks, archive if is_approved else self._advise(archive, approve))
 
-    def _find_lacking_keys(self, manifest: Manifest) -> Iterator[Text]:
+    def _has_archive(self) -> bool:
+        return Installation.mark() in {one.panel for one in self._files.archives()}
+
+    def _find_lacking_keys(
+        self, manifest: Manifest, *, has_archive: bool
+    ) -> Iterator[Text]:
         current = next(current_backups(self._cluster), None)
         if not (current or manifest.create.get("tls")):
             return
         absent = say(
-            "The CA keys are not there, so the clients of a restored cluster would "
-            "need new certificates."
+            "The destination has no CA keys, so the clients of a restored cluster "
+            "would need new certificates."
         )
+        if has_archive and current:
+            absent = say(
+                "The destination has CA keys only in the panel's archive. Without a "
+                "restore of the panel, clients would need new certificates."
+            )
         approve = say(
             "An admin can approve the destination (etcdpanel destination approve "
             "{name}).",
@@ -174,13 +217,14 @@ class CopyInspector:
     def _advise(self, lack: Text, approve: Text) -> Text:
         if not self._place.is_encrypted:
             approve = say("That needs a destination with a passphrase.")
-        return say("{first} {then}", first=lack, then=approve)
+        return join_sentences(lack, approve)
 
     def _check_marker(self) -> Iterator[FaultyFile]:
         fault = self._files.find_marker_fault()
+        is_known = self._place.secrets.identity or self._place.copies.exists()
         if fault and has_own_files(self._place, self._files):
             yield FaultyFile(name=MARKER_FILE, fault=fault, is_here=True)
-        else:
+        elif is_known or fault != FileFault.MISSING:
             self._files.initialize("", is_known=True)
 
     def _check_key_file(self) -> Inspection:
@@ -223,19 +267,19 @@ class CopyInspector:
 
     def _find_missing_segments(self, copied: set[Segment]) -> Iterator[FaultyFile]:
         """Uploads go in order, so a gap before a copy counts even if not indexed."""
-        names = {n for uuid, n in self._files.list_segments() if uuid == self._uuid}
-        window = RestoreWindow(filter(None, map(Segment.parse, names)), ())
+        listed = set(self._list_segments())
+        window = RestoreWindow(listed, ())
         ends = {one.log: one.first for one in sorted(copied)}
         rows = self._segments.filter(is_damaged=False, is_foreign=False)
         due = timezone.now().timestamp() - _UPLOAD_SECONDS
         for row in rows.only("name", "is_here", "held_until").order_by("until"):
-            if row.name in names:
+            if (one := row.segment) in listed:
                 continue
-            one = row.segment
             run = window.find_run(one.log, one.last)
             is_covered = one.is_mismatch or (run and run.start < one.first)
-            is_passed = row.is_here and one.first <= one.last < ends.get(one.log, 0)
-            if one in copied or (is_passed and not is_covered and row.held_until < due):
+            has_later_copy = one.first <= one.last < ends.get(one.log, 0)
+            is_due = row.is_here and row.held_until < due
+            if one in copied or (has_later_copy and is_due and not is_covered):
                 path = self._files.segment_path(self._uuid, row.name)
                 yield _missing(path, is_here=row.is_here)
 
@@ -254,12 +298,15 @@ def _missing(path: str, *, is_here: bool) -> FaultyFile:
     return FaultyFile(name=path, fault=FileFault.MISSING, is_here=is_here)
 
 
-def _explain(
-    path: str, row: Snapshot | ChangeSegment | None, error: BackendError
-) -> FaultyFile | None:
+def _is_missing(error: BackendError) -> bool:
+    """Tell a missing file from a damaged one, and raise any other error."""
     if error.code not in _BAD_FILE_CODES:
         raise error
-    if error.code == "copy_missing":
-        return _missing(path, is_here=row.is_here) if row else None
-    is_here = row is not None and row.is_here
-    return FaultyFile(name=path, fault=FileFault.DAMAGED, is_here=is_here)
+    return error.code == "copy_missing"
+
+
+def _build_fault(
+    path: str, row: Snapshot | ChangeSegment | None, error: BackendError
+) -> FaultyFile:
+    fault = FileFault.MISSING if _is_missing(error) else FileFault.DAMAGED
+    return FaultyFile(name=path, fault=fault, is_here=bool(row and row.is_here))

@@ -1,7 +1,6 @@
 """The part of a sync that copies faulty files again.
 
-Each file is replaced in one write, and nothing is deleted. A path leaves the queue once
-it is written, is no longer needed, or can never be written.
+Each file is replaced in one write, and nothing is deleted.
 """
 
 from dataclasses import replace
@@ -11,6 +10,7 @@ from django.db import transaction
 from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.panel_archive import read_chunks
 from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError
@@ -57,8 +57,8 @@ class CopyRepair:
         self._place, self._files, self._pace = place, files, interrupter
         self._folder = catalog.folder
 
-    def repair(self, path: str) -> BackendError | None:
-        """Return why a file can never be copied; raise if a later sync may succeed."""
+    def repair(self, path: str) -> None:
+        """Write a file, unless retention or a merge has deleted its row."""
         self._pace.check()
         cluster_uuid = path.partition("/")[0]
         try:
@@ -72,9 +72,32 @@ class CopyRepair:
                 self._repair_segment(cluster_uuid, path)
             elif path != MARKER_FILE:
                 self._repair_snapshot(path)
-        except _UnrepairableError as error:
-            return error
-        return None
+        except _UnrepairableError:
+            raise
+        except BackendError as error:
+            text = say("The file {name} was not replaced.", name=path)
+            advice = say(
+                "Repeat the repair. If the destination forbids overwriting files, take "
+                "a new snapshot instead."
+            )
+            raise BackendError(
+                join_sentences(text, error.text),
+                code=error.code,
+                advice=join_sentences(error.advice, advice),
+            ) from error
+
+    def restore_manifests(self) -> None:
+        """Write the lost manifests of copies that the panel cannot upload again.
+
+        The sync would otherwise forget such a copy, and delete its data as unfinished.
+        """
+        if not may_make_changes():
+            return
+        files, paths = self._files, self._files.list_paths()
+        own = self._place.copies.filter(is_foreign=False, snapshot__is_here=False)
+        for key in own.values_list("snapshot__key", flat=True):
+            if files.data_path(key) in paths and files.manifest_path(key) not in paths:
+                self.repair(files.manifest_path(key))
 
     @transaction.atomic
     def dequeue(self, path: str) -> None:
@@ -84,9 +107,11 @@ class CopyRepair:
 
     def _repair_segment(self, cluster_uuid: str, path: str) -> None:
         name = path.rpartition("/")[2].removesuffix(".age")
-        rows = ChangeSegment.intact(cluster_uuid).filter(name=name, is_here=True)
+        rows = ChangeSegment.intact(cluster_uuid).filter(name=name)
         if (row := rows.first()) is None:
             return
+        if not row.is_here:
+            raise _original_damaged_error(path)
         folder = ChangeLogFolder(self._folder.root, cluster_uuid)
         try:
             content = folder.read_bytes(row.segment)
@@ -101,8 +126,9 @@ class CopyRepair:
             return
         manifest = Manifest.from_json(row.manifest)
         if path == self._files.data_path(key):
-            if row.is_here:
-                self._repair_data(manifest, path)
+            if not row.is_here:
+                raise _original_damaged_error(path)
+            self._repair_data(manifest, path)
         elif not is_manifest_intact(self._files.manifest(key), row):
             is_foreign = row.copies.filter(place=self._place, is_foreign=True).exists()
             panel = "" if is_foreign else Installation.mark()
@@ -159,7 +185,7 @@ class CopyRepair:
 
 def _original_damaged_error(path: str) -> BackendError:
     return _UnrepairableError(
-        say("The file {name} is damaged on the panel's disk too.", name=path),
+        say("The panel has no intact original of the file {name}.", name=path),
         code="original_damaged",
         advice=say("Take a new snapshot of its cluster, and repeat the drill."),
     )

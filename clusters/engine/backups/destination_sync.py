@@ -227,10 +227,12 @@ class _Sync:
         with interrupter.polling():
             home = self._catalog.folder.root.parent
             may_write = partial(self._may_write, files)
+            repair = CopyRepair(destination, files, self._catalog, interrupter)
             with self._collect_errors():
-                self._repair(files, interrupter)
+                self._repair(files, repair)
             self._update(
                 files,
+                repair,
                 SnapshotCopier(destination, files, self._catalog, interrupter),
                 ArchiveSync(destination, files, interrupter, home, may_write),
             )
@@ -243,18 +245,24 @@ class _Sync:
             raise self._errors[0]
         _record_success(destination)
 
-    def _repair(self, files: RepairableDestination, interrupter: Interrupter) -> None:
-        """Run before the listing, which forgets a copy without a manifest."""
-        repair = CopyRepair(self._destination, files, self._catalog, interrupter)
+    def _repair(self, files: RepairableDestination, repair: CopyRepair) -> None:
+        """Try each file once, so that one that is refused blocks nothing.
+
+        An unreachable destination fails `_may_write`, and keeps the rest of its queue.
+        """
         for path in self._destination.files_to_repair or ():
             if not self._may_write(files):
                 return
-            if error := repair.repair(path):
-                self._record(error)
+            with self._collect_errors():
+                repair.repair(path)
             repair.dequeue(path)
 
     def _update(
-        self, files: ChangeLogDestination, copier: SnapshotCopier, archives: ArchiveSync
+        self,
+        files: ChangeLogDestination,
+        repair: CopyRepair,
+        copier: SnapshotCopier,
+        archives: ArchiveSync,
     ) -> None:
         began, segments = timezone.now(), self._segments(files)
         own = Place.objects.filter(pk=self._destination.pk)
@@ -263,6 +271,8 @@ class _Sync:
         with files.one_listing():
             # First, so that no snapshot is offered for a restore without its keys.
             index_keys(self._destination, files)
+            with self._collect_errors():
+                repair.restore_manifests()
             copier.index.refresh()
             segments.index(known_segments)
             archives.index()

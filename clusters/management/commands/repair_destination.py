@@ -26,7 +26,7 @@ from clusters.queries.backups.destination_repair import (
 class Command(PanelCommand):
     """Waits for the copies, so that a drill can follow at once."""
 
-    help = gettext_noop("Copy the files again that a drill found missing or damaged.")
+    help = gettext_noop("Replace the files that a drill found missing or damaged.")
     examples = ("offsite", "offsite --passphrase-file passphrase.txt")
     performs = repair_destination
 
@@ -41,7 +41,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--new-key-file",
             action="store_true",
-            help=_("write a new key file if the passphrase decrypts none"),
+            help=_("write a new key file if the panel has no intact one"),
         )
 
     def run(self, args: Namespace) -> ExitCode:
@@ -67,8 +67,10 @@ class Command(PanelCommand):
 
     def _print_result(self, paths: tuple[str, ...], repair: DestinationRepair) -> None:
         lost = _("The panel no longer has these files. Take a new snapshot instead.")
-        done = _("Done with these files. Repeat the drill to test them.")
-        for heading, names in ((done, paths), (lost, repair.lost)):
+        done = _("Copied again, unless no longer needed. Repeat the drill to test:")
+        if set(paths) - set(repair.files):  # only the passphrase has added it
+            self.print_line(_("The passphrase opens the key file."))
+        for heading, names in ((done, repair.files), (lost, repair.lost)):
             if names:
                 self.print_line(heading)
             for name in names:

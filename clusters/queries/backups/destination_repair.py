@@ -29,8 +29,7 @@ class DestinationRepair:
 
 def destination_repair(name: str) -> DestinationRepair:
     place = find_destination(name)
-    results = (state.result for state in place.drill_states.select_related("result"))
-    faulty = [file for result in results if result for file in result.report.files]
+    faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
     files = {file.name for file in faulty if is_repairable(file)}
     needs_passphrase = False
     with suppress(DecryptionError):  # the destination's status reports it

@@ -28,7 +28,7 @@ class RepairForm(forms.Form):
         max_length=_MAX_LENGTH,
         required=False,
         strip=False,
-        help_text=_("The panel keeps the key file that it decrypts. It is not stored."),
+        help_text=_("Used once to find the valid key file, and not stored."),
     )
     new_key_file = forms.BooleanField(required=False)
     passphrase_again = forms.CharField(

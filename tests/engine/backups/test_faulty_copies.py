@@ -1,6 +1,7 @@
 """Missing and damaged files at a destination are named, and a repair replaces them."""
 
 import base64
+import os
 import shutil
 import time
 import uuid
@@ -27,6 +28,7 @@ from clusters.core.backups.drill import DrillReport
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE, KeyFiles
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, SpecError
+from clusters.core.text import NOTHING
 from clusters.engine import wiring
 from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
 from clusters.management.commands import repair_destination as command
@@ -99,12 +101,16 @@ def drill():
             list(files.read_segment(cluster, name))
         except BackendError as error:
             faults.append(check.explain_segment(Segment.parse(name), error))
+    record(DrillReport(passed=not faults, files=tuple(faults)))
+    return faults
+
+
+def record(report):
     request = {"destination": "vault", "drill": Place.objects.get().pk}
     operation = Operation(
         pk=uuid.uuid4(), cluster=Cluster.objects.get(), request=request
     )
-    DrillResult.record(operation, DrillReport(passed=not faults, files=tuple(faults)))
-    return faults
+    DrillResult.record(operation, report)
 
 
 def repair(**options):
@@ -133,6 +139,12 @@ def open_as_new_panel(passphrase):
 
 def is_readable_with(passphrase):
     return open_as_new_panel(passphrase).manifest(Snapshot.objects.get().key)
+
+
+def drop_original():
+    catalog = wiring.get_snapshot_catalog()
+    catalog.folder.remove(Snapshot.objects.get().key)
+    catalog.index()
 
 
 def store_as_earlier_release(content):
@@ -202,9 +214,7 @@ def test_a_gap_that_a_listing_forgot_is_named_but_a_pending_upload_is_not(vault)
 
 
 def test_without_the_original_the_next_step_is_a_new_snapshot(vault, finish):
-    catalog = wiring.get_snapshot_catalog()
-    catalog.folder.remove(Snapshot.objects.get().key)
-    catalog.index()
+    drop_original()
     max(vault.glob(MANIFEST)).unlink()
     assert drill()
     assert (repair(), drill()) == ("", [])
@@ -226,6 +236,97 @@ def test_a_damaged_original_is_reported_and_not_copied(vault, pattern):
     assert repair() == "original_damaged"
     assert contents(vault) == before
     assert not Place.objects.get().files_to_repair
+    assert "etcdpanel snapshot save a" in str(inspector_advice())
+
+
+def test_a_file_that_cannot_be_replaced_blocks_no_other_and_no_later_sync(vault):
+    first, second, _ = sorted(vault.glob(SEGMENT))
+    for file in (first, second, vault / KEY_FILE):
+        flip_byte(file)
+    assert len(drill()) == 3
+    first.unlink()
+    first.mkdir()
+    assert repair()
+    place = Place.objects.get()
+    assert (first.name in str(place.reason), place.files_to_repair) == (True, None)
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    assert not Place.objects.get().code
+    first.rmdir()
+    assert [vault / one.name for one in drill()] == [first]
+
+
+def test_a_drill_that_fails_early_does_not_hide_the_files_to_repair(vault):
+    flip_byte(max(vault.glob(SNAPSHOT)))
+    assert drill()
+    record(DrillReport(passed=False, code="disk_full"))
+    assert (repair(), drill()) == ("", [])
+    record(DrillReport(passed=False, code="disk_full"))
+    assert not repair_destination(ACTOR, "vault")
+
+
+def test_a_sync_keeps_the_only_copy_whose_manifest_is_lost(vault):
+    drop_original()
+    max(vault.glob(MANIFEST)).unlink()
+    os.utime(data := max(vault.glob(SNAPSHOT)), (0, 0))
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    assert (data.exists(), Place.objects.get().copies.count()) == (True, 1)
+    assert is_readable_with(PASSPHRASE)
+
+
+def test_an_original_that_was_lost_after_the_drill_is_reported(vault):
+    flip_byte(max(vault.glob(SNAPSHOT)))
+    assert drill()
+    drop_original()
+    assert repair() == "original_damaged"
+
+
+def test_a_foreign_copy_that_is_deleted_during_the_download_is_no_fault(vault):
+    key, segment = Snapshot.objects.get().key, ChangeSegment.objects.first().segment
+    gone = BackendError(NOTHING, code="copy_missing")
+    for is_foreign in (False, True):
+        for rows in (Place.objects.get().copies, ChangeSegment.objects):
+            rows.update(is_foreign=is_foreign)
+        assert (inspector().explain_snapshot(key, gone) is None) == is_foreign
+        assert (inspector().explain_segment(segment, gone) is None) == is_foreign
+
+
+def test_a_damaged_segment_is_no_fault_once_its_merged_file_is_there(vault):
+    first, middle, last = sorted(row.segment for row in ChangeSegment.objects.all())
+    damaged = BackendError(NOTHING, code="copy_damaged")
+    ChangeSegment.objects.update(deleted_at=timezone.now())
+    assert inspector().explain_segment(middle, damaged)
+    merged = replace(first, last=last.last, until=last.until)
+    max(vault.glob(SEGMENT)).with_stem(merged.name).touch()
+    assert inspector().explain_segment(middle, damaged) is None
+
+
+def test_a_destination_before_its_first_sync_has_no_faults(vault):
+    where, secrets = Place.objects.get().address, DestinationSecrets(passphrase=OTHER)
+    Place.objects.all().delete()
+    shutil.rmtree(vault)
+    vault.mkdir()
+    actions.add_destination(
+        ACTOR, DestinationRequest(name="vault", where=where, secrets=secrets)
+    )
+    assert (drill(), contents(vault)) == ([], {})
+
+
+def test_a_wrong_passphrase_never_replaces_a_tested_key_file(vault):
+    assert refusal(passphrase=OTHER, new_key_file=True) == "passphrase_wrong"
+    assert is_readable_with(PASSPHRASE)
+
+
+def test_only_an_admin_changes_the_key_file_with_the_machines_identity(vault):
+    actions.approve_destination(ACTOR, "vault", approved=False)
+    place = Place.objects.get()
+    secrets = place.secrets
+    place.where |= {"machine_identity": True}  # a folder looks for no credentials
+    place.seal_secrets(secrets).save()
+    operator = replace(ACTOR, user=User.objects.create_user("olga"))
+    with pytest.raises(PanelError, match=r"(?i)admin"):
+        repair_destination(operator, "vault", passphrase=PASSPHRASE)
 
 
 def test_nothing_is_written_to_a_disk_that_was_unmounted_after_the_drill(vault):
@@ -339,7 +440,10 @@ def test_what_a_new_panel_lacks_follows_the_files_there(vault):
     approve_archives(ACTOR, "vault")
     assert not lacks()
     actions.approve_destination(ACTOR, "vault", approved=False)
-    assert "The CA keys are not there" in lacks()
+    assert "CA keys only in the panel's archive" in lacks()
+    assert "archive was not tested" in str(*inspector().inspect().not_compared)
+    approve_archives(ACTOR, "vault", approved=False)
+    assert "has no CA keys" in lacks()
     assert not drill()
 
 
