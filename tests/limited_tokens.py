@@ -7,7 +7,7 @@ from clusters.actions.audit import record
 from clusters.models import Alert, ApiToken, Cluster, Operation, Silence, Snapshot
 from clusters.models.operation import Via
 from tests import builders
-from tests.drill_reports import store_result
+from tests.drill_results import store_result
 from tests.stored_alerts import store_alert, store_silence
 
 # No response to a token for OWN may contain the name OTHER.

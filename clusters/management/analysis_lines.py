@@ -3,13 +3,12 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
-from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters.core.analysis.results import AnalysisResult, Row, RowKind, SnapshotScope
 from clusters.core.clock import format_time
 from clusters.management.tables import format_table
-from clusters.queries.texts import translate
+from clusters.queries.texts import format_bytes, translate
 
 _Row = TypeVar("_Row", bound=Row)
 _MAX_PREFIXES = 10
@@ -53,19 +52,19 @@ def _tables(result: AnalysisResult) -> Iterator[str]:
         else _("Space in the database:"),
         (_("SIZE"), _("CURRENT"), _("OLD"), _("KEYS")),
         [row for row in result.history if row.bytes],
-        lambda r: (*map(_size, (r.bytes, r.current_bytes, r.old_bytes)), r.keys),
+        lambda r: (*map(format_bytes, (r.bytes, r.current_bytes, r.old_bytes)), r.keys),
     )
     yield from _table(
         _("Growth since the snapshot %s:") % _describe(result.compared_with),
         (_("SIZE"), _("CURRENT"), _("KEYS")),
         result.growth,
-        lambda r: (_size(r.bytes), _size(r.current_bytes), r.keys),
+        lambda r: (format_bytes(r.bytes), format_bytes(r.current_bytes), r.keys),
     )
     yield from _table(
         _("Writes per second:"),
         (_("WRITES"), _("SIZE")),
         result.writes,
-        lambda r: (f"{r.writes_per_second:.1f}", _size(r.bytes_per_second)),
+        lambda r: (f"{r.writes_per_second:.1f}", format_bytes(r.bytes_per_second)),
     )
     yield from _table(
         _("Slow requests:"),
@@ -105,7 +104,3 @@ def _label(row: Row) -> str:
 
 def _describe(scope: SnapshotScope | None) -> str:
     return f"{scope.id[:8]} ({format_time(scope.taken_at)} UTC)" if scope else ""
-
-
-def _size(count: float) -> str:
-    return filesizeformat(count).replace("\xa0", " ")

@@ -14,16 +14,7 @@ if TYPE_CHECKING:
         destination_row,
         is_on_one_machine,
     )
-    from clusters.queries.backups.drill_results import (
-        DrillRecord,
-        DrillStatus,
-        drill_history,
-        drill_list,
-        drill_record,
-        drill_statuses,
-        find_drill_record,
-        weekly_drill_bytes,
-    )
+    from clusters.queries.backups.drill_results import drill_history, weekly_drill_bytes
     from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
     from clusters.queries.backups.recovery_reports import (
         RecoveryReport,

@@ -13,6 +13,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext
 
 from clusters.core.command_lookup import to_current_line
@@ -92,3 +93,8 @@ def _value(name: str, value: Value) -> str | int | float:
         return translate(value)
     translator = _PARAM_TRANSLATORS.get(name)
     return translator(value) if translator and isinstance(value, str) else value
+
+
+def format_bytes(count: float) -> str:
+    """Format a size as the pages do, but with a plain space."""
+    return filesizeformat(count).replace("\xa0", " ")

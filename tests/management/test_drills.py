@@ -11,7 +11,7 @@ from clusters.core.text import quote
 from clusters.management import destinations
 from clusters.models import Operation, Place
 from tests import builders
-from tests.drill_reports import FAILED, PASSED, SEGMENT, end_drill, store_result
+from tests.drill_results import FAULTY, PASSED, SEGMENT, finish, store_result
 
 
 @pytest.fixture
@@ -27,7 +27,8 @@ def drill(manage, cluster, monkeypatch):
 
     def run(report, *flags):
         def start_and_end(*args, **kwargs):
-            return end_drill(start(*args, **kwargs), report)
+            finish(operation := start(*args, **kwargs), report)
+            return operation
 
         monkeypatch.setattr(actions, "start_drill", start_and_end)
         return manage("drill_cluster", "a", "--wait", *flags)
@@ -40,6 +41,7 @@ def test_passed_drill_prints_both_figures(drill, manage):
     report = (
         "The drill of a from nas passed.\n"
         "  Recovery time    12.3 s\n"
+        "  Full restore     about 20 s (estimated)\n"
         "  Would have lost  600 s (10 minutes), 1 revision\n"
         "  Recovered data   1,200 keys at revision 2811\n"
         "  Downloaded       3.0 MB\n"
@@ -66,7 +68,7 @@ def test_unknown_loss_is_not_zero(drill, seconds, revisions, text):
 
 
 def test_failed_drill_exits_with_1_and_names_the_files(drill):
-    report = replace(FAILED, files=FAILED.files * 23)
+    report = replace(FAULTY, files=FAULTY.files * 23)
     done = drill(report)
     assert (done.code, done.err.count(f"{SEGMENT} is missing")) == (1, 20)
     assert "and 3 more" in done.err
@@ -83,7 +85,7 @@ def test_unknown_destination_starts_nothing(drill):
 def test_history_says_what_was_not_compared_and_exports_text(manage, cluster):
     unchecked = {"compared_with": ComparedWith.NOTHING, "comparison": quote("=no hash")}
     store_result(cluster, replace(PASSED, **unchecked))
-    store_result(cluster, FAILED)
+    store_result(cluster, FAULTY)
     assert "=no hash" in manage("list_drills").out
     text = manage("list_drills", "--format", "csv", "--limit", "1").out
     failed, passed = csv.DictReader(text.splitlines())

@@ -61,4 +61,7 @@ def _choose(cluster: Cluster) -> Place:
         Place.objects.filter(copies__snapshot__cluster_uuid=str(cluster.pk))
     )
     used = [place for place in places if place in with_copies or place.pk in last]
-    return min(used or places, key=lambda place: last.get(place.pk, (True, 0)))
+    working = [place for place in places if not place.code]
+    return min(
+        used or working or places, key=lambda place: last.get(place.pk, (True, 0))
+    )

@@ -26,6 +26,9 @@ class DrillAnswer(Answer):
     """The result of a recovery drill. A figure is null if it is unknown."""
 
     recovery_seconds = described("How long the recovery took.")
+    estimated_restore_seconds = described(
+        "An estimate for restoring the whole cluster on a new panel."
+    )
     lost_seconds = described("The seconds of writes that a disaster would have lost.")
     lost_revisions = described("The revisions that a disaster would have lost.")
     snapshot = described("The snapshot that the recovery started from.")

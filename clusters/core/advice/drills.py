@@ -4,8 +4,15 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.backups.drill import DrillReport
+from clusters.core.backups.drill import (
+    DATA_REPLACED,
+    DIFFERS,
+    GAP,
+    NO_BACKUP,
+    DrillReport,
+)
 from clusters.core.backups.drill_schedule import DrillSchedule
+from clusters.core.backups.faulty_files import FILES_FAULTY, FILES_LOST
 from clusters.core.clock import format_time
 from clusters.core.cluster_finding import (
     Finding,
@@ -18,8 +25,16 @@ from clusters.core.text import NOTHING, Text, say
 
 FAILED, OVERDUE = "drill_failed", "drill_overdue"
 LABELS = {FAILED: say("drill failed"), OVERDUE: say("drill overdue")}
+_NEEDS_SNAPSHOT = {
+    FILES_LOST,
+    NO_BACKUP,
+    DATA_REPLACED,
+    GAP,
+    DIFFERS,
+    "snapshot_differs",
+}
 # Other failures, such as a timeout, do not show that the backup is faulty.
-_WRONG_DATA = {"drill_differs", "snapshot_differs"}
+_FAULTY = {*_NEEDS_SNAPSHOT, "place_empty"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,7 +63,7 @@ def judge_drills(
 def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
     name, report, schedule = facts.destination, facts.report, facts.schedule
     if report and not report.passed:
-        is_faulty = report.files or report.code in _WRONG_DATA
+        is_faulty = report.files or report.code in _FAULTY
         yield Finding(
             code=FAILED,
             label=NOTHING if facts.is_dismissed else LABELS[FAILED],
@@ -67,7 +82,7 @@ def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
         )
     if schedule and schedule.is_overdue(now):
         when = format_time(schedule.due_at(now))
-        why = say("It was started, but was cancelled or yielded to another operation.")
+        why = say("A user or another operation canceled the last attempt.")
         do = say("Run the drill now. If it cannot start, the error says why.")
         yield Finding(
             code=OVERDUE,
@@ -96,7 +111,9 @@ def describe_pass(facts: DrillFacts) -> Text:
         seconds=f"{report.recovery_seconds or 0:,.1f}",
     )
     lost = say("It is not known how many writes would have been lost.")
-    if report.lost_seconds is not None and report.lost_revisions is not None:
+    if report.lost_revisions == 0:
+        lost = say("No writes would have been lost.")
+    elif report.lost_seconds is not None and report.lost_revisions is not None:
         lost = say(
             "{seconds} s of writes would have been lost (revisions: {count}).",
             seconds=f"{report.lost_seconds:,.0f}",
@@ -107,9 +124,9 @@ def describe_pass(facts: DrillFacts) -> Text:
 
 def _remedies(cluster: str, name: str, report: DrillReport) -> tuple[Remedy, ...]:
     again = say("Run the drill again.")
-    if report.code == "drill_files_faulty":
+    if report.code == FILES_FAULTY:
         first = panel_remedy(name, report.advice, RemedyKind.REPAIR_DESTINATION)
-    elif report.code in {"drill_files_lost", *_WRONG_DATA}:
+    elif report.code in _NEEDS_SNAPSHOT:
         first = panel_remedy(cluster, report.advice, RemedyKind.SNAPSHOT_CLUSTER)
     else:
         return (_run_drill(cluster, name, report.advice or again),)

@@ -9,6 +9,9 @@ from clusters.core.text import NOTHING, Text
 
 # The variant of `prove`, and the field of its request that has the destination's ID.
 DRILL = "drill"
+# Error codes: a new panel would not get the cluster's data.
+NO_BACKUP, DATA_REPLACED = "drill_no_backup", "drill_data_replaced"
+GAP, DIFFERS = "drill_log_gap", "drill_differs"
 
 
 class FileFault(StrEnum):
@@ -44,6 +47,8 @@ class DrillReport:
     A failed drill has a `code`. `snapshot` is the key of the base snapshot. The lost
     writes are those that the destination lacked when it was listed. `comparison` says
     what was compared and what was not, and `lacks` what else a new panel would need.
+    `recovery_seconds` is measured, and ends with the temporary member's test;
+    `estimated_restore_seconds` predicts a restore of the whole cluster.
     """
 
     passed: bool
@@ -55,6 +60,7 @@ class DrillReport:
     keys: int | None = None
     downloaded_bytes: int = 0
     recovery_seconds: float | None = None
+    estimated_restore_seconds: float | None = None
     lost_seconds: float | None = None
     lost_revisions: int | None = None
     compared_with: ComparedWith = ComparedWith.NOTHING

@@ -8,19 +8,12 @@ from django.db import IntegrityError, transaction
 from django.db.models import F, QuerySet, prefetch_related_objects
 from django.utils import timezone
 
-from clusters.core.advice.backups import MAX_LAG_SECONDS
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.engine import routing
+from clusters.engine.backups.pending_copies import has_current_copies
 from clusters.engine.backups.scheduler import is_serving, start_operation
-from clusters.models import (
-    ChangeSegment,
-    Cluster,
-    DrillState,
-    Operation,
-    Place,
-    Snapshot,
-)
+from clusters.models import Cluster, DrillState, Operation, Place
 from clusters.models.compiled import compiled_once
 from clusters.models.drill import find_copied
 from clusters.models.drill_requests import build_drill_request
@@ -79,21 +72,11 @@ def _select_due(states: Sequence[DrillState], now: float) -> list[DrillState]:
     return sorted((s for s in states if s.pk in order), key=lambda s: order[s.pk])
 
 
-def _awaits_first_copies(state: DrillState) -> bool:
-    """A drill during the first sync would report a loss that is about to end."""
-    if state.result_id:
-        return False
-    key = str(state.cluster_id)
-    newest = Snapshot.taken.filter(cluster_uuid=key, deleted_at=None).first()
-    if newest and newest.is_here and not newest.copies.filter(place=state.place):
-        return True
-    late = ChangeSegment.pending_uploads(state.place, MAX_LAG_SECONDS)
-    return late.filter(cluster_uuid=key).exists()
-
-
 def _start(state: DrillState, due: Sequence[DrillState], now: datetime) -> bool:
     cluster = state.cluster
-    if routing.find_host_of_cluster(cluster.pk) or _awaits_first_copies(state):
+    if routing.find_host_of_cluster(cluster.pk):
+        return False
+    if not has_current_copies(state.place, str(cluster.pk)):
         return False
     reason = say("The weekly recovery drill is due.")
     with transaction.atomic():

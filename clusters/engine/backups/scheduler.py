@@ -55,7 +55,7 @@ _RETRY_AFTER_FAILURE = timedelta(hours=1)
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
 _RECORDING_SECONDS, _MAX_RECENT_BASES = 30, 3
-# How long a scheduled drill may run before a due snapshot cancels it.
+# How long a drill may run before a due snapshot cancels it.
 _DRILL_PATIENCE = timedelta(minutes=15)
 _VERIFY_INTERVAL = timedelta(days=1)
 # How long the snapshot after a restore is tried, if it is preempted or fails.
@@ -328,22 +328,24 @@ def start_operation(
             Event.first(operation, LogLine(code=f"{kind}_due", text=reason))
     except (IntegrityError, ConflictError):  # busy, or the panel makes no changes
         if kind == OperationKind.SNAPSHOT:
-            _cancel_long_drill(cluster)
+            _cancel_long_drill(cluster, request)
         return False
     return True
 
 
-def _cancel_long_drill(cluster: Cluster) -> None:
-    """Make way for a snapshot. Each further attempt may run longer, so one finishes."""
-    drills = Operation.active_drills().filter(
-        cluster=cluster, via=Via.PANEL, cancel_requested_at=None
-    )
-    if (drill := drills.first()) is None:
+def _cancel_long_drill(cluster: Cluster, request: Mapping[str, Any]) -> None:
+    """Make way for a snapshot. The first of a log or a branch cancels any drill."""
+    drills = Operation.active_drills().filter(cluster=cluster, cancel_requested_at=None)
+    is_first = "base_of" in request or SnapshotReason.AFTER_RESTORE.value in request
+    drill = drills.first()
+    if drill is None or not (is_first or drill.via == Via.PANEL):
         return
+    patience = _DRILL_PATIENCE
     state = cluster.drill_states.filter(place=drill.request[DRILL]).first()
-    last = state.result.report.recovery_seconds if state and state.result else None
-    repeats = min(max(state.attempts - 1, 0), 4) if state else 0
-    patience = max(_DRILL_PATIENCE * 4**repeats, timedelta(seconds=2 * (last or 0)))
+    if state and not is_first:  # each further attempt may run longer, so one finishes
+        last = state.result.report.recovery_seconds if state.result else None
+        repeats = min(max(state.attempts - 1, 0), 4)
+        patience = max(patience * 4**repeats, timedelta(seconds=2 * (last or 0)))
     drills.filter(created_at__lt=timezone.now() - patience).update(
         cancel_requested_at=Now(), cancel_actor="etcdpanel", next_run_at=Now()
     )

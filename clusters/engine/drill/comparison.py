@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from clusters.backups.contents import read_last_revision
-from clusters.core.backups.drill import ComparedWith
+from clusters.core.backups.drill import DIFFERS, ComparedWith
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace.encoding import NUL
@@ -16,24 +16,24 @@ from clusters.etcd.keyspace.digest import digest_keys, read_pages
 from clusters.models import Cluster
 
 
-def record_cluster_digest(
-    work: Workspace, cluster: Cluster, *, is_current: bool
-) -> None:
-    """Hash the keys before the download, during which etcd may compact them."""
-    work.progress.cluster_digest = ""
-    why = say("The cluster's data was replaced outside the panel.")
+def record_cluster_digest(work: Workspace, cluster: Cluster) -> None:
+    """Hash the cluster's keys, once for each chosen revision."""
+    if work.progress.why_not_compared:
+        return
     try:
-        if is_current:
-            with prepare_session(cluster)(NUL) as session:
-                pages = read_pages(session, work.progress.revision)
-                work.progress.cluster_digest = digest_keys(work.paced(pages)).sha256
-            why = say("The snapshot has writes after its stated revision.")
+        with prepare_session(cluster)(NUL) as session:
+            pages = read_pages(session, work.progress.revision)
+            work.progress.cluster_digest = digest_keys(work.paced(pages)).sha256
+        why = say(
+            "The cluster was written to while the snapshot was taken, so the two "
+            "cannot be compared key by key."
+        )
     except PanelError as error:
         work.pace()
         why = say("The cluster could not be read: {why}", why=error.text)
         if error.code == REVISION_COMPACTED:
             why = say("The cluster has compacted that revision.")
-    work.progress.uncompared = why.as_json()
+    work.progress.why_not_compared = why.as_json()
 
 
 def compare(
@@ -53,7 +53,7 @@ def compare(
             "All keys and values equal the cluster's at revision {revision}.",
             revision=revision,
         )
-    why = Text.from_json(work.progress.uncompared)
+    why = Text.from_json(work.progress.why_not_compared)
     # The hash of a replayed snapshot is the replay's own, and not the cluster's.
     base = recovered if recovered.key == work.source.key else test(work.source)
     if not base.proof["same"]:
@@ -83,7 +83,7 @@ def _differs_error(recovered: Manifest) -> BackendError:
             "{revision}.",
             revision=recovered.revision,
         ),
-        code="drill_differs",
+        code=DIFFERS,
         advice=say(
             "Take a new snapshot, which compares the members' data. When it has "
             "been copied, run the drill again."

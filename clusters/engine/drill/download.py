@@ -13,7 +13,7 @@ from django.db import connection
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.core.backups.change_log import Segment
-from clusters.core.backups.drill import DRILL, FaultyFile
+from clusters.core.backups.drill import DRILL, GAP, FaultyFile
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
@@ -21,7 +21,8 @@ from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine import shutdown
 from clusters.engine.backups.copier import verify_checksum
 from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
-from clusters.engine.drill.selection import GAP, UnusableBackupError, select_data
+from clusters.engine.drill.comparison import record_cluster_digest
+from clusters.engine.drill.selection import UnusableBackupError, select_data
 from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.models import Cluster, Operation, Place
 
@@ -63,8 +64,6 @@ def download_slice(work: Workspace) -> bool:
     except BackendError as error:  # also if unreachable: the client has retried
         work.pace()
         work.fail(error)
-    if work.report.code not in {"", GAP}:  # the listed data cannot be recovered
-        work.note(revision=None, lost_revisions=None, lost_seconds=None)
     return False
 
 
@@ -91,6 +90,8 @@ class _Download:
             self._select()
         with work.timing():
             self._fetch_segments()  # first, because a merge soon deletes them
+        record_cluster_digest(work, self._cluster)
+        with work.timing():
             self._fetch_snapshot()
         if work.report.files:
             raise self._inspector.describe(work.report.files)
@@ -102,20 +103,21 @@ class _Download:
             shutil.rmtree(self._log.path.parent, ignore_errors=True)
         work.progress.listings += 1
         found = self._inspector.inspect()
-        work.note(files=found.faults)
+        work.update_report(files=found.faults)
         work.progress.notes = [text.as_json() for text in found.not_compared]
         try:
             select_data(work, self._files, self._cluster)
         except UnusableBackupError as error:
             if found.faults:
                 raise self._inspector.describe(found.faults) from error
-            if error.code != GAP or work.progress.listings >= _GAP_LISTINGS:
+            work.progress.listings_with_gap += 1
+            if error.code != GAP or work.progress.listings_with_gap >= _GAP_LISTINGS:
                 raise
             threading.Event().wait(GAP_PAUSE_SECONDS)
             raise _UnfinishedError from error
-        work.note(lacks=(*work.report.lacks, *self._inspector.find_lacks(work.source)))
-        # The snapshot, the replayed one, and the temporary member's copy.
-        work.require_space((3 if work.progress.segments else 2) * work.source.size)
+        work.update_report(
+            lacks=(*work.report.lacks, *self._inspector.find_lacks(work.source))
+        )
 
     def _fetch_segments(self) -> None:
         progress = self._work.progress
@@ -189,7 +191,7 @@ class _Download:
         """Without a fault, retention or a merge has deleted the file: choose again."""
         work = self._work
         if fault:
-            work.note(files=tuple(dict.fromkeys((*work.report.files, fault))))
+            work.update_report(files=tuple(dict.fromkeys((*work.report.files, fault))))
             return
         if work.progress.listings >= _MAX_LISTINGS:
             raise error
@@ -197,7 +199,9 @@ class _Download:
         raise _UnfinishedError
 
     def _count(self, size: int) -> None:
-        self._work.note(downloaded_bytes=self._work.report.downloaded_bytes + size)
+        self._work.update_report(
+            downloaded_bytes=self._work.report.downloaded_bytes + size
+        )
 
     def _check_time(self) -> None:
         self._work.pace()

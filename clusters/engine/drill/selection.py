@@ -1,5 +1,6 @@
 """Choose a destination's newest data as a new panel would, and measure the loss."""
 
+import time
 from contextlib import suppress
 
 from django.utils import timezone
@@ -7,6 +8,7 @@ from django.utils import timezone
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.core.backups.change_log import describe_lost_end, get_log
 from clusters.core.backups.choice import Choice, describe_choice, list_newest
+from clusters.core.backups.drill import DATA_REPLACED, GAP, NO_BACKUP
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow
@@ -23,8 +25,6 @@ from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Snapshot
 from clusters.models.change_log import select_bases
 from clusters.models.history import load_history
-
-GAP = "drill_log_gap"
 
 
 class UnusableBackupError(BackendError):
@@ -43,18 +43,19 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
     """Store the files to download, the lost writes and the cluster's digest."""
     # Before the listing: a write that follows it is not lost by the destination.
     reached, now = _read_revision(cluster), timezone.now().timestamp()
-    with work.timing():
-        stored = _list_history(work, files, str(cluster.pk))
+    began = time.monotonic()
+    stored = _list_history(work, files, str(cluster.pk))
+    work.progress.listing_seconds = time.monotonic() - began
     own, choices = load_history(str(cluster.pk)), list_newest(stored)
     choice, source = _choose(choices, own, cluster.name)
     revision, progress = choice.revision, work.progress
     is_current = own.find_branch(source) is own.current
-    work.note(snapshot=source.key, revision=revision, lacks=())
-    work.note(lost_revisions=None, lost_seconds=None)
+    work.update_report(snapshot=source.key, revision=revision, lacks=())
+    work.update_report(lost_revisions=None, lost_seconds=None)
     if is_current and reached is not None:
         lost = max(reached - revision, 0)
         seconds = max(now - _find_last_complete(own, choice), 0.1) if lost else 0
-        work.note(lost_revisions=lost, lost_seconds=round(seconds, 1))
+        work.update_report(lost_revisions=lost, lost_seconds=round(seconds, 1))
     if choice.missing:
         text = describe_lost_end(revision, revision + choice.missing)
         raise UnusableBackupError(text, GAP, cluster.name)
@@ -64,13 +65,21 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
             "choose. The drill used {choice}.",
             choice=describe_choice(choice),
         )
-        work.note(lacks=(text,))
+        work.update_report(lacks=(text,))
     progress.revision, progress.segments, progress.ttl_segments = revision, [], []
     run = stored.window.find_run(get_log(source.change_log), revision)
     if run and choice.uses_log:
         progress.segments = [s.name for s in run.select(source.revision, revision)]
         progress.ttl_segments = [s.name for s in run.select_around(choice.at)]
-    record_cluster_digest(work, cluster, is_current=is_current)
+    # The snapshot, the replayed one, and the temporary member's copy.
+    work.require_space((3 if progress.segments else 2) * source.size)
+    replaced = say("The cluster's data was replaced outside the panel.")
+    progress.cluster_digest = ""
+    progress.why_not_compared = {} if is_current else replaced.as_json()
+    # etcd may soon compact the revision. After a repeated listing the segments come
+    # first, or a merge could delete them again during the hashing.
+    if progress.listings == 1:
+        record_cluster_digest(work, cluster)
     progress.source = source.as_json()
 
 
@@ -94,7 +103,7 @@ def _choose(choices: list[Choice], own: History, name: str) -> tuple[Choice, Man
     """Return the data of a branch that clients may still use."""
     if not choices:
         text = say("The destination has no snapshot of {name}.", name=name)
-        raise UnusableBackupError(text, "drill_no_backup", name)
+        raise UnusableBackupError(text, NO_BACKUP, name)
     for branch in own.live:
         for choice in choices:
             if choice.source and own.find_branch(choice.source) is branch:
@@ -105,7 +114,7 @@ def _choose(choices: list[Choice], own: History, name: str) -> tuple[Choice, Man
         revision=choices[0].revision,
         name=name,
     )
-    raise UnusableBackupError(text, "drill_data_replaced", name)
+    raise UnusableBackupError(text, DATA_REPLACED, name)
 
 
 def _read_revision(cluster: Cluster) -> int | None:

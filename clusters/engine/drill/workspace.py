@@ -1,7 +1,5 @@
 """A drill's scratch folder and progress, from which any worker can continue."""
 
-import json
-import os
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -15,7 +13,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
-from clusters.disk import read_json, translate_os_errors
+from clusters.disk import read_json, translate_os_errors, write_json
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine.job import Job
 from clusters.models.folder_identity import require_folder
@@ -29,6 +27,7 @@ class Progress:
 
     finished: list[str] = field(default_factory=list)
     listings: int = 0
+    listings_with_gap: int = 0
     # The chosen snapshot's manifest; empty while the destination must be listed.
     source: dict[str, Any] = field(default_factory=dict)
     revision: int = 0
@@ -41,11 +40,12 @@ class Progress:
     notes: list[dict[str, Any]] = field(default_factory=list)
     # The SHA-256 of the cluster's keys at the revision, if it could be read.
     cluster_digest: str = ""
-    # The message to show if that digest cannot be used.
-    uncompared: dict[str, Any] = field(default_factory=dict)
+    # The message to show if that digest cannot be used; empty until it was tried.
+    why_not_compared: dict[str, Any] = field(default_factory=dict)
     # The manifest of the snapshot with the revision.
     recovered: dict[str, Any] = field(default_factory=dict)
-    # The time spent on what a new panel would do too.
+    # The time spent on what a new panel would do too. It lists only once.
+    listing_seconds: float = 0
     seconds: float = 0
 
 
@@ -71,23 +71,21 @@ class Workspace:
     def recovered(self) -> Manifest:
         return Manifest.from_json(self.progress.recovered)
 
-    def note(self, **fields: Any) -> None:
+    def update_report(self, **fields: Any) -> None:
         self.report = replace(self.report, **fields)
 
     def fail(self, error: PanelError) -> None:
-        self.note(code=error.code, why=error.text, advice=error.advice)
+        advice = error.advice or say(
+            "Check the destination with `etcdpanel destination list`, and run the "
+            "drill again."
+        )
+        self.update_report(code=error.code, why=error.text, advice=advice)
 
     def save(self) -> None:
         self.job.guard()
-        part = self._path.with_suffix(f".{self.job.fence}")
+        content = asdict(self.progress) | {"report": self.report.as_json()}
         with translate_os_errors(self.folder.root):
-            with part.open("w") as file:
-                json.dump(
-                    asdict(self.progress) | {"report": self.report.as_json()}, file
-                )
-                file.flush()
-                os.fsync(file.fileno())
-            part.replace(self._path)
+            write_json(self._path, content, durable=True)
 
     def pace(self) -> None:
         """Raise if the drill was canceled or preempted. Any thread may call it."""

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.backups.drill import DrillReport
+from clusters.core.backups.drill import GAP, DrillReport
 from clusters.core.outcome import Failed
 from clusters.models import DrillResult, Operation
 from clusters.models.operation import OperationState
@@ -23,5 +23,15 @@ def record_drill(row: Operation, state: OperationState, problem: Failed | None) 
     if problem:
         report = replace(
             report, code=problem.code, why=problem.why, advice=problem.advice
+        )
+    if not report.passed and report.code != GAP:  # the data before a gap is usable
+        report = replace(
+            report,
+            revision=None,
+            keys=None,
+            recovery_seconds=None,
+            estimated_restore_seconds=None,
+            lost_seconds=None,
+            lost_revisions=None,
         )
     DrillResult.record(row, report)

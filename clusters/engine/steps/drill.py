@@ -4,17 +4,23 @@ import json
 import tempfile
 from collections import Counter
 from dataclasses import replace
+from datetime import timedelta
+
+from django.utils import timezone
 
 from clusters.backups.replay import Replay
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.drill import DRILL
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.verification import verification_outcome
+from clusters.core.clock import format_time
 from clusters.core.errors import BackendError
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot
+from clusters.engine.backups.pending_copies import is_newest_snapshot_pending
 from clusters.engine.drill.comparison import compare
 from clusters.engine.drill.download import download_slice
 from clusters.engine.drill.workspace import Workspace, parse_segments
@@ -23,6 +29,9 @@ from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR
 from clusters.engine.steps.restore import get_trial_volume, run_verification
+from clusters.models import Operation, Place
+
+COPY_WAIT = timedelta(minutes=10)
 
 
 class _DrillStep(StepHandler):
@@ -63,6 +72,13 @@ class _DrillStep(StepHandler):
 class FetchBackup(_DrillStep):
     """List the destination, choose its newest data, and download and decrypt it."""
 
+    def evaluate(self, job: Job, observed: Workspace) -> Outcome | None:
+        outcome = super().evaluate(job, observed)
+        if outcome is None and not observed.progress.listings and _awaits_copy(job):
+            why = say("The newest snapshot is still being copied to the destination.")
+            return NotYet(why=why, retry_in=1)
+        return outcome
+
     def run(self, work: Workspace) -> bool:
         return download_slice(work)
 
@@ -95,8 +111,12 @@ class RestoreBackup(_DrillStep):
         # A restore tests a replayed snapshot, and then restores it for each member.
         members = max(Counter(one.host for one in work.job.spec.voters).values())
         restores = bool(work.progress.segments) + 1 + SHARED_HOST_FACTOR * (members - 1)
-        total = work.progress.seconds + restores * seconds
-        work.note(keys=tested.proof["keys"], recovery_seconds=round(total, 2))
+        prepared = work.progress.listing_seconds + work.progress.seconds
+        work.update_report(
+            keys=tested.proof["keys"],
+            recovery_seconds=round(prepared + seconds, 2),
+            estimated_restore_seconds=round(prepared + restores * seconds, 2),
+        )
         return True
 
     def describe(self, work: Workspace) -> Text:
@@ -109,14 +129,28 @@ class CompareBackup(_DrillStep):
     def run(self, work: Workspace) -> bool:
         compared_with, text = compare(work, lambda base: _test(work, base)[0])
         others = say("Users, roles and the TTLs of leases were not compared.")
+        users = say(
+            "Changes to users and roles after the snapshot of {when} UTC would be "
+            "lost.",
+            when=format_time(work.source.timestamp),
+        )
         notes = map(Text.from_json, work.progress.notes)
-        work.note(
-            compared_with=compared_with, comparison=join_sentences(text, others, *notes)
+        work.update_report(
+            compared_with=compared_with,
+            comparison=join_sentences(text, others, users, *notes),
         )
         return True
 
     def describe(self, work: Workspace) -> Text:
         return work.report.comparison
+
+
+def _awaits_copy(job: Job) -> bool:
+    drill = Operation.objects.get(pk=job.operation)
+    place = Place.objects.filter(pk=drill.request[DRILL], code="").first()
+    if place is None or abs(timezone.now() - drill.created_at) > COPY_WAIT:
+        return False
+    return is_newest_snapshot_pending(place, str(drill.cluster_id))
 
 
 def _replay(work: Workspace) -> Manifest:

@@ -3,9 +3,9 @@
 import uuid
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 
-from django.template.defaultfilters import filesizeformat
+from django.utils import timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
@@ -13,19 +13,20 @@ from clusters.core.backups.drill import DRILL, ComparedWith, FaultyFile, FileFau
 from clusters.core.errors import NotFoundError
 from clusters.core.quantities import describe_duration
 from clusters.core.text import say
+from clusters.models import DrillResult, DrillState, Place
 from clusters.models.cluster_scope import ClusterScope
+from clusters.models.drill import find_copied
 from clusters.queries.audit.filters import parse_text, parse_time
 from clusters.queries.backups.destinations import find_destination
 from clusters.queries.backups.drill_results import (
-    DrillRecord,
-    drill_list,
-    drill_statuses,
-    find_drill_record,
+    drill_history,
+    estimate_download,
     weekly_drill_bytes,
 )
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
 from clusters.queries.operations.progress import OperationRow
-from clusters.queries.texts import translate
+from clusters.queries.texts import format_bytes, translate
 
 FILTER_NAMES = ("cluster", "destination", "since", "until")
 
@@ -54,6 +55,7 @@ class DrillRow:
     destination: str
     passed: bool
     recovery_seconds: float | None
+    estimated_restore_seconds: float | None
     lost_seconds: float | None
     lost_revisions: int | None
     snapshot: str
@@ -110,15 +112,17 @@ class DrillRow:
         files = [str(file) for file in self.files[:_SHOWN_FILES]]
         if more := len(self.files) - len(files):
             files.append(_("and %s more, which the export lists") % f"{more:,}")
-        size = _format_size(self.downloaded_bytes) if self.downloaded_bytes else ""
+        size = format_bytes(self.downloaded_bytes) if self.downloaded_bytes else ""
+        estimate = _format_seconds(self.estimated_restore_seconds)
         parts = (
             (_("Faulty files"), files),
             (_("Recovery time"), [self.recovery_time]),
+            (_("Full restore"), [estimate and _("about %s (estimated)") % estimate]),
             (_("Would have lost"), [self.loss]),
             (_("Recovered data"), [self._describe_data()]),
             (_("Downloaded"), [size]),
             (_("Comparison"), [self.comparison]),
-            (_("A new panel lacks"), list(self.lacks)),
+            (_("Also needed"), list(self.lacks)),
         )
         return [(label, lines) for label, lines in parts if any(lines)]
 
@@ -173,15 +177,15 @@ def drill_rows(
     limit: int = 50,
 ) -> tuple[list[DrillRow], int | None]:
     """Return a page of results, newest first, and the cursor of the next page."""
-    records, cursor = drill_list(
-        **asdict(selection), scope=scope, before=before, limit=limit
-    )
-    return list(map(_build_row, records)), cursor
+    rows = drill_history(**asdict(selection), scope=scope)
+    found = list((rows.filter(pk__lt=before) if before else rows)[: limit + 1])
+    cursor = found[limit - 1].pk if found[limit:] else None
+    return list(map(_build_row, found[:limit])), cursor
 
 
 def get_drill(operation_id: uuid.UUID) -> DrillRow:
     """Return a drill's result, even if its operation has been deleted."""
-    if record := find_drill_record(operation_id):
+    if record := DrillResult.objects.filter(operation_id=operation_id).first():
         return _build_row(record)
     text = say("Only a drill that has passed or failed has a report.")
     raise NotFoundError(text, code="no_such_drill")
@@ -191,22 +195,34 @@ def operation_drill(operation: OperationRow) -> DrillRow | None:
     """Return the result of an operation, if it is a drill that has one."""
     if operation.variant != DRILL or not operation.is_over:
         return None
-    record = find_drill_record(operation.id)
+    record = DrillResult.objects.filter(operation_id=operation.id).first()
     return _build_row(record) if record else None
 
 
 def cluster_drills(name: str) -> list[DestinationDrills]:
-    return [
-        DestinationDrills(
-            destination=status.destination,
-            weekly_drill=status.is_weekly,
-            has_copies=status.has_copies,
-            download_bytes=status.download_bytes,
-            next_due_at=status.next_due_at,
-            last=_build_row(status.last) if status.last else None,
+    """Return the cluster's status at each destination. A due time may have passed."""
+    if not (places := list(Place.objects.all())):
+        return []
+    cluster = find_cluster(name)
+    keys = [str(cluster.pk)]
+    states = {s.place_id: s for s in cluster.drill_states.select_related("result")}
+    copied, size = find_copied(keys), estimate_download(keys)
+    statuses = []
+    for place in places:
+        state = states.get(place.pk) or DrillState()
+        state.cluster, state.place = cluster, place
+        schedule = state.schedule if state.pair in copied else None
+        due = schedule.next_start(timezone.now().timestamp()) if schedule else 0
+        status = DestinationDrills(
+            destination=place.name,
+            weekly_drill=place.has_weekly_drill,
+            has_copies=state.pair in copied,
+            download_bytes=size,
+            next_due_at=datetime.fromtimestamp(due, UTC) if due else None,
+            last=_build_row(state.result) if state.result else None,
         )
-        for status in drill_statuses(name)
-    ]
+        statuses.append(status)
+    return statuses
 
 
 def drill_schedule(destination: str) -> dict[str, int]:
@@ -225,24 +241,25 @@ def describe_schedule(destination: str, *, is_weekly: bool) -> str:
 def describe_weekly_download() -> str:
     """Say how much the weekly drills of all clusters download from one destination."""
     if size := weekly_drill_bytes():
-        text = _("Weekly recovery drills download about %s a week, at current sizes.")
-        return text % _format_size(size)
+        text = _("Drills download about %s a week, at current sizes.")
+        return text % format_bytes(size)
     return _(
         "Weekly recovery drills download each cluster's newest snapshot and the "
         "changes after it. There are no snapshots yet."
     )
 
 
-def _build_row(record: DrillRecord) -> DrillRow:
+def _build_row(record: DrillResult) -> DrillRow:
     report = record.report
     return DrillRow(
-        id=record.id,
+        id=record.pk,
         finished_at=record.finished_at,
-        cluster=record.cluster,
+        cluster=record.cluster_name,
         cluster_id=record.cluster_uuid,
         destination=record.destination,
         passed=report.passed,
         recovery_seconds=report.recovery_seconds,
+        estimated_restore_seconds=report.estimated_restore_seconds,
         lost_seconds=report.lost_seconds,
         lost_revisions=report.lost_revisions,
         snapshot=report.snapshot,
@@ -256,9 +273,9 @@ def _build_row(record: DrillRecord) -> DrillRow:
         explanation=translate(report.why),
         advice=translate(report.advice),
         files=tuple(DrillFile(**asdict(file)) for file in report.files),
-        actor=format_actor(record.actor),
+        actor=format_actor(record.actor_name),
         is_scheduled=record.is_scheduled,
-        operation=record.operation,
+        operation=str(record.operation_id),
     )
 
 
@@ -269,7 +286,3 @@ def _format_seconds(seconds: float | None) -> str:
         return _("{n} s").format(n=f"{round(seconds, 1):g}")
     exact = _("{n} s").format(n=f"{seconds:,.0f}")
     return f"{exact} ({translate(describe_duration(seconds))})"
-
-
-def _format_size(count: int) -> str:
-    return filesizeformat(count).replace("\xa0", " ")

@@ -13,6 +13,7 @@ _SECONDS_PER_HOUR = 3_600
 _DRILL_GAUGES = {
     "passed": "Whether the last recovery drill passed.",
     "recovery_seconds": "How long the last drill's recovery took.",
+    "estimated_restore_seconds": "The last drill's estimate for a full restore.",
     "lost_seconds": "Seconds of writes that the last drill would have lost.",
     "lost_revisions": "Revisions that the last drill would have lost.",
 }

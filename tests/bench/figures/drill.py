@@ -36,7 +36,7 @@ def measure(_count: int) -> list[Outcome]:
     with scratch("drill") as folder:
         report, rise = _drill(folder, MB, CHANGES)
         opening, restoring = _restore_on_new_panel(folder, report["keys"])
-    predicted, real = report["recovery_seconds"], opening + restoring
+    predicted, real = report["estimated_restore_seconds"], opening + restoring
     error = abs(predicted / real - 1) * 100
     timing = change_log.summarize(
         "a drill's error in the restore time", 30, "%", [error]
@@ -45,7 +45,8 @@ def measure(_count: int) -> list[Outcome]:
     timing.notes = [
         (
             f"{MB} MB and {CHANGES:,} changes; a new panel opens the destination in "
-            f"{opening:.1f} s, and restores one member in {restoring:.1f} s"
+            f"{opening:.1f} s, and restores one member in {restoring:.1f} s; the "
+            f"drill's own recovery took {report['recovery_seconds']:.1f} s"
         )
     ]
     sizes = [one["downloaded_bytes"] / 1e6 for one in (small, report)]

@@ -16,9 +16,11 @@ from clusters.core.errors import ConflictError, NotFoundError, Unavailable
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine.backups import scheduler
+from clusters.engine.backups.drill_scheduler import start_due_drill
 from clusters.engine.drill import download
-from clusters.engine.health import automation
+from clusters.engine.health import automation, full_check
 from clusters.engine.reconcile import maintain_snapshots
+from clusters.engine.steps import drill as steps
 from clusters.models import (
     DrillResult,
     DrillState,
@@ -84,11 +86,84 @@ def test_a_drill_is_not_the_daily_verification(nas, drill, home):
     assert (report.passed, report.compared_with) == (True, "digest"), report
     assert (contents(home), contents(nas)) == before
     assert scheduler.start_due_verification() == 1
+    assert "users and roles after the snapshot" in str(report.comparison)
+
+
+def test_the_measured_time_is_apart_from_the_estimate(nas, drill, monkeypatch):
+    verify = steps.run_verification
+    monkeypatch.setattr(steps, "run_verification", lambda *a: (verify(*a)[0], 10_000))
+    report = drill()
+    times = report.recovery_seconds, report.estimated_restore_seconds
+    assert times == pytest.approx((10_000, 18_000), rel=0.05)  # three members
+
+
+def test_a_drill_waits_for_a_snapshot_that_is_being_copied(
+    add, take, drill, monkeypatch
+):
+    add()
+    sync_destinations()
+    taken, check = take(), steps.is_newest_snapshot_pending
+    between_checks = iter([lambda: None, sync_destinations])
+
+    def check_later(*arguments):
+        next(between_checks, sync_destinations)()
+        return check(*arguments)
+
+    monkeypatch.setattr(steps, "is_newest_snapshot_pending", check_later)
+    report = drill()
+    assert (report.passed, report.snapshot) == (True, taken.key)
+
+
+@pytest.mark.parametrize(("code", "minutes"), [("place_full", 0), ("", 11)])
+def test_a_copy_that_fails_or_is_late_is_not_awaited(nas, take, drill, code, minutes):
+    copied = Snapshot.objects.get()
+    take()
+    Place.objects.update(code=code)
+    operation = actions.start_drill(ACTOR, "a")
+    Operation.objects.update(created_at=F("created_at") - timedelta(minutes=minutes))
+    assert drill(operation).snapshot == copied.key
+
+
+def test_without_copies_a_working_destination_is_chosen(cluster, add):
+    add("broken")
+    Place.objects.update(code="place_silent")
+    add()
+    assert actions.start_drill(ACTOR, "a").request["destination"] == "nas"
+
+
+def test_an_error_without_advice_gets_a_next_step(nas, drill, monkeypatch):
+    def refuse():
+        raise Unavailable(quote("400"), code="place_silent")
+
+    after_listing(monkeypatch, refuse)
+    assert "destination list" in str(drill().advice)
+
+
+def test_a_weekly_drill_waits_for_the_copy_after_a_restore(nas, take, finish):
+    actions.set_drill_schedule(ACTOR, "nas", weekly=True)
+    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    finish(restore)
+    sync_destinations()
+    full_check.observe_cluster(Operation.objects.get(pk=restore.pk).cluster)
+    assert not start_due_drill()
+    take()
+    sync_destinations()
+    assert start_due_drill()
+
+
+@pytest.mark.parametrize("wanted", [{}, {"base_of": "log"}, {"after_restore": True}])
+def test_a_requested_drill_yields_only_to_a_first_snapshot(nas, drill, wanted):
+    operation = actions.start_drill(ACTOR, "a")
+    Operation.objects.update(created_at=F("created_at") - timedelta(minutes=20))
+    scheduler.start_operation(operation.cluster, "snapshot", wanted, quote("due"))
+    assert (drill(operation) is None) == bool(wanted)
 
 
 def test_a_failed_drill_does_not_blame_the_local_snapshot(nas, drill, world):
     world.refuse("try_snapshot", code="restore_failed")
-    assert drill().code == "restore_failed"
+    report = drill()
+    assert report.code == "restore_failed"
+    assert {report.revision, report.lost_seconds, report.lost_revisions} == {None}
     assert not load_history(Snapshot.objects.get().cluster_uuid).failed
     assert len(queries.snapshot_list()[0]) == 1
     retried = actions.retry_operation(ACTOR, DrillResult.objects.get().operation_id)

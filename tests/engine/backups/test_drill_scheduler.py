@@ -19,6 +19,7 @@ from clusters.models import (
     Place,
 )
 from clusters.queries.advice.drills import load_drills
+from clusters.queries.backups.drill_reports import cluster_drills
 from clusters.queries.cluster_rows import with_observation
 from tests import builders
 from tests.alert_evaluation import checked_cluster
@@ -76,7 +77,7 @@ def test_drills_are_off_until_chosen_and_meanwhile_cost_one_query(
 def test_the_next_drill_follows_a_week_after_any_result(cluster, advance, report):
     result = finish(started(), report)
 
-    due = queries.drill_statuses("a")[0].next_due_at
+    due = cluster_drills("a")[0].next_due_at
     assert (result.is_scheduled, due) == (True, result.finished_at + timedelta(days=7))
     advance(WEEK - 1)
     assert not started()
@@ -147,7 +148,10 @@ def test_in_a_long_queue_only_a_blocked_cluster_is_overdue(cluster, advance):
         "testing",
     ],
 )
-def test_no_drill_starts_while_something_is_in_its_way(cluster, obstacle):
+@pytest.mark.parametrize("is_first", [True, False])
+def test_no_drill_starts_while_something_is_in_its_way(cluster, obstacle, is_first):
+    if not is_first:
+        drilled(cluster, days=8)
     obstacle()
     assert not started()
 

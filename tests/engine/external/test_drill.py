@@ -17,7 +17,14 @@ from tests.engine.conftest import ACTOR
 from tests.engine.external import backups, change_logs, key_restore
 from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
-from tests.engine.external.test_change_log import add_destination, compact, put, sync
+from tests.engine.external.test_change_log import (
+    add_destination,
+    compact,
+    put,
+    refusal,
+    sync,
+)
+from tests.engine.external.test_history import empty, write
 from tests.external_etcd import running_etcd
 from tests.samples import LINES
 
@@ -105,7 +112,9 @@ def test_a_wrong_value_with_valid_checksums_fails(log, tmp_path):
     records = log.folder.read_records(ChangeSegment.objects.get(name=path.name).segment)
     wrong = [(CHANGES, at, data.replace(b"right", b"wrong")) for _, at, data in records]
     path.write_bytes(pack_records(wrong))
-    assert drill(log).code == "drill_differs"
+    report = drill(log)
+    assert report.code == "drill_differs"
+    assert {report.keys, report.recovery_seconds, report.lost_seconds} == {None}
 
 
 def test_all_damaged_segments_are_named(log, tmp_path):
@@ -142,6 +151,34 @@ def test_segments_that_are_merged_meanwhile_are_no_failure(log, tmp_path, monkey
     report = drill(log)
     assert not path.exists()
     assert (report.passed, report.revision) == (True, 5), report
+    assert report.compared_with == "cluster"
+
+
+def test_of_several_live_histories_the_clusters_own_is_drilled(etcd, finish, tmp_path):
+    add_destination(tmp_path / "nas")
+    log = Log(finish, store_external("prod", etcd.settings))
+
+    def record(value, count):
+        with log.recording():
+            log.take_base()
+            write(etcd, value, count)
+            log.reach(count + 1)
+        full_check.observe_cluster(log.cluster)
+        sync()
+
+    record("old", 5)
+    empty(etcd)
+    full_check.observe_cluster(log.cluster)
+    report = drill(log)
+    assert (report.passed, report.keys, report.lost_revisions) == (True, 5, None)
+    assert "replaced outside the panel" in str(report.comparison)
+
+    record("new", 3)
+    assert refusal(at="latest").code == "several_histories"
+    report = drill(log)
+    assert (report.passed, report.compared_with) == (True, "cluster"), report
+    assert (report.revision, report.keys, report.lost_revisions) == (4, 3, 0)
+    assert "several histories" in str(report.lacks[0])
 
 
 @pytest.mark.parametrize("line", LINES)

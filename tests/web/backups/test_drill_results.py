@@ -6,8 +6,15 @@ import pytest
 
 from clusters import queries
 from clusters.actions.alerts.evaluation import delete_expired_history
+from clusters.core.advice.drills import DrillFacts, describe_pass, judge_drills
 from clusters.models import ChangeSegment, DrillResult, Operation, Place
-from clusters.models.cluster_scope import ClusterScope
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.queries.backups.drill_reports import (
+    DrillFilter,
+    cluster_drills,
+    drill_rows,
+    get_drill,
+)
 from clusters.queries.checkup.report import checkup_report
 from clusters.queries.prometheus.collector import PanelCollector
 from tests.alert_evaluation import Evaluations, ago, checked_cluster
@@ -71,7 +78,7 @@ def test_the_checkup_shows_a_pass_and_counts_it_as_verification(
     passed = admin_client.get("/api/v1/clusters/a/checkup/").json()["passed"]
     evidence = {rule["code"]: rule["evidence"] for rule in passed}
     (line,) = evidence["recovery_drill"]
-    assert "in 12.5 s. 4 s of writes would have been lost (revisions: 30)." in line
+    assert "in 12.3 s. 600 s of writes would have been lost (revisions: 1)." in line
     assert "no_offsite_backup" in evidence
     assert line in visitor.get("/clusters/a/").text
     assert line in command("show_checkup", "a")[1]
@@ -82,14 +89,14 @@ def test_a_result_outlives_what_it_is_about(cluster, admin_client):
     DrillResult.record(operation, TIMED_OUT)
     Place.objects.all().delete()
     place()
-    assert (codes(admin_client), queries.drill_statuses("a")[0].last) == ([], None)
+    assert (codes(admin_client), cluster_drills("a")[0].last) == ([], None)
 
     Operation.objects.all().delete()
     cluster.delete()
 
-    (record,), _ = queries.drill_list(cluster="a", limit=5)
-    assert (record.destination, record.report) == ("nas", TIMED_OUT)
-    assert queries.find_drill_record(operation.pk) == record
+    (record,), _ = drill_rows(DrillFilter(cluster="a"), ALL_CLUSTERS)
+    assert (record.destination, DrillResult.objects.get().report) == ("nas", TIMED_OUT)
+    assert get_drill(operation.pk) == record
 
 
 def test_old_results_expire_except_the_last_at_a_destination(cluster):
@@ -105,10 +112,10 @@ def test_the_history_is_filtered_and_paged(cluster):
     ids = [str(drilled(cluster, days=days).pk) for days in (9, 5, 3, 1)]
     drilled(cluster, at="s3")
     drilled(checked_cluster("b"))
-    where = {"cluster": "a", "destination": "nas", "since": ago(days=6), "limit": 2}
+    where = DrillFilter(cluster="a", destination="nas", since=ago(days=6))
 
-    first, cursor = queries.drill_list(**where)
-    second, end = queries.drill_list(**where, before=cursor)
+    first, cursor = drill_rows(where, ALL_CLUSTERS, limit=2)
+    second, end = drill_rows(where, ALL_CLUSTERS, limit=2, before=cursor)
 
     assert ([one.operation for one in first + second], end) == (ids[:0:-1], None)
 
@@ -137,9 +144,10 @@ def test_a_limited_token_gets_the_known_figures_of_its_clusters(cluster):
         },
         ("passed", "nas"): 1,
         ("passed", "s3"): 0,
-        ("recovery_seconds", "nas"): 12.5,
-        ("lost_seconds", "nas"): 4,
-        ("lost_revisions", "nas"): 30,
+        ("recovery_seconds", "nas"): 12.34,
+        ("estimated_restore_seconds", "nas"): 20,
+        ("lost_seconds", "nas"): 600,
+        ("lost_revisions", "nas"): 1,
     }
 
 
@@ -153,7 +161,7 @@ def test_the_download_is_the_newest_snapshot_and_the_log_after_it(cluster):
             cluster_uuid=cluster.pk, name=hours, until=until, size=size
         )
 
-    assert queries.drill_statuses("a")[0].download_bytes == 1020
+    assert cluster_drills("a")[0].download_bytes == 1020
     assert queries.weekly_drill_bytes() == 1520
     assert (
         queries.weekly_drill_bytes(ClusterScope(frozenset({str(cluster.pk)}))) == 1020
@@ -171,3 +179,24 @@ def test_failures_at_two_destinations_are_both_shown(cluster, admin_client, visi
         assert f"etcdpanel destination repair {name}" in page.text
         assert f"etcdpanel cluster drill a --destination {name}" in page.text
     assert metrics.count('code="drill_failed"') == 1
+
+
+@pytest.mark.parametrize(
+    ("code", "remedy"),
+    [
+        ("drill_no_backup", "snapshot_cluster"),
+        ("drill_log_gap", "snapshot_cluster"),
+        ("drill_data_replaced", "snapshot_cluster"),
+        ("place_empty", "drill_cluster"),
+    ],
+)
+def test_a_destination_without_the_data_is_critical(code, remedy):
+    facts = DrillFacts(destination="nas", report=replace(TIMED_OUT, code=code))
+    (finding,) = judge_drills("a", [facts], 0)
+    assert (finding.severity, finding.remedies[0].kind) == ("critical", remedy)
+
+
+def test_a_pass_without_a_loss_says_so():
+    report = replace(PASSED, lost_seconds=0, lost_revisions=0)
+    text = describe_pass(DrillFacts(destination="nas", report=report))
+    assert "No writes would have been lost." in str(text)

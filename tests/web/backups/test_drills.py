@@ -11,7 +11,7 @@ from clusters.actions.backups import drill_export
 from clusters.core.text import quote, with_details
 from clusters.models import AuditEntry, Cluster, Operation, Place
 from tests import builders
-from tests.drill_reports import FAILED, PASSED, SEGMENT, end_drill, store_result
+from tests.drill_results import FAULTY, PASSED, SEGMENT, finish, store_result
 from tests.routes.client import RoleClient
 
 JSON = "application/json"
@@ -41,13 +41,13 @@ def export(client, **query):
     ("report", "text"),
     [
         (PASSED, "600 s (10 minutes), 1 revision"),
-        (FAILED, f"{SEGMENT} is missing"),
+        (FAULTY, f"{SEGMENT} is missing"),
         (replace(PASSED, lacks=(quote("<b>"),)), "<div>&lt;b&gt;</div>"),
     ],
 )
 def test_every_page_has_the_same_report(admin_client, cluster, report, text):
     started = admin_client.post("/clusters/a/drill/", {"destination": "nas"})
-    operation = end_drill(Operation.objects.get(), report)
+    finish(operation := Operation.objects.get(), report)
     for url in (started.url, "/clusters/a/backups/"):
         page = admin_client.get(url).text
         assert text in page
@@ -63,7 +63,7 @@ def test_rest_has_the_report_once_the_drill_has_ended(api, cluster):
     started = api.post("/api/v1/clusters/a/drill/", content_type=JSON)
     url = f"{started['Location']}drill/"
     assert api.get(url).json()["code"] == "no_such_drill"
-    end_drill(Operation.objects.get(), FAILED)
+    finish(Operation.objects.get(), FAULTY)
     report = api.get(url).json()
     assert (report["passed"], report["files"][0]["name"]) == (False, SEGMENT)
     assert api.get("/api/v1/clusters/a/drill/").json()["results"][0]["last"] == report
@@ -88,7 +88,7 @@ def test_export_has_a_whole_year_of_a_deleted_cluster(api, monkeypatch):
 def test_limited_token_exports_no_namesake_and_no_details(admin_user, api, cluster):
     store_result(Cluster(name="a"))
     why = with_details(quote("public"), quote("zebra"))
-    store_result(cluster, replace(FAILED, why=why))
+    store_result(cluster, replace(FAULTY, why=why))
     assert [row["explanation"] for row in export(api)] == ["zebra", ""]
     limited = RoleClient(admin_user, clusters=["a"]).program
     assert [row["explanation"] for row in export(limited, cluster="a")] == ["public"]

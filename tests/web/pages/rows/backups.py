@@ -22,7 +22,7 @@ from clusters.models import (
 )
 from clusters.queries.backups.restore_window import to_datetime
 from tests import builders
-from tests.drill_reports import FAILED, store_drill
+from tests.drill_results import FAULTY, drilled
 from tests.stored_snapshots import store_snapshot
 from tests.web.pages.rows.clusters import NO_ENGINE, TRY_AGAIN, observe, store_cluster
 from tests.web.pages.worker import KEY
@@ -70,9 +70,9 @@ def store_backups():
         code="place_full",
         reason=NO_ENGINE.as_json(),
     )
-    store_drill(external, bucket)
-    lost = replace(FAILED.files[0], name=f"{snapshot.key}.db.age", is_here=False)
-    drill = store_drill(cluster, bucket, replace(FAILED, files=(*FAILED.files, lost)))
+    drilled(external, at=bucket.name)
+    lost = replace(FAULTY.files[0], name=f"{snapshot.key}.db.age", is_here=False)
+    drill = drilled(cluster, replace(FAULTY, files=(*FAULTY.files, lost)), bucket.name)
     _store_restored()
     _store_recovered()
     return {
