@@ -6,6 +6,7 @@ from dataclasses import replace
 from clusters.core.backups.drill import ComparedWith, DrillReport, FaultyFile, FileFault
 from clusters.core.text import say
 from clusters.models import DrillResult, DrillState, Place
+from clusters.models.history import load_history
 from tests import builders
 from tests.alert_evaluation import ago
 
@@ -56,7 +57,8 @@ def finish(operation, report=PASSED):
 
 def copied(cluster, **snapshot):
     """Give the cluster a backup at a destination with weekly drills."""
-    row = builders.snapshot_row(cluster.name, **snapshot)
+    etcd_id = load_history(str(cluster.pk)).current.etcd_id
+    row = builders.snapshot_row(cluster.name, cluster_id=etcd_id, **snapshot)
     row.copies.create(place=place(drills_since=ago(days=30)))
     return row
 
