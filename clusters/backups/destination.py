@@ -45,7 +45,7 @@ from clusters.core.backups.destinations import DestinationAddress, DestinationSe
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import BackendError
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.disk import sync_folder, translate_os_errors
 
 _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
@@ -124,16 +124,14 @@ class SnapshotDestination:
                     "before."
                 ),
                 code="place_empty",
-                advice=say(
-                    "Mount its disk, or remove the destination and add it again."
-                ),
+                advice=self._advise_without_marker(),
             )
         created_identity = ""
         if marker is None:
             self._list_files()  # a wrong address fails here, before anything is written
             if passphrase:
                 created_identity = self._create_identity(passphrase)
-            marker = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
+            marker = encode_marker(is_encrypted=bool(passphrase))
             self._create(MARKER_FILE, marker)
             self._detect_versioning(MARKER_FILE)
             marker = (
@@ -153,6 +151,17 @@ class SnapshotDestination:
             )
         return self._identity if is_encrypted else ""
 
+    def _advise_without_marker(self) -> Text:
+        lost = say(
+            "If only its file {file} is lost, run a recovery drill, and then the "
+            "repair that it offers.",
+            file=MARKER_FILE,
+        )
+        empty = say("Mount its disk, or remove the destination and add it again.")
+        if self._location.is_bucket:
+            empty = say("Restore its files, or remove it and add it again.")
+        return say("{first} {then}", first=empty, then=lost)
+
     @contextmanager
     def one_listing(self) -> Iterator[None]:
         """List the files once for the whole block, since buckets charge for it."""
@@ -161,6 +170,15 @@ class SnapshotDestination:
             yield
         finally:
             self._listing = None
+
+    def data_path(self, key: str) -> str:
+        return key + self._suffix(_DATA_SUFFIX)
+
+    def manifest_path(self, key: str) -> str:
+        return key + self._suffix(_MANIFEST_SUFFIX)
+
+    def tls_keys_path(self, cluster_uuid: str) -> str:
+        return f"{cluster_uuid}/{_TLS_KEYS_FILE}"
 
     def keys(self) -> frozenset[str]:
         """Return FOLDER/NAME of every complete snapshot at the destination."""
@@ -224,7 +242,7 @@ class SnapshotDestination:
         self, manifest: Manifest, chunks: Iterable[bytes], panel: str = ""
     ) -> None:
         """Upload a snapshot. If reading `chunks` fails, nothing is left behind."""
-        name = f"{manifest.key}{self._suffix(_DATA_SUFFIX)}"
+        name = self.data_path(manifest.key)
         self._upload(name, self._encrypt_if_enabled(chunks), manifest.size)
         self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
 
@@ -247,7 +265,7 @@ class SnapshotDestination:
     def stat_snapshot(self, key: str) -> tuple[int, str]:
         """Return the stored file's size, and a text that changes if it is replaced."""
         with self._translate_errors(reading=key):
-            found = obstore.head(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
+            found = obstore.head(self._store, self.data_path(key))
         return found["size"], f"{found['e_tag']} {found['last_modified']}"
 
     def remove(self, key: str) -> None:
@@ -267,17 +285,17 @@ class SnapshotDestination:
 
     def read_keys(self, cluster_uuid: str) -> dict[str, Any]:
         """Return the JSON of a TLS key file, or {} if it is missing or damaged."""
-        return self._read_json(f"{cluster_uuid}/{_TLS_KEYS_FILE}", _MAX_TLS_KEYS_BYTES)
+        return self._read_json(self.tls_keys_path(cluster_uuid), _MAX_TLS_KEYS_BYTES)
 
     def save_keys(self, cluster_uuid: str, content: dict[str, Any]) -> None:
         """Replace a cluster's TLS key file; refuse unless it will be encrypted."""
         if not self._identity:
             text = say("The copies at this destination are not encrypted.")
             raise BackendError(text, code="place_open")
-        self._write_json(f"{cluster_uuid}/{_TLS_KEYS_FILE}", content)
+        self._write_json(self.tls_keys_path(cluster_uuid), content)
 
     def remove_keys(self, cluster_uuid: str) -> None:
-        self._delete(f"{cluster_uuid}/{_TLS_KEYS_FILE}")
+        self._delete(self.tls_keys_path(cluster_uuid))
 
     def archives(self) -> list[panel_archives.StoredArchive]:
         """Return the archives of all panels, oldest first."""
@@ -349,7 +367,7 @@ class SnapshotDestination:
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
         """Return a manifest's JSON, or {} if it is missing or damaged."""
-        name = f"{key}{self._suffix(_MANIFEST_SUFFIX)}"
+        name = self.manifest_path(key)
         return self._read_json(name, _MAX_MANIFEST_BYTES)
 
     def _read_json(self, name: str, limit: int) -> dict[str, Any]:
@@ -367,7 +385,7 @@ class SnapshotDestination:
         return {}
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
-        name = f"{key}{self._suffix(_MANIFEST_SUFFIX)}"
+        name = self.manifest_path(key)
         self._write_json(name, content)
         self._detect_versioning(name)
 
@@ -464,6 +482,10 @@ class SnapshotDestination:
         with translate_os_errors(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)
+
+
+def encode_marker(*, is_encrypted: bool) -> bytes:
+    return json.dumps({"format": 1, "encrypted": is_encrypted}).encode()
 
 
 def _is_encrypted(marker: bytes) -> bool:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 
 from clusters.backups.change_log_destination import ChangeLogDestination
+from clusters.backups.destination import encode_marker
 from clusters.core.backups.drill import FileFault
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
@@ -23,17 +24,8 @@ class RepairableDestination(ChangeLogDestination):
         """Return whether a small file exists now, whatever the listing showed."""
         return self._read_small(path) is not None
 
-    def data_path(self, key: str) -> str:
-        return key + self._suffix(".db")
-
-    def manifest_path(self, key: str) -> str:
-        return key + self._suffix(".json")
-
     def segment_path(self, cluster_uuid: str, name: str) -> str:
         return self._locate(cluster_uuid, name)
-
-    def tls_keys_path(self, cluster_uuid: str) -> str:
-        return f"{cluster_uuid}/tls-keys.age"
 
     def find_marker_fault(self) -> FileFault | None:
         """A marker of another format or setup is no fault; `initialize` refuses it."""
@@ -47,8 +39,7 @@ class RepairableDestination(ChangeLogDestination):
         return FileFault.DAMAGED
 
     def replace_marker(self) -> None:
-        marker = {"format": 1, "encrypted": bool(self._identity)}
-        self._write_small(MARKER_FILE, json.dumps(marker).encode())
+        self._write_small(MARKER_FILE, encode_marker(is_encrypted=bool(self._identity)))
 
     def read_key_file(self) -> bytes | None:
         return self._read_small(KEY_FILE)

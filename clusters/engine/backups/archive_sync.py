@@ -146,14 +146,19 @@ class ArchiveSync:
             if not (self._rows.get().approved_for_archives and self._may_write()):
                 return
             name = next_name(Installation.mark(), self._list(), time)
-            self._upload(name, file)
+            size, sha256 = self._upload(name, file)
         if self._may_write():
             self._remove(expired_archives(self._list()))
         written = {"name": name, "seconds": monotonic() - began}
-        self._rows.update(last_archive=state | written)
+        self._rows.update(
+            last_archive=state | written | {"size": size, "sha256": sha256}
+        )
 
-    def _upload(self, name: str, file: IO[bytes]) -> None:
-        """Upload and read back: a restore takes the newest archive."""
+    def _upload(self, name: str, file: IO[bytes]) -> tuple[int, str]:
+        """Upload and read back: a restore takes the newest archive.
+
+        Returns the size and the SHA-256, with which a drill tests it later.
+        """
         size, digest = file.tell(), hashlib.sha256()
         file.seek(0)
         for chunk in read_chunks(file):
@@ -167,6 +172,7 @@ class ArchiveSync:
         except (BackendError, Interrupted):
             self._files.remove_archive(name)
             raise
+        return size, digest.hexdigest()
 
     def _remove(self, archives: list[StoredArchive]) -> None:
         for archive in archives:

@@ -19,7 +19,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
-from clusters.engine.backups.copier import DAMAGED_COPY_CODES
+from clusters.engine.backups.copier import DAMAGED_COPY_CODES, verify_checksum
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.key_sync import read_key_backup
 from clusters.models import ChangeSegment, Cluster, Installation, Place, Snapshot
@@ -29,11 +29,13 @@ from clusters.models.key_files import load_key_files, store_found_key_file
 _BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged")
 # A segment that waited for its upload interval may arrive after a later one.
 _UPLOAD_SECONDS = 30
+# Each cluster's drill reads the archive, and cannot resume that in a later task.
+_MAX_ARCHIVE_BYTES = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
 class Inspection:
-    """The faults that show without a download, and what could not be checked."""
+    """The faults that show without the data, and what could not be checked."""
 
     faults: tuple[FaultyFile, ...]
     not_compared: tuple[Text, ...]
@@ -98,6 +100,7 @@ class CopyInspector:
         with self._files.one_listing():
             paths = self._files.list_paths()
             marker, key_file = list(self._check_marker()), self._check_key_file()
+            archive = self._check_archive()
             faults = (
                 *marker,
                 *key_file.faults,
@@ -105,11 +108,9 @@ class CopyInspector:
                 *self._find_damaged_manifests(),
                 *self._find_missing_segments(segments),
                 *(self._check_tls_keys(paths) if had_tls_keys else ()),
+                *archive.faults,
             )
-            notes = key_file.not_compared
-            if self._has_archive():
-                notes += (say("The panel's archive was not tested."),)
-        return Inspection(faults, notes)
+        return Inspection(faults, key_file.not_compared + archive.not_compared)
 
     def explain_snapshot(self, key: str, error: BackendError) -> FaultyFile | None:
         """Name the file of a failed download; None if retention has deleted it.
@@ -149,16 +150,16 @@ class CopyInspector:
         keys, name = load_key_files(self._place), self._cluster.get().name
         state = self._place.drill_states.filter(cluster=self._uuid).first()
         repeated = set(faults).intersection(state.find_faults() if state else ())
-        # A new snapshot is no substitute for keys or the marker.
-        fixed = {KEY_FILE, MARKER_FILE, self._files.tls_keys_path(self._uuid)}
-        is_repeated = any(file.name not in fixed for file in repeated)
+        # A new snapshot is no substitute for keys, archives or the marker.
+        names = {one.name for one in repeated} - {self._files.tls_keys_path(self._uuid)}
+        is_repeated = any(path.startswith(self._uuid) for path in names)
         return faulty_files_error(
             faults, keys, name, self._place.name, is_repeated=is_repeated
         )
 
     def find_lacks(self, manifest: Manifest) -> tuple[Text, ...]:
         """Say what a new panel would need besides the data, and not find there."""
-        has_archive = self._has_archive()
+        has_archive = bool(self._find_newest_archive())
         lacks = list(self._find_lacking_keys(manifest, has_archive=has_archive))
         if has_archive:
             return tuple(lacks)
@@ -182,8 +183,10 @@ class CopyInspector:
         is_approved = self._place.approved_for_archives
         return (*lacks, archive if is_approved else self._advise(archive, approve))
 
-    def _has_archive(self) -> bool:
-        return Installation.mark() in {one.panel for one in self._files.archives()}
+    def _find_newest_archive(self) -> str:
+        mark = Installation.mark()
+        own = [one.name for one in self._files.archives() if one.panel == mark]
+        return own[-1] if own else ""
 
     def _find_lacking_keys(
         self, manifest: Manifest, *, has_archive: bool
@@ -239,6 +242,27 @@ class CopyInspector:
             return Inspection((file,), ())
         untested = describe_untested(keys, self._place.name)
         return Inspection((), () if keys.is_tested else (untested,))
+
+    def _check_archive(self) -> Inspection:
+        """Compare the newest archive with the checksum from its upload."""
+        if not (name := self._find_newest_archive()):
+            return Inspection((), ())
+        untested = Inspection((), (say("The panel's archive was not tested."),))
+        last = self._place.last_archive or {}
+        if (
+            last.get("name") != name
+            or not 0 < last.get("size", 0) <= _MAX_ARCHIVE_BYTES
+        ):
+            return untested
+        try:
+            for _ in verify_checksum(self._files.read_archive(name), last["sha256"]):
+                self._pace()
+        except BackendError as error:
+            if _is_missing(error):  # deleted since the listing
+                return untested
+            file = FaultyFile(name=name, fault=FileFault.DAMAGED, is_here=True)
+            return Inspection((file,), ())
+        return Inspection((), ())
 
     def _find_missing_snapshots(
         self, keys: Collection[str], paths: Collection[str]

@@ -13,6 +13,7 @@ from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.panel_archives import parse_archives
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
@@ -68,6 +69,8 @@ class CopyRepair:
                 own = self._place.key_copies.filter(is_foreign=False)
                 own.filter(cluster_uuid=cluster_uuid).update(is_written=False)
                 write_keys(self._place, self._files)
+            elif parse_archives([path]):  # this sync then writes a newer one
+                Place.objects.filter(pk=self._place.pk).update(last_archive=None)
             elif path.count("/") > 1:
                 self._repair_segment(cluster_uuid, path)
             elif path != MARKER_FILE:

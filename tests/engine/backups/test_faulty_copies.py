@@ -335,6 +335,7 @@ def test_nothing_is_written_to_a_disk_that_was_unmounted_after_the_drill(vault):
     shutil.rmtree(vault)
     vault.mkdir()
     assert (repair(), contents(vault)) == ("place_empty", {})
+    assert "run a recovery drill" in str(Place.objects.get().cure)
     with pytest.raises(BackendError, match="empty"):
         drill()
 
@@ -441,10 +442,21 @@ def test_what_a_new_panel_lacks_follows_the_files_there(vault):
     assert not lacks()
     actions.approve_destination(ACTOR, "vault", approved=False)
     assert "CA keys only in the panel's archive" in lacks()
-    assert "archive was not tested" in str(*inspector().inspect().not_compared)
     approve_archives(ACTOR, "vault", approved=False)
     assert "has no CA keys" in lacks()
     assert not drill()
+
+
+def test_a_damaged_archive_is_named_and_a_newer_one_is_written(vault):
+    approve_archives(ACTOR, "vault")
+    sync_destinations()
+    flip_byte(file := max(vault.glob("*/*.archive")))
+    assert [vault / one.name for one in drill()] == [file]
+    assert (repair(), drill(), inspector().inspect().not_compared) == ("", [], ())
+    Place.objects.update(
+        last_archive={"name": Place.objects.get().last_archive["name"]}
+    )
+    assert "archive was not tested" in str(*inspector().inspect().not_compared)
 
 
 def test_the_command_and_the_page_copy_the_files(
