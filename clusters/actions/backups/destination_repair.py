@@ -10,6 +10,7 @@ from clusters.actions.audit import record
 from clusters.actions.backups.destinations import (
     authorize_key_approval,
     check_destination,
+    read_secrets,
 )
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -19,7 +20,6 @@ from clusters.core.backups.key_file import KEY_FILE, KeyFiles
 from clusters.core.errors import BackendError, SpecError, field_problem
 from clusters.core.text import Text, say
 from clusters.models import Place
-from clusters.models.encryption import DecryptionError
 from clusters.models.key_files import load_key_files, store_found_key_file
 from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.destinations import find_destination
@@ -98,14 +98,7 @@ def _require_new_key_file(keys: KeyFiles, passphrase: str, *, is_new: bool) -> N
 
 
 def _get_identity(place: Place) -> str:
-    try:
-        identity = place.secrets.identity
-    except DecryptionError as error:
-        text = say(
-            "The destination's keys cannot be decrypted. Remove the destination and "
-            "add it again."
-        )
-        raise _passphrase_error(error.code, text) from error
+    identity = read_secrets(place, field="passphrase").identity
     if not identity:
         text = say("The panel has no encryption key for this destination.")
         raise _passphrase_error("not_encrypted", text)

@@ -18,6 +18,7 @@ from clusters.core.backups.azure_addresses import parse_azure_secrets
 from clusters.core.backups.bucket_addresses import parse_request
 from clusters.core.backups.destinations import (
     DestinationRequest,
+    DestinationSecrets,
     destination_problems,
     key_problems,
 )
@@ -95,15 +96,7 @@ def change_key(
     if machine_identity:
         authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
     destination = _find_to_change(actor, name)
-    try:
-        known = destination.secrets
-    except DecryptionError as error:
-        text = say(
-            "The destination's keys cannot be decrypted. Remove the destination and "
-            "add it again."
-        )
-        problem = Problem(field="secret_key", code=error.code, text=text)
-        raise SpecError([problem]) from error
+    known = read_secrets(destination, field="secret_key")
     secrets = replace(known, access_key=access_key, secret_key=secret_key, sas_token="")
     where = replace(destination.address, machine_identity=machine_identity)
     if not where.is_bucket:
@@ -208,6 +201,18 @@ def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     transaction.on_commit(enqueue_snapshot_maintenance)
     row.refresh_from_db()
     return row
+
+
+def read_secrets(destination: Place, *, field: str) -> DestinationSecrets:
+    """Return the secrets, or report at a field that they cannot be decrypted."""
+    try:
+        return destination.secrets
+    except DecryptionError as error:
+        text = say(
+            "The destination's keys cannot be decrypted. Remove the destination and "
+            "add it again."
+        )
+        raise SpecError([Problem(field=field, code=error.code, text=text)]) from error
 
 
 def _sync_now(destination: Place) -> Place:

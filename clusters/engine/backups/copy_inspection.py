@@ -112,7 +112,7 @@ class CopyInspector:
             )
         return Inspection(faults, key_file.not_compared + archive.not_compared)
 
-    def explain_snapshot(self, key: str, error: BackendError) -> FaultyFile | None:
+    def find_snapshot_fault(self, key: str, error: BackendError) -> FaultyFile | None:
         """Name the file of a failed download; None if retention has deleted it.
 
         An error that is not about the file is raised again.
@@ -123,10 +123,10 @@ class CopyInspector:
             return None
         return _build_fault(self._files.data_path(key), rows.first(), error)
 
-    def explain_segment(
+    def find_segment_fault(
         self, segment: Segment, error: BackendError
     ) -> FaultyFile | None:
-        """Do as `explain_snapshot`; a merge deletes segments too."""
+        """Do as `find_snapshot_fault`; a merge deletes segments too."""
         row = self._segments.filter(name=segment.name, is_damaged=False).first()
         if _is_missing(error) and (row is None or row.is_foreign):
             return None
@@ -146,7 +146,7 @@ class CopyInspector:
         names = (n for uuid, n in self._files.list_segments() if uuid == self._uuid)
         return filter(None, map(Segment.parse, names))
 
-    def describe(self, faults: Sequence[FaultyFile]) -> BackendError:
+    def build_error(self, faults: Sequence[FaultyFile]) -> BackendError:
         keys, name = load_key_files(self._place), self._cluster.get().name
         state = self._place.drill_states.filter(cluster=self._uuid).first()
         repeated = set(faults).intersection(state.find_faults() if state else ())
@@ -157,7 +157,7 @@ class CopyInspector:
             faults, keys, name, self._place.name, is_repeated=is_repeated
         )
 
-    def find_lacks(self, manifest: Manifest) -> tuple[Text, ...]:
+    def list_missing_prerequisites(self, manifest: Manifest) -> tuple[Text, ...]:
         """Say what a new panel would need besides the data, and not find there."""
         has_archive = bool(self._find_newest_archive())
         lacks = list(self._find_lacking_keys(manifest, has_archive=has_archive))

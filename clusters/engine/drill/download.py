@@ -12,6 +12,7 @@ from pathlib import Path
 from django.db import connection
 
 from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import DRILL, GAP, FaultyFile
 from clusters.core.errors import BackendError, Unavailable
@@ -94,7 +95,7 @@ class _Download:
         with work.timing():
             self._fetch_snapshot()
         if work.report.files:
-            raise self._inspector.describe(work.report.files)
+            raise self._inspector.build_error(work.report.files)
         return True
 
     def _select(self) -> None:
@@ -109,14 +110,22 @@ class _Download:
             select_data(work, self._files, self._cluster)
         except UnusableBackupError as error:
             if found.faults:
-                raise self._inspector.describe(found.faults) from error
+                failure = self._inspector.build_error(found.faults)
+                unread = say("The data was not read, so other files may be damaged.")
+                text = join_sentences(failure.text, unread)
+                raise BackendError(
+                    text, code=failure.code, advice=failure.advice
+                ) from error
             work.progress.listings_with_gap += 1
             if error.code != GAP or work.progress.listings_with_gap >= _GAP_LISTINGS:
                 raise
             threading.Event().wait(GAP_PAUSE_SECONDS)
             raise _UnfinishedError from error
         work.update_report(
-            lacks=(*work.report.lacks, *self._inspector.find_lacks(work.source))
+            lacks=(
+                *work.report.lacks,
+                *self._inspector.list_missing_prerequisites(work.source),
+            )
         )
 
     def _fetch_segments(self) -> None:
@@ -141,7 +150,7 @@ class _Download:
         try:
             self._count(call.result())
         except BackendError as error:
-            self._add_fault(self._inspector.explain_segment(segment, error), error)
+            self._add_fault(self._inspector.find_segment_fault(segment, error), error)
             self._work.progress.faulty.append(segment.name)
 
     def _fetch_snapshot(self) -> None:
@@ -160,7 +169,9 @@ class _Download:
         except BackendError as error:
             work.pace()
             path.unlink(missing_ok=True)
-            self._add_fault(self._inspector.explain_snapshot(source.key, error), error)
+            self._add_fault(
+                self._inspector.find_snapshot_fault(source.key, error), error
+            )
         path.unlink(missing_ok=True)
 
     def _continue_file(self, path: Path) -> None:

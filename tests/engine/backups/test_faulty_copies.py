@@ -95,12 +95,12 @@ def drill():
         try:
             list(files.read_chunks(key))
         except BackendError as error:
-            faults.append(check.explain_snapshot(key, error))
+            faults.append(check.find_snapshot_fault(key, error))
     for cluster, name in files.list_segments():
         try:
             list(files.read_segment(cluster, name))
         except BackendError as error:
-            faults.append(check.explain_segment(Segment.parse(name), error))
+            faults.append(check.find_segment_fault(Segment.parse(name), error))
     record(DrillReport(passed=not faults, files=tuple(faults)))
     return faults
 
@@ -162,7 +162,7 @@ def test_each_kind_of_file_is_named_and_copied_again(vault, fault):
         before = contents(vault)
         (found,) = drill()
         assert (vault / found.name, found.fault, found.is_here) == (file, fault, True)
-        error = inspector().describe([found])
+        error = inspector().build_error([found])
         assert found.name in str(error.text)
         assert "(etcdpanel destination repair vault)" in str(error.advice)
         assert contents(vault) == before
@@ -200,8 +200,8 @@ def test_files_that_retention_deletes_during_the_listing_are_no_fault(
     assert not check.inspect().faults
     with pytest.raises(BackendError) as gone:
         open_read_only(Place.objects.get()).read_chunks(key)
-    assert check.explain_snapshot(key, gone.value) is None
-    assert check.explain_segment(segment, gone.value) is None
+    assert check.find_snapshot_fault(key, gone.value) is None
+    assert check.find_segment_fault(segment, gone.value) is None
 
 
 def test_a_gap_that_a_listing_forgot_is_named_but_a_pending_upload_is_not(vault):
@@ -219,7 +219,7 @@ def test_without_the_original_the_next_step_is_a_new_snapshot(vault, finish):
     assert drill()
     assert (repair(), drill()) == ("", [])
     max(vault.glob(SNAPSHOT)).unlink()
-    error = inspector().describe(drill())
+    error = inspector().build_error(drill())
     assert error.code == "drill_files_lost"
     assert "etcdpanel snapshot save a" in str(error.advice)
     finish(actions.take_snapshot(ACTOR, "a"))
@@ -288,18 +288,18 @@ def test_a_foreign_copy_that_is_deleted_during_the_download_is_no_fault(vault):
     for is_foreign in (False, True):
         for rows in (Place.objects.get().copies, ChangeSegment.objects):
             rows.update(is_foreign=is_foreign)
-        assert (inspector().explain_snapshot(key, gone) is None) == is_foreign
-        assert (inspector().explain_segment(segment, gone) is None) == is_foreign
+        assert (inspector().find_snapshot_fault(key, gone) is None) == is_foreign
+        assert (inspector().find_segment_fault(segment, gone) is None) == is_foreign
 
 
 def test_a_damaged_segment_is_no_fault_once_its_merged_file_is_there(vault):
     first, middle, last = sorted(row.segment for row in ChangeSegment.objects.all())
     damaged = BackendError(NOTHING, code="copy_damaged")
     ChangeSegment.objects.update(deleted_at=timezone.now())
-    assert inspector().explain_segment(middle, damaged)
+    assert inspector().find_segment_fault(middle, damaged)
     merged = replace(first, last=last.last, until=last.until)
     max(vault.glob(SEGMENT)).with_stem(merged.name).touch()
-    assert inspector().explain_segment(middle, damaged) is None
+    assert inspector().find_segment_fault(middle, damaged) is None
 
 
 def test_a_destination_before_its_first_sync_has_no_faults(vault):
@@ -366,7 +366,7 @@ def test_the_passphrase_decides_between_two_key_files(vault, entered):
 
 def inspector_advice():
     faults = drill()
-    return inspector().describe(faults).advice
+    return inspector().build_error(faults).advice
 
 
 def test_the_key_file_of_another_panels_copies_is_never_replaced(vault):
@@ -434,7 +434,7 @@ def test_what_a_new_panel_lacks_follows_the_files_there(vault):
         manifest = replace(
             Manifest.from_json(Snapshot.objects.get().manifest), **changes
         )
-        return " ".join(map(str, inspector().find_lacks(manifest)))
+        return " ".join(map(str, inspector().list_missing_prerequisites(manifest)))
 
     assert "approve vault --archives" in lacks()
     assert "role root" in lacks(authentication=True, create={})

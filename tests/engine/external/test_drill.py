@@ -124,6 +124,13 @@ def test_all_damaged_segments_are_named(log, tmp_path):
     assert {tmp_path / "nas" / file.name for file in drill(log).files} == paths
 
 
+def test_a_drill_that_ends_at_the_listing_says_that_it_read_no_data(log, tmp_path):
+    copy_of(tmp_path, 4).unlink()
+    report = drill(log)
+    assert report.code == "drill_files_faulty"
+    assert "The data was not read" in str(report.why)
+
+
 def test_a_gap_fails_until_a_new_snapshot_is_copied(log, tmp_path, monkeypatch):
     monkeypatch.setattr(download, "GAP_PAUSE_SECONDS", 0)
     (path := copy_of(tmp_path, 4)).unlink()
