@@ -60,6 +60,15 @@ def add_destination(driven, name, fields):
     until(lambda: driven.get(f"/places/{name}/"), holds=lambda found: found["usable"])
 
 
+def drill(driven, cluster, destination):
+    body = {"destination": destination}
+    submit_and_wait(driven, "POST", f"/clusters/{cluster}/drill/", body)
+    report = driven.get("/drills/")["results"][0]
+    assert (report["destination"], report["passed"]) == (destination, True)
+    assert (report["keys"], report["lost_revisions"]) == (len(keys(driven, cluster)), 0)
+    return report
+
+
 @pytest.fixture(scope="module")
 def lost_keys(cloud, tmp_path_factory):
     """The keys of a cluster that is gone with its panel; only the log has them."""
@@ -77,13 +86,16 @@ def lost_keys(cloud, tmp_path_factory):
         with ContinuousWriter(endpoints(old, "lost")).going_on() as writes:
             until(lambda: len(writes.kept) > 20)
         last = 1 + len(writes.kept)
-        until(lambda: all(has_copied(cloud, old, source, last) for source in sources))
+        until(lambda: all(has_log(cloud, source, last) for source in sources))
+        until(lambda: all(old.get(f"/places/{one}/")["copies"] for one in sources))
+        for source in sources:  # these replay the log
+            assert drill(old, "lost", source)["revision"] >= last
         # A process without the variables would have asked a metadata service.
         assert all(path.startswith(("/web", "/workload")) for path in services.requests)
         return keys(old, "lost")
 
 
-def has_copied(cloud, driven, source, revision):
+def has_log(cloud, source, revision):
     where = (
         (bucket_at(cloud.s3, "etcd"), KEY)
         if source == "web"
@@ -93,8 +105,7 @@ def has_copied(cloud, driven, source, revision):
     names = ChangeLogDestination(
         where[0], replace(where[1], identity="any")
     ).list_segments()
-    has_log = any(Segment.parse(name).last >= revision for _, name in names)
-    return has_log and driven.get(f"/places/{source}/")["copies"]
+    return any(Segment.parse(name).last >= revision for _, name in names)
 
 
 @pytest.mark.parametrize("store", ["s3", "azure"])
@@ -113,3 +124,7 @@ def test_a_new_panel_restores_from_the_store_alone(cloud, lost_keys, store, tmp_
         body = {"name": "returned", "accept": ["size_one"], **ports(1)}
         submit_and_wait(new, "POST", f"/snapshots/{written['id']}/restore/", body)
         assert keys(new, "returned") == lost_keys
+
+        submit_and_wait(new, "POST", "/clusters/returned/snapshots/", {})
+        until(lambda: new.get("/places/offsite/")["waiting"] == 0)
+        drill(new, "returned", "offsite")
