@@ -24,6 +24,7 @@ _DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
 _NO_SPACE = "No space left on device"
+_BROKEN_BODY = "request or response body error"
 _WRONG_REGION = re.compile(
     "redirect without LOCATION|<Code>(PermanentRedirect|AuthorizationHeaderMalformed"
     "|IllegalLocationConstraintException|InvalidRegion)"
@@ -70,6 +71,10 @@ _REFUSAL_ADVICE = {
     "KeyBasedAuthenticationNotPermitted": say(
         "The storage account forbids account keys and the SAS tokens that they sign. "
         "Use the machine's identity."
+    ),
+    "ExpiredToken": say(
+        "The next attempt gets new credentials. If this repeats, check the machine's "
+        "clock and the lifetime of its credentials."
     ),
     "RequestTimeTooSkewed": say("Correct the clock of the panel's machine."),
 }
@@ -160,8 +165,7 @@ def _adapt_to_identity(
     source = find_identity_source(location)
     if why := _find_source_failure(message, source, location):
         return source.unavailable_error(why)
-    # S3 answers these two with status 400.
-    is_rejected = "<Code>ExpiredToken" in message or "<Code>InvalidToken" in message
+    is_rejected = "<Code>InvalidToken" in message  # S3 sends it with status 400
     if is_rejected or (error.code == "place_refused" and _STATUS.search(message)):
         text = say(
             "Access with {source} was refused ({why}).",
@@ -259,6 +263,16 @@ def _translate_message(message: str) -> BackendError:
             status_code == "400" and _UNKNOWN_HEADER.search(message)
         )
         return Unavailable(text, code=UNSUPPORTED if is_unsupported else "place_failed")
+    return _connection_error(message)
+
+
+def _connection_error(message: str) -> Unavailable:
+    if _BROKEN_BODY in message:
+        return Unavailable(
+            say("The connection broke or stalled during a transfer."),
+            code="place_silent",
+            advice=say("Check the link to the server, and any proxy in between."),
+        )
     text = say(
         "The server does not answer: {why}", why=quote(_extract_cause(message), 200)
     )

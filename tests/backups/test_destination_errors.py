@@ -146,6 +146,7 @@ def test_a_file_that_is_deleted_during_its_download_is_missing(store):
     ("store", "status", "code", "words", "advice"),
     [
         ("s3", 403, b"InvalidObjectState", "a/b.json is in an archive", "lifecycle"),
+        ("s3", 400, b"ExpiredToken", "refused", "new credentials"),
         ("s3", 403, b"RequestTimeTooSkewed", "refused", "clock"),
         ("azure", 409, b"BlobArchived", "a/b.json is in an archive", "lifecycle"),
         ("azure", 409, b"BlobImmutableDueToPolicy", "refused", "immutability"),
@@ -162,3 +163,13 @@ def test_the_advice_follows_the_stores_error_code(store, status, code, words, ad
         client_of(store, url).manifest("a/b")
     assert caught.value.code == "place_refused"
     assert advice in str(caught.value.advice)
+
+
+def test_a_download_that_cannot_be_resumed_points_to_the_link(monkeypatch):
+    monkeypatch.setattr(object_stores, "_RETRIES", 0)
+    with (
+        fake_s3(lambda *_: (200, b"half", 4)) as url,
+        pytest.raises(Unavailable, match="connection broke") as caught,
+    ):
+        list(client_of("s3", url).read_stored("a/b"))
+    assert "proxy" in str(caught.value.advice)

@@ -130,6 +130,8 @@ class DestinationForm(_CredentialsForm):
     def _check_kind(self, address: str) -> None:
         if self.chosen_kind != FOLDER and names_azure(self.to_request()):
             self.chosen_kind = AZURE
+        elif self.chosen_kind == AZURE and address.startswith(("http://", "https://")):
+            self.add_error("account", _("Enter the storage account of this URL."))
         elif self.chosen_kind == AZURE:
             self.add_problems(no_container_error().problems)
         elif self.chosen_kind == FOLDER and not address.startswith("/"):

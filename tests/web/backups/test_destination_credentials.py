@@ -173,3 +173,10 @@ def test_the_command_says_that_it_keeps_an_unusable_destination(
         call_command("add_destination", "nas", str(tmp_path))
     assert "To remove it: manage.py remove_destination nas" in capsys.readouterr().err
     assert Place.objects.exists()
+
+
+def test_the_form_asks_for_the_account_of_an_unknown_server(admin_client):
+    values = {"kind": "azure", "name": "az", "address": "https://blob.invalid/backups"}
+    page = admin_client.post("/destinations/new/", values | {"secret_key": KEY})
+    assert list(page.context["form"].errors) == ["account"]
+    assert "Enter the storage account of this URL." in page.text
