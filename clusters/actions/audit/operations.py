@@ -5,6 +5,7 @@ from typing import Any
 
 from clusters.actions.audit.context import CurrentAction, get_current_action
 from clusters.actions.audit.entries import ClusterReference, Requester, record
+from clusters.core.backups.drill import DRILL
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.models import Operation, Snapshot
@@ -13,7 +14,7 @@ from clusters.models.operation import OperationKind
 # The entry's own fields, plans, manifests, certificates, and the digest of credentials
 _OMITTED = frozenset(
     {"name", "member", "spec", "ca_certificate", "credentials", "preferred_ports"}
-) | {"owner"}
+) | {"owner", DRILL}
 # A restore or recovery passes these to its own steps; no user is asked about them.
 _IMPLIED = frozenset({BREAKS_QUORUM, "clock_differs"})
 

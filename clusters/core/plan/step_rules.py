@@ -62,6 +62,7 @@ STORAGE = say("Network and storage")
 _DISCOVERY = say("Discovery")
 _MEMBERS = say("Members")
 _KEYS = say("Keys")
+_BACKUPS = say("Backups")
 _QUORUM = say("Quorum")
 _PROXIES = say("Proxies")
 FINAL = say("Final steps")
@@ -195,16 +196,16 @@ STEPS: dict[str, StepRules] = {
         say("Verify a snapshot of {name}"), _MEMBERS, timeout_seconds=_COPY
     ),
     StepKind.FETCH_BACKUP: StepRules(
-        say("Download the backup of {name}"), _KEYS, timeout_seconds=24 * _COPY
+        say("Download the backup of {name}"), _BACKUPS, timeout_seconds=24 * _COPY
     ),
     StepKind.REPLAY_BACKUP: StepRules(
-        say("Replay the change log of {name}"), _KEYS, timeout_seconds=_COPY
+        say("Replay the change log of {name}"), _BACKUPS, timeout_seconds=_COPY
     ),
     StepKind.RESTORE_BACKUP: StepRules(
-        say("Start a temporary member of {name}"), _KEYS, timeout_seconds=_COPY
+        say("Start a temporary member of {name}"), _BACKUPS, timeout_seconds=_COPY
     ),
     StepKind.COMPARE_BACKUP: StepRules(
-        say("Compare the backup with {name}"), _KEYS, timeout_seconds=_COPY
+        say("Compare the backup with {name}"), _BACKUPS, timeout_seconds=_COPY
     ),
     StepKind.TIME_RESTORE: StepRules(
         say("Time a test restore on {name}"), _MEMBERS, timeout_seconds=_COPY

@@ -75,7 +75,7 @@ class FetchBackup(_DrillStep):
     def evaluate(self, job: Job, observed: Workspace) -> Outcome | None:
         outcome = super().evaluate(job, observed)
         if outcome is None and not observed.progress.listings and _awaits_copy(job):
-            why = say("The newest snapshot is still being copied to the destination.")
+            why = say("Files are still being copied to the destination.")
             return NotYet(why=why, retry_in=1)
         return outcome
 
@@ -147,10 +147,12 @@ class CompareBackup(_DrillStep):
 
 def _awaits_copy(job: Job) -> bool:
     drill = Operation.objects.get(pk=job.operation)
-    place = Place.objects.filter(pk=drill.request[DRILL], code="").first()
+    # A repair resets the failures, while the error stays until the next sync.
+    place = Place.objects.filter(pk=drill.request[DRILL], failures=0).first()
     if place is None or abs(timezone.now() - drill.created_at) > COPY_WAIT:
         return False
-    return is_newest_snapshot_pending(place, str(drill.cluster_id))
+    is_repairing = bool(place.files_to_repair)
+    return is_repairing or is_newest_snapshot_pending(place, str(drill.cluster_id))
 
 
 def _replay(work: Workspace) -> Manifest:

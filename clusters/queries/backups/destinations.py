@@ -22,9 +22,9 @@ from clusters.queries.texts import translate, translate_stored
 class DestinationRow:
     """One backup destination.
 
-    `usable` is None until the first sync; `waiting` counts snapshots not yet copied.
-    `key_copies` counts the clusters whose CA keys it stores, and `archives` the
-    archives of this panel.
+    `usable` is None until the first sync; `waiting` counts snapshots not yet copied,
+    and files not yet repaired. `key_copies` counts the clusters whose CA keys it
+    stores, and `archives` the archives of this panel.
     """
 
     name: str
@@ -193,7 +193,8 @@ def _row(destination: Place) -> DestinationRow:
         cure=translate_stored(destination.cure),
         copies=totals["count"],
         size=totals["size"] or 0,
-        waiting=local.exclude(copies__place=destination).count(),
+        waiting=local.exclude(copies__place=destination).count()
+        + len(destination.files_to_repair or ()),
         looked_at=destination.looked_at,
         created_at=destination.created_at,
     )

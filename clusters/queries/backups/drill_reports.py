@@ -245,7 +245,7 @@ def describe_weekly_download() -> str:
         return text % format_bytes(size)
     return _(
         "Weekly recovery drills download each cluster's newest snapshot and the "
-        "changes after it. There are no snapshots yet."
+        "changes after it. No cluster of this panel has a snapshot yet."
     )
 
 

@@ -9,6 +9,7 @@ import pytest
 from django.db.models import F
 
 from clusters import actions, queries
+from clusters.actions.backups.destination_repair import repair_destination
 from clusters.backups import destination, object_stores
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.destinations import DestinationRequest
@@ -22,6 +23,7 @@ from clusters.engine.health import automation, full_check
 from clusters.engine.reconcile import maintain_snapshots
 from clusters.engine.steps import drill as steps
 from clusters.models import (
+    AuditEntry,
     DrillResult,
     DrillState,
     Operation,
@@ -97,28 +99,47 @@ def test_the_measured_time_is_apart_from_the_estimate(nas, drill, monkeypatch):
     assert times == pytest.approx((10_000, 18_000), rel=0.05)  # three members
 
 
-def test_a_drill_waits_for_a_snapshot_that_is_being_copied(
-    add, take, drill, monkeypatch
-):
+@pytest.fixture
+def sync_while_waiting(monkeypatch):
+    check = steps._awaits_copy
+
+    def check_and_sync(job):
+        if is_waiting := check(job):
+            sync_destinations()
+        return is_waiting
+
+    monkeypatch.setattr(steps, "_awaits_copy", check_and_sync)
+
+
+def test_a_drill_waits_for_a_snapshots_copy(add, take, drill, sync_while_waiting):
     add()
-    sync_destinations()
-    taken, check = take(), steps.is_newest_snapshot_pending
-    between_checks = iter([lambda: None, sync_destinations])
-
-    def check_later(*arguments):
-        next(between_checks, sync_destinations)()
-        return check(*arguments)
-
-    monkeypatch.setattr(steps, "is_newest_snapshot_pending", check_later)
-    report = drill()
+    taken, report = take(), drill()
     assert (report.passed, report.snapshot) == (True, taken.key)
 
 
-@pytest.mark.parametrize(("code", "minutes"), [("place_full", 0), ("", 11)])
-def test_a_copy_that_fails_or_is_late_is_not_awaited(nas, take, drill, code, minutes):
+def test_a_drill_waits_for_a_repair(nas, drill, sync_while_waiting):
+    (nas / "etcdpanel.json").unlink()
+    actions.check_destination(ACTOR, "nas")
+    sync_destinations()
+    assert drill().code == "drill_files_faulty"
+    repair_destination(ACTOR, "nas")
+    assert queries.destination_row("nas").waiting == 1
+    assert drill().passed
+    assert queries.destination_row("nas").waiting == 0
+
+
+def test_the_audit_entry_names_the_destination_once(nas):
+    actions.start_drill(ACTOR, "a", destination="nas")
+    assert AuditEntry.objects.get(action="cluster.drill").new == {"destination": "nas"}
+
+
+@pytest.mark.parametrize(("failures", "minutes"), [(1, 0), (0, 11)])
+def test_a_copy_that_fails_or_is_late_is_not_awaited(
+    nas, take, drill, failures, minutes
+):
     copied = Snapshot.objects.get()
     take()
-    Place.objects.update(code=code)
+    Place.objects.update(failures=failures)
     operation = actions.start_drill(ACTOR, "a")
     Operation.objects.update(created_at=F("created_at") - timedelta(minutes=minutes))
     assert drill(operation).snapshot == copied.key
