@@ -182,7 +182,8 @@ class _Download:
         is_same = version == work.progress.version and path.exists()
         work.progress.version = version
         with path.open("r+b" if is_same else "wb") as file:
-            if (start := file.seek(0, os.SEEK_END)) >= size:
+            start = file.seek(0, os.SEEK_END)
+            if 0 < size <= start:  # a proxy may answer HEAD with length 0
                 return
             work.require_space(size - start)
             try:

@@ -356,3 +356,9 @@ def test_a_wrong_passphrase_fails(cluster, add, drill):
     Place.objects.all().delete()
     add(passphrase=syncs.PASSPHRASE + "!")
     assert drill().code == "passphrase_wrong"
+
+
+def test_a_proxy_that_hides_the_size_causes_no_false_damage(nas, drill, monkeypatch):
+    files = destination.SnapshotDestination
+    monkeypatch.setattr(files, "stat_snapshot", lambda *_: (0, "version"))
+    assert drill().passed
