@@ -85,7 +85,7 @@ class PlaceAnswer(Answer):
     cure = described("Recommended action.")
     copies = described("Number of snapshots at the destination.")
     size = described("Their size, in bytes.")
-    waiting = described("Number of snapshots waiting to be copied.")
+    waiting = described("Number of snapshots and repaired files waiting to be copied.")
 
 
 class RestorePreviewAnswer(Answer):

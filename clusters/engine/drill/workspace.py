@@ -76,8 +76,7 @@ class Workspace:
 
     def fail(self, error: PanelError) -> None:
         advice = error.advice or say(
-            "Check the destination with `etcdpanel destination list`, and run the "
-            "drill again."
+            "Check the destination's server and network, and run the drill again."
         )
         self.update_report(code=error.code, why=error.text, advice=advice)
 

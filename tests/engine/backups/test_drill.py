@@ -157,7 +157,7 @@ def test_an_error_without_advice_gets_a_next_step(nas, drill, monkeypatch):
         raise Unavailable(quote("400"), code="place_silent")
 
     after_listing(monkeypatch, refuse)
-    assert "destination list" in str(drill().advice)
+    assert "run the drill again" in str(drill().advice)
 
 
 def test_a_weekly_drill_waits_for_the_copy_after_a_restore(nas, take, finish):
