@@ -183,6 +183,8 @@ def _adapt_to_identity(
                 "objects."
             )
         )
+        if "<Code>AuthenticationFailed" in message:  # the token itself was rejected
+            advice = _REFUSAL_ADVICE["ExpiredToken"]
         return BackendError(text, code="place_refused", advice=advice)
     return error
 

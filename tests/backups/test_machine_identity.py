@@ -4,9 +4,11 @@ import os
 
 import pytest
 
+from clusters.backups.destination_errors import translate_store_errors
 from clusters.backups.machine_identity import VARIABLES, find_identity_source
 from clusters.backups.object_stores import _proxy_options, _without_stray_variables
 from clusters.core.backups.destinations import DestinationAddress
+from clusters.core.errors import BackendError
 
 BUCKET = DestinationAddress(address="s3://backups", region="cn-north-1")
 
@@ -46,3 +48,14 @@ def test_the_proxy_for_https_and_its_exceptions_still_apply(monkeypatch):
     options = _proxy_options(find_identity_source(BUCKET))
     assert options["proxy_url"] == "http://127.0.0.1:1"
     assert options["proxy_excludes"].endswith(",agent.test,store.test")
+
+
+@pytest.mark.parametrize(
+    ("code", "advice"),
+    [("AuthenticationFailed", "clock"), ("AuthorizationPermissionMismatch", "role")],
+)
+def test_a_rejected_token_is_not_taken_for_a_missing_role(code, advice):
+    where = DestinationAddress(address="az://backups", machine_identity=True)
+    with pytest.raises(BackendError) as caught, translate_store_errors(where):
+        raise OSError(f"status code: 403 <Code>{code}</Code>")
+    assert advice in str(caught.value.advice)
