@@ -58,7 +58,7 @@ def run_operation(operation_id: str) -> None:
 
 
 def _is_download_wanted() -> bool:
-    return sweep.any_row(Place) and any(
+    return bool(sweep.any_row(Place)) and any(
         rows.filter(wanted_here=True, is_here=False).exists()
         for rows in (Snapshot.objects, ChangeSegment.objects)
     )

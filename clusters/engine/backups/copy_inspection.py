@@ -148,7 +148,7 @@ class CopyInspector:
 
     def build_error(self, faults: Sequence[FaultyFile]) -> BackendError:
         keys, name = load_key_files(self._place), self._cluster.get().name
-        state = self._place.drill_states.filter(cluster=self._uuid).first()
+        state = self._place.drill_states.filter(cluster__in=self._cluster).first()
         repeated = set(faults).intersection(state.find_faults() if state else ())
         # A new snapshot is no substitute for keys, archives or the marker.
         names = {one.name for one in repeated} - {self._files.tls_keys_path(self._uuid)}
