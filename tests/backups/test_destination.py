@@ -22,6 +22,7 @@ from clusters.backups.destination import SnapshotDestination
 from clusters.backups.encryption import new_identity
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.errors import BackendError, Unavailable
+from clusters.engine.backups import interruption
 from tests.cloud.azurite import ACCOUNT_KEY, azurite_server
 from tests.cloud.certificate import write_certificate
 from tests.manifests import manifest
@@ -89,6 +90,23 @@ def test_copy_can_be_read_by_another_panel(where, passphrase):
 
     destination.remove(TAKEN.key)
     destination.remove(TAKEN.key)  # idempotent
+    assert destination.keys() == frozenset()
+
+
+@pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
+def test_another_thread_can_interrupt_an_upload(where, passphrase, monkeypatch):
+    destination, sent = open_destination(where, passphrase), []
+    monkeypatch.setattr(interruption, "_POLL_SECONDS", 0.01)
+    interrupter = interruption.Interrupter(lambda: len(sent) > 12)
+
+    def chunks():
+        for number in range(300):
+            sent.append(number)
+            yield bytes(1 << 20)
+
+    with interrupter.polling(), pytest.raises(interruption.Interrupted):
+        destination.save(TAKEN, interrupter.wrap(chunks()))
+
     assert destination.keys() == frozenset()
 
 

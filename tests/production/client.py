@@ -63,7 +63,7 @@ class ProxiedPanel(PanelClient):
         )
         self.succeeded(drill := self.submit(f"/clusters/{cluster}/drill/", {}))
         assert self.get(f"/operations/{drill}/drill/")["compared_with"] == "cluster"
-        assert self.ask("DELETE", "/destinations/nas/")[0] == 204
+        assert self.ask("DELETE", "/destinations/nas/?confirm=nas")[0] == 204
 
     def command_line(self, folder: Path) -> RemoteClient:
         return RemoteClient(

@@ -156,8 +156,8 @@ def test_the_stack_serves_tls_and_runs_a_cluster(
     assert_snapshot_and_check(panel, cluster_name)
     assert_apply_and_import(panel, cluster_name)
     worker = shell("docker compose ps --quiet --status running worker").strip()
-    folder = shell(f"docker exec {worker} mktemp --directory").strip()
-    panel.assert_drill_passes(cluster_name, folder)
+    shell(f"docker exec {worker} mkdir --mode 777 /mnt/backup")
+    panel.assert_drill_passes(cluster_name, "/mnt/backup")
 
     # A stopped worker cannot start if it is still connected to a removed network.
     panel.succeeded(panel.delete(cluster_name))
