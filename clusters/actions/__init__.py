@@ -31,8 +31,6 @@ if TYPE_CHECKING:
         fetch_snapshot,
         remove_destination,
     )
-    from clusters.actions.backups.drill import start_drill
-    from clusters.actions.backups.drill_schedule import set_drill_schedule
     from clusters.actions.backups.restore import (
         recover_cluster,
         restore_in_place,

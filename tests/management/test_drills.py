@@ -5,10 +5,11 @@ from dataclasses import replace
 
 import pytest
 
-from clusters import actions
+from clusters.actions.backups.drill import start_drill
 from clusters.core.backups.drill import ComparedWith
 from clusters.core.text import quote
 from clusters.management import destinations
+from clusters.management.commands import drill_cluster
 from clusters.models import Operation, Place
 from tests import builders
 from tests.drill_results import FAULTY, PASSED, SEGMENT, finish, store_result
@@ -23,17 +24,15 @@ def cluster(db):
 def drill(manage, cluster, monkeypatch):
     """Return a function that waits for a drill that ends with the given report."""
     Place.objects.create(name="nas", where={"address": "/mnt/nas"})
-    start = actions.start_drill
 
     def run(report, *flags):
         def start_and_end(*args, **kwargs):
-            finish(operation := start(*args, **kwargs), report)
+            finish(operation := start_drill(*args, **kwargs), report)
             return operation
 
-        monkeypatch.setattr(actions, "start_drill", start_and_end)
+        monkeypatch.setattr(drill_cluster, "start_drill", start_and_end)
         return manage("drill_cluster", "a", "--wait", *flags)
 
-    manage("drill_cluster", "absent")  # loads the command with the real action's policy
     return run
 
 

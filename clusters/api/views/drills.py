@@ -8,7 +8,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters import actions
+from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.drill_export import export_drills
 from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.actions.policy import authorize_action
@@ -72,9 +72,7 @@ class ClusterDrill(ClusterApiView):
         body = DrillBody(data=request.data)
         body.is_valid(raise_exception=True)
         actor = self.get_actor(idempotency_key(request))
-        return accepted_response(
-            actions.start_drill(actor, name, **body.validated_data)
-        )
+        return accepted_response(start_drill(actor, name, **body.validated_data))
 
 
 class OperationDrill(ApiView):

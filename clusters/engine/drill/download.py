@@ -8,6 +8,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
 from functools import partial
 from pathlib import Path
+from typing import IO
 
 from django.db import connection
 
@@ -187,17 +188,21 @@ class _Download:
                 return
             work.require_space(size - start)
             try:
-                with closing(self._files.read_stored(key, start)) as chunks:
-                    for chunk in work.paced(chunks):
-                        self._count(file.write(chunk))
-                        work.job.progress(
-                            {"current": file.tell(), "total": size, "unit": "bytes"}
-                        )
-                        self._check_time()
+                self._append(file, size)
             except Unavailable as error:
                 if file.tell() == start:
                     raise
                 raise _UnfinishedError from error
+
+    def _append(self, file: IO[bytes], size: int) -> None:
+        work = self._work
+        with closing(self._files.read_stored(work.source.key, file.tell())) as chunks:
+            for chunk in work.paced(chunks):
+                self._count(file.write(chunk))
+                work.job.progress(
+                    {"current": file.tell(), "total": size, "unit": "bytes"}
+                )
+                self._check_time()
 
     def _add_fault(self, fault: FaultyFile | None, error: BackendError) -> None:
         """Without a fault, retention or a merge has deleted the file: choose again."""

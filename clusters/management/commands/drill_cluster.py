@@ -7,7 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters import actions
+from clusters.actions.backups.drill import start_drill
 from clusters.management.base import ExitCode
 from clusters.management.drill_lines import report_json, report_lines
 from clusters.management.operation_start import OperationStartCommand
@@ -20,7 +20,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Test a recovery from a backup destination alone.")
     examples = ("shop --wait", "shop --destination offsite --wait --json")
-    performs = actions.start_drill
+    performs = start_drill
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -33,9 +33,7 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        operation = actions.start_drill(
-            self.actor, args.name, destination=args.destination
-        )
+        operation = start_drill(self.actor, args.name, destination=args.destination)
         if not (args.json or args.destination):
             text = _("Destination: %s. To choose another one, use --destination.")
             self.print_line(text % operation.request["destination"])

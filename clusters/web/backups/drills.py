@@ -13,7 +13,8 @@ from django.views.decorators.http import (
     require_safe,
 )
 
-from clusters import actions, queries
+from clusters import queries
+from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.core.errors import SpecError
 from clusters.models.drill import RESULT_LIFETIME
@@ -31,10 +32,10 @@ from clusters.web.responses import get_actor, handle_panel_errors, requires
 
 
 @require_POST
-@requires(actions.start_drill)
+@requires(start_drill)
 def start(request: HttpRequest, name: str) -> HttpResponse:
     destination = text_param(request.POST, "destination")
-    operation = actions.start_drill(get_actor(request), name, destination=destination)
+    operation = start_drill(get_actor(request), name, destination=destination)
     return redirect("operation", operation_id=operation.pk)
 
 

@@ -54,6 +54,7 @@ MODULE_ACTIONS = {
         "restore_past_keys",
     ),
     "backups.drill": ("start_drill",),
+    "backups.drill_schedule": ("set_drill_schedule",),
     "backups.rewind": ("take_past_snapshot", "preview_past_snapshot"),
     "automatic_maintenance": (
         "set_window",
@@ -165,6 +166,7 @@ HELPERS = {
         "record_logout",
         "Subject",
         "export_audit_log",
+        "export_drills",
         "MEDIA_TYPES",
     ),
 }

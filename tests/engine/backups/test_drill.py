@@ -10,6 +10,8 @@ from django.db.models import F
 
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
+from clusters.actions.backups.drill import start_drill
+from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.backups import destination, object_stores
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.destinations import DestinationRequest
@@ -57,7 +59,7 @@ def drill(finish, home):
     """Return a function that finishes a drill and returns its report, if any."""
 
     def run(operation=None):
-        done = finish(operation or actions.start_drill(ACTOR, "a"))
+        done = finish(operation or start_drill(ACTOR, "a"))
         assert not list(home.glob(".drill*"))
         result = DrillResult.objects.filter(operation_id=done.id).first()
         assert (result is None) == (done.state == "cancelled")
@@ -129,7 +131,7 @@ def test_a_drill_waits_for_a_repair(nas, drill, sync_while_waiting):
 
 
 def test_the_audit_entry_names_the_destination_once(nas):
-    actions.start_drill(ACTOR, "a", destination="nas")
+    start_drill(ACTOR, "a", destination="nas")
     assert AuditEntry.objects.get(action="cluster.drill").new == {"destination": "nas"}
 
 
@@ -140,7 +142,7 @@ def test_a_copy_that_fails_or_is_late_is_not_awaited(
     copied = Snapshot.objects.get()
     take()
     Place.objects.update(failures=failures)
-    operation = actions.start_drill(ACTOR, "a")
+    operation = start_drill(ACTOR, "a")
     Operation.objects.update(created_at=F("created_at") - timedelta(minutes=minutes))
     assert drill(operation).snapshot == copied.key
 
@@ -149,7 +151,7 @@ def test_without_copies_a_working_destination_is_chosen(cluster, add):
     add("broken")
     Place.objects.update(code="place_silent")
     add()
-    assert actions.start_drill(ACTOR, "a").request["destination"] == "nas"
+    assert start_drill(ACTOR, "a").request["destination"] == "nas"
 
 
 def test_an_error_without_advice_gets_a_next_step(nas, drill, monkeypatch):
@@ -161,7 +163,7 @@ def test_an_error_without_advice_gets_a_next_step(nas, drill, monkeypatch):
 
 
 def test_a_weekly_drill_waits_for_the_copy_after_a_restore(nas, take, finish):
-    actions.set_drill_schedule(ACTOR, "nas", weekly=True)
+    set_drill_schedule(ACTOR, "nas", weekly=True)
     restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
     finish(restore)
     sync_destinations()
@@ -174,7 +176,7 @@ def test_a_weekly_drill_waits_for_the_copy_after_a_restore(nas, take, finish):
 
 @pytest.mark.parametrize("wanted", [{}, {"base_of": "log"}, {"after_restore": True}])
 def test_a_requested_drill_yields_only_to_a_first_snapshot(nas, drill, wanted):
-    operation = actions.start_drill(ACTOR, "a")
+    operation = start_drill(ACTOR, "a")
     Operation.objects.update(created_at=F("created_at") - timedelta(minutes=20))
     scheduler.start_operation(operation.cluster, "snapshot", wanted, quote("due"))
     assert (drill(operation) is None) == bool(wanted)
@@ -193,9 +195,9 @@ def test_a_failed_drill_does_not_blame_the_local_snapshot(nas, drill, world):
 
 def test_an_unknown_destination_is_refused(cluster):
     with pytest.raises(ConflictError, match="no backup destination"):
-        actions.start_drill(ACTOR, "a")
+        start_drill(ACTOR, "a")
     with pytest.raises(NotFoundError):
-        actions.start_drill(ACTOR, "a", destination="nas")
+        start_drill(ACTOR, "a", destination="nas")
 
 
 def test_destinations_take_turns_unless_one_has_failed(nas, add, drill):
@@ -209,15 +211,15 @@ def test_destinations_take_turns_unless_one_has_failed(nas, add, drill):
 
 
 def test_only_a_scheduled_drill_yields_to_another(nas):
-    first = actions.start_drill(ACTOR, "a")
+    first = start_drill(ACTOR, "a")
     with pytest.raises(ConflictError, match="Another recovery drill"):
-        actions.start_drill(ACTOR, "a")
+        start_drill(ACTOR, "a")
     Operation.objects.filter(pk=first.pk).update(via="panel")
-    assert actions.start_drill(ACTOR, "a") == Operation.active_drills().get()
+    assert start_drill(ACTOR, "a") == Operation.active_drills().get()
 
 
 def test_a_drill_yields_to_a_repair(nas, drill):
-    operation = actions.start_drill(ACTOR, "a")
+    operation = start_drill(ACTOR, "a")
     automation.start_automatic_operation(operation.cluster, "repair", {})
     assert drill(operation) is None
 
@@ -226,7 +228,7 @@ def test_a_drill_yields_to_a_repair(nas, drill):
     ("minutes", "attempts", "yields"), [(10, 1, False), (20, 1, True), (20, 2, False)]
 )
 def test_a_long_drill_yields_to_a_due_snapshot(nas, drill, minutes, attempts, yields):
-    operation = actions.start_drill(ACTOR, "a")
+    operation = start_drill(ACTOR, "a")
     DrillState.objects.update_or_create(
         {"attempts": attempts}, cluster=operation.cluster, place=Place.objects.get()
     )
@@ -293,7 +295,7 @@ def test_a_download_continues_after_a_slice_or_an_outage(
 @pytest.mark.parametrize("is_preempted", [True, False])
 def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_preempted):
     operation, released, threads = (
-        actions.start_drill(ACTOR, "a"),
+        start_drill(ACTOR, "a"),
         threading.Event(),
         [],
     )
@@ -316,7 +318,7 @@ def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_pree
 def test_the_sweep_removes_what_a_killed_and_preempted_drill_left(
     nas, finish, home, monkeypatch
 ):
-    operation, removed = actions.start_drill(ACTOR, "a"), []
+    operation, removed = start_drill(ACTOR, "a"), []
     monkeypatch.setattr(MemoryDriver, "try_snapshot", lambda *_: sys.exit())
     monkeypatch.setattr(
         MemoryDriver, "remove_temporary_member", lambda _, *a: removed.append(a)

@@ -7,7 +7,8 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
-from clusters import actions, queries
+from clusters import queries
+from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.core.advice.drills import judge_drills
 from clusters.engine.backups.drill_scheduler import start_due_drill
 from clusters.models import (
@@ -63,11 +64,11 @@ def test_drills_are_off_until_chosen_and_meanwhile_cost_one_query(
     with django_assert_num_queries(1):
         assert not start_due_drill()
 
-    since = actions.set_drill_schedule(ACTOR, "nas", weekly=True).drills_since
+    since = set_drill_schedule(ACTOR, "nas", weekly=True).drills_since
 
     entry = AuditEntry.objects.filter(action="destination.schedule_drills").values()
     assert "has_weekly_drill" in str(entry.get())
-    assert actions.set_drill_schedule(ACTOR, "nas", weekly=True).drills_since == since
+    assert set_drill_schedule(ACTOR, "nas", weekly=True).drills_since == since
     drill = started()
     assert (drill.variant, drill.via) == ("drill", "panel")
     assert drill.request["destination"] == "nas"
@@ -101,7 +102,7 @@ def test_a_drill_that_always_yields_backs_off_and_becomes_overdue(cluster, advan
         advance(1.0001)
 
     assert hours == [0, 1, 5, 21, 21 + WEEK]
-    actions.set_drill_schedule(ACTOR, "nas", weekly=False)
+    set_drill_schedule(ACTOR, "nas", weekly=False)
     assert findings() == []
 
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from clusters import actions
+from clusters.actions.backups.drill import start_drill
 from clusters.backups.change_log import CHANGES, pack_records
 from clusters.engine import wiring
 from clusters.engine.drill import download
@@ -55,7 +55,7 @@ def log(keys, finish, tmp_path):
 
 
 def drill(log):
-    done = log.finish(actions.start_drill(ACTOR, "prod"))
+    done = log.finish(start_drill(ACTOR, "prod"))
     report = DrillResult.objects.get(operation_id=done.id).report
     assert done.state == ("succeeded" if report.passed else "failed")
     assert not list(log.catalog.folder.root.glob(".drill*"))

@@ -148,7 +148,7 @@ def test_a_wrong_clock_deletes_nothing_and_an_older_database_recovers_the_newest
         chosen = driven.ask(
             "POST", f"{path}/restore/?dry_run=true", {"at": at, "name": "b"}
         )
-        assert chosen[1]["revision"] == revision, chosen
+        assert chosen[1].get("revision") == revision, chosen
     assert all(file.exists() for file in stored)
 
     before = keys(driven, name)
