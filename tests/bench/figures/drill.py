@@ -117,7 +117,9 @@ def _sampling_memory(panel: Panel) -> Iterator[list[float]]:
 
     def sample() -> None:
         while not stop.wait(0.1):
-            grown = (mb - before.get(pid, 0) for pid, mb in _read_memory(root).items())
+            # A forked pool process begins with its parent's pages, which are shared.
+            now = _read_memory(root).items()
+            grown = (mb - before.setdefault(pid, mb) for pid, mb in now)
             rises.append(sum(mb for mb in grown if mb > 0))
 
     with ThreadPoolExecutor(1) as thread:
