@@ -163,8 +163,10 @@ class Recording:
         with connect(b"") as session:
             self._pending = _Pending(row.revision, row.tail)
             if gap := self._find_gap(session.revision - row.revision, etcd_id):
-                self._close_log()
+                self._mark_confirmed_time()
                 self._pending = _Pending(session.revision, 0)
+            elif abs(self._now() - row.confirmed_at) > PERIOD_SECONDS:
+                self._mark_confirmed_time()  # an outage, or an unseen clock step
             # The last known revision shows whether the history is the same, and 3.4.23
             # would omit compacted deletes at the next. But it may be too large to read.
             start = self._pending.revision + (gap == GapReason.BACKLOG)
@@ -186,9 +188,11 @@ class Recording:
             return GapReason.RESET
         return self._gap or (GapReason.BACKLOG if missed > MAX_BACKLOG else None)
 
-    def _close_log(self) -> None:
-        if self._row.log:
-            self._store(self._mark_time(self._row.confirmed_at))
+    def _mark_confirmed_time(self) -> None:
+        """Store the end of a range. A file of that name may have TTLs, so it stays."""
+        mark = self._mark_time(self._row.confirmed_at)
+        if self._row.log and not (self._folder.path / mark.name).exists():
+            self._store(mark)
 
     def _begin_log(self, stream: ChangeStream, etcd_id: str, gap: GapReason) -> None:
         now, revision = self._now(), self._pending.revision
@@ -307,7 +311,8 @@ class Recording:
     def _mark_step(self, seconds: float) -> None:
         """Mark the last time before a suspend or a step, and the size of a step."""
         self._pending = _Pending(self._row.revision, self._row.tail)
-        self._store(mark := self._mark_time(self._row.confirmed_at))
+        self._mark_confirmed_time()
+        mark = self._mark_time(self._row.confirmed_at)
         if abs(seconds) > CLOCK_STEP_SECONDS:
             at = round(mark.since + seconds, 3)
             self._store(replace(mark, timed_from=at, until=at), confirmed_at=at)

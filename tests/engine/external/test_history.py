@@ -345,6 +345,24 @@ def test_a_clock_that_was_behind_puts_no_later_delete_into_an_earlier_time(
     assert log.write(revision=before + 1).revision == before + 1
 
 
+def test_a_clock_step_between_two_recorders_keeps_the_confirmed_times(
+    log, keys, monkeypatch
+):
+    with log.recording():
+        log.take_base()
+        revision = log.reach(put(keys, a="1"))
+        until(lambda: log.row.confirmed_at > log.window.ranges[0].since + 2)
+    confirmed, read = log.row.confirmed_at, recording.database_now
+    monkeypatch.setattr(recording, "database_now", lambda row: read(row) + timedelta(1))
+    with log.recording("second"):
+        until(lambda: log.row.confirmed_at > confirmed + 3600)
+        monkeypatch.setattr(recording, "database_now", read)
+        until(lambda: log.row.confirmed_at < confirmed + 3600)
+        log.reach(put(keys, b="1"))
+    first = log.window.ranges[0]
+    assert (first.last, first.until) == (revision, pytest.approx(confirmed, abs=0.002))
+
+
 def test_a_deleted_cluster_keeps_its_own_window_and_a_shorter_one_is_reported(
     log, keys, monkeypatch
 ):
