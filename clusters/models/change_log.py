@@ -1,5 +1,6 @@
 """The recorders of change logs, and the database index of their segments."""
 
+import math
 import uuid
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -253,16 +254,20 @@ class TtlSources:
         return [*self.segments, *self.snapshots]
 
 
-def find_ttl_sources(source: Manifest, revision: int, at: float) -> TtlSources:
+def find_ttl_sources(
+    source: Manifest, revision: int, at: float, requested_at: float = math.inf
+) -> TtlSources:
     """Return the segments around a time, and the local snapshots around a revision.
 
     A lease's TTL may have been recorded after its keys. So that a restore does not wait
     long for downloads, these end 10 minutes later and leave out failing destinations.
+    They also end at the request, because another panel may keep adding segments.
     """
     cluster = source.cluster_uuid
     run = load_window(cluster).find_run(get_log(source.change_log), revision)
     rows = ChangeSegment.of(cluster, run.select_around(at) if run else ())
-    is_downloaded = models.Q(places__code="", until__lte=at + PERIOD_SECONDS)
+    end = min(at + PERIOD_SECONDS, max(at, requested_at))
+    is_downloaded = models.Q(places__code="", until__lte=end)
     readable = rows.filter(models.Q(is_here=True) | is_downloaded)
     own = Snapshot.taken.filter(
         cluster_uuid=cluster,

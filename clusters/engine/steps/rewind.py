@@ -115,6 +115,7 @@ class RewindState:
     """
 
     kind: str
+    requested_at: float
     owner: Mapping[str, Any]
     survivor: Manifest | None
     awaited: Sequence[Segment]
@@ -133,8 +134,8 @@ class RewindSnapshot(StepHandler):
 
     def observe(self, job: Job) -> RewindState | None:
         catalog = job.backends.catalog
-        rows = Operation.objects.values_list("kind", "request")
-        kind, request = rows.get(pk=job.operation)
+        rows = Operation.objects.values_list("kind", "request", "created_at")
+        kind, request, created_at = rows.get(pk=job.operation)
         point, survivor = request.get("point", request), None
         awaited: Sequence[Segment] = ()
         if job.spec.compares_log:
@@ -150,6 +151,7 @@ class RewindSnapshot(StepHandler):
         folder = owner.get("cluster_uuid", key.partition("/")[0])
         return RewindState(
             kind=kind,
+            requested_at=created_at.timestamp(),
             owner=owner,
             survivor=survivor,
             awaited=awaited,
@@ -273,7 +275,9 @@ def _describe_written(written: Manifest) -> Text:
 
 
 def _find_ttl_sources(source: Manifest, observed: RewindState) -> TtlSources:
-    return find_ttl_sources(source, observed.revision, observed.data_time)
+    return find_ttl_sources(
+        source, observed.revision, observed.data_time, observed.requested_at
+    )
 
 
 def _request_segments(observed: RewindState) -> None:

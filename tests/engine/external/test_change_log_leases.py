@@ -1,5 +1,7 @@
 """The TTLs of leases in snapshots that are written from a real etcd's change log."""
 
+import shutil
+import time
 from contextlib import contextmanager, suppress
 
 import psutil
@@ -8,13 +10,14 @@ import pytest
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.backups.rewind import read_lease_ttls
 from clusters.backups.snapshot_files import open_intact
+from clusters.core.backups.change_log import Segment
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.engine.steps import rewind
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.change_stream import ChangeStream
-from clusters.models import Event, Snapshot
+from clusters.models import ChangeSegment, Event, Snapshot
 from clusters.queries.backups import lease_preview
 from clusters.queries.texts import translate_stored
 from tests.backups import test_rewind as files
@@ -141,6 +144,31 @@ def test_a_ttl_that_is_recorded_after_its_keys_is_used(recorded, monkeypatch, tm
     monkeypatch.setattr(rewind, "require_local", download)
     assert log.finish(started).state == "succeeded"
     assert read_ttls(log, Snapshot.objects.get(is_point_in_time=True)) == {-7: 900}
+
+
+def test_a_new_panel_does_not_wait_for_segments_from_after_the_request(
+    recorded, tmp_path
+):
+    log, member = recorded
+    add_destination(nas := tmp_path / "nas")
+    with log.recording():
+        last = log.reach(put_leased(member, 7))
+    name = log.row.log
+    sync()
+    replace_panel(log)
+    started = take_past_snapshot(ACTOR, "prod", at="latest")
+    for model in (Snapshot, ChangeSegment):
+        model.objects.update(wanted_here=True)
+    sync()
+    # The old panel still records, so each sync lists another segment.
+    at, copy = time.time() + 1, next(nas.glob("*/changes/*"))
+    later = Segment(name, last + 1, at, last, at, at).name
+    shutil.copy(copy, copy.with_name(later + copy.name.partition(".zst")[2]))
+    sync()
+    assert ChangeSegment.objects.get(is_here=False).name == later
+
+    assert log.finish(started).state == "succeeded"
+    assert read_ttls(log, Snapshot.objects.get(is_point_in_time=True)) == {7: 900}
 
 
 def test_the_next_snapshot_gives_ttls_and_the_other_leases_are_counted(
