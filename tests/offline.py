@@ -13,6 +13,11 @@ OFFLINE = {
     "ETCDPANEL_DNS_IMAGE": f"{CLOSED}/coredns/coredns:1.15.0",
     "ETCDPANEL_PUBLIC_DISCOVERY_URL": f"http://{CLOSED}",
 }
+# In case a test uses the machine's identity outside the namespace of tests/cloud.
+NO_METADATA = {
+    "AWS_EC2_METADATA_SERVICE_ENDPOINT": f"http://{CLOSED}",
+    "IDENTITY_ENDPOINT": f"http://{CLOSED}",
+}
 # The public names, for processes that only render pages or use the simulated engine.
 SIMULATED = {
     "ETCDPANEL_ETCD_IMAGE": "quay.io/coreos/etcd",
