@@ -8,11 +8,11 @@ from django.contrib.auth.models import User
 
 from clusters import actions
 from clusters.actions.backups.rewind import retry_rewind, take_past_snapshot
+from clusters.backups import replay
 from clusters.backups.rewind import Rewound
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.rewind import UnknownLeases
 from clusters.engine import sweep, wiring
-from clusters.engine.steps import rewind
 from clusters.models import Cluster, ExternalCluster, Operation, Snapshot
 from clusters.models.restores import find_cut_over_of
 from tests.api.conftest import ApiClient
@@ -113,7 +113,7 @@ def test_a_point_in_time_snapshot_belongs_to_the_target(
         known = {n: copied.manifest[n] for n in ("compact_revision", "hash_kv", "keys")}
         return Rewound(**known, unknown=UnknownLeases(0, 0))
 
-    monkeypatch.setattr(rewind, "rewind_database", copy)
+    monkeypatch.setattr(replay, "rewind_database", copy)
     target, first = (
         Cluster.objects.get(name="a"),
         take_past_snapshot(ACTOR, "a", at="latest"),
