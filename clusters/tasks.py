@@ -25,7 +25,6 @@ from clusters.engine.reconcile import is_operation_waiting, maintain_snapshots, 
 from clusters.engine.tls import delivery
 from clusters.engine.worker_identity import is_home_queue
 from clusters.models import (
-    ChangeSegment,
     Check,
     Cluster,
     DiscoveryToken,
@@ -33,7 +32,6 @@ from clusters.models import (
     LoginTrial,
     Operation,
     Place,
-    Snapshot,
     Store,
 )
 from clusters.models.credential_test import REQUEST_EXPIRES
@@ -53,15 +51,6 @@ def run_operation(operation_id: str) -> None:
             _forward(run_operation, operation_id, routing.find_host_of_operation(row))
     elif scheduler.continue_first_backup(pk) or scheduler.continue_restore(pk):
         enqueue_operations()
-    elif _is_delivered(run_operation) and _is_download_wanted():
-        _enqueue_syncs()  # the operation may wait for it
-
-
-def _is_download_wanted() -> bool:
-    return bool(sweep.any_row(Place)) and any(
-        rows.filter(wanted_here=True, is_here=False).exists()
-        for rows in (Snapshot.objects, ChangeSegment.objects)
-    )
 
 
 @shared_task
@@ -131,10 +120,6 @@ def watch_snapshots() -> None:
     if _is_delivered(watch_snapshots):
         start_recorder(_get_worker_pid())
     maintain_snapshots()
-    _enqueue_syncs()
-
-
-def _enqueue_syncs() -> None:
     for destination_id in destination_sync.get_due_destinations():
         visit_place.delay(destination_id)
 

@@ -7,7 +7,7 @@ import pytest
 from django.core.management import call_command
 from django.utils import timezone
 
-from clusters import actions, queries, tasks
+from clusters import actions, queries
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
@@ -113,21 +113,6 @@ def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
     sync_destinations()
     assert finish(operation).state == "succeeded"
     assert row().is_here
-
-
-def test_a_restore_does_not_wait_for_the_periodic_sync(take, add, home, monkeypatch):
-    add()
-    take()
-    sync_destinations()
-    shutil.rmtree(home)
-    sync_destinations()
-    operation, sent = actions.restore_as_new(ACTOR, row().id, "b"), []
-    monkeypatch.setattr(tasks, "_is_delivered", lambda _: True)
-    monkeypatch.setattr(tasks.visit_place, "delay", sent.append)
-
-    tasks.run_operation(str(operation.pk))
-
-    assert sent == [Place.objects.get().pk]
 
 
 def test_restore_uses_a_download_that_ends_while_its_step_checks(
