@@ -10,7 +10,7 @@ import pytest
 
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.observed import HostFacts
-from clusters.core.spec import MANAGED_KINDS, BootstrapMode
+from clusters.core.spec import MANAGED_KINDS
 
 pytestmark = pytest.mark.quick
 
@@ -73,21 +73,13 @@ def nesting(node, depth=0):
     return deepest
 
 
-# Host kinds and bootstrap modes
+# Host kinds
 
 
 @pytest.mark.parametrize("kind", MANAGED_KINDS)
 def test_every_kind_of_host_has_a_driver_and_a_page(kind):
     assert kind.value in headings("docs/internals/drivers.md")
     assert has_module("drivers", kind.value)
-
-
-@pytest.mark.parametrize("mode", BootstrapMode)
-def test_every_bootstrap_mode_has_a_heading_and_a_page_of_its_own(mode):
-    overview = (ROOT / "docs/reference/bootstrap.md").read_text(encoding="utf-8")
-    page = f"bootstrap-{mode.value.replace('_', '-')}.md"
-    assert (ROOT / "docs/reference" / page).exists()
-    assert f"\n| [{mode.value}]({page}) |" in overview
 
 
 def has_module(package, name):

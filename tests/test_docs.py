@@ -22,6 +22,10 @@ OVERVIEW = (ROOT / "docs/reference/bootstrap.md").read_text()
 PAGES = {
     mode: DOCS / f"reference/bootstrap-{mode.replace('_', '-')}.md"
     for mode in BootstrapMode
+} | {
+    mode: DOCS / "reference/bootstrap-discovery.md"
+    for mode in BootstrapMode
+    if mode.startswith("discovery_")
 }
 DECISIONS = sorted((DOCS / "internals/decisions").glob("[0-9]*.md"))
 ALL_PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
@@ -55,11 +59,16 @@ def headings(page):
 # Completeness
 
 
-def test_each_page_is_in_the_index():
-    index = DOCS / "README.md"
+@pytest.mark.parametrize(
+    ("folder", "listed_elsewhere"),
+    [(DOCS, [*(DOCS / "internals").rglob("*.md")]), (DOCS / "internals", DECISIONS)],
+    ids=["manual", "internals"],
+)
+def test_each_page_is_in_its_index(folder, listed_elsewhere):
+    index = folder / "README.md"
     tables = "\n".join(re.findall(r"^\|.*", index.read_text(), re.MULTILINE))
-    links = {DOCS / link for link, _ in LINK.findall(tables)}
-    assert links == {*DOCS.rglob("*.md")} - {*DECISIONS, index}
+    links = {folder / link for link, _ in LINK.findall(tables)}
+    assert links == {*folder.rglob("*.md")} - {*listed_elsewhere, index}
 
 
 def test_readme_is_short_and_links_to_the_index():
@@ -179,7 +188,7 @@ def test_pictures_are_small():
 @pytest.mark.parametrize("mode", BootstrapMode)
 def test_each_mode_has_a_section_and_a_page(mode):
     assert f"\n| [{mode.value}]({PAGES[mode].name}) |" in OVERVIEW
-    assert PAGES[mode].read_text().startswith(f"# {mode.value}")
+    assert re.search(rf"^[#|] {mode.value}\b", PAGES[mode].read_text(), re.MULTILINE)
 
 
 def test_compatibility_table_matches_the_code():

@@ -14,6 +14,8 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 INDEX = "README"
+# The pages for contributors. They have their own index, outside the navigation.
+INTERNALS = "internals/"
 _CODES = re.compile(r"`\w[\w-]*`(?:, `\w[\w-]*`)*")
 _COMMENT = re.compile("<!--.*?-->", re.DOTALL)
 # A picture is one line, with a file for each theme.

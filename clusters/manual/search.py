@@ -11,7 +11,7 @@ from math import sqrt
 from clusters.core.command_lookup import get_old_name
 from clusters.core.command_names import VERBS
 from clusters.manual.log_lines import extract_message
-from clusters.manual.pages import INDEX, Manual, Page, Section
+from clusters.manual.pages import INDEX, INTERNALS, Manual, Page, Section
 from clusters.manual.phrases import list_phrases
 from clusters.manual.terms import WORD, drop_stop_words, normalize, to_terms, to_words
 
@@ -97,7 +97,7 @@ class SearchIndex:
                 entry = self._entries[row]
                 if entry.is_old_name and not names & entry.names:
                     continue
-                if with_internals or not entry.page.name.startswith("internals/"):
+                if with_internals or not entry.page.name.startswith(INTERNALS):
                     total = (score + phrases.get(row, 0)) * entry.weight
                     total *= sqrt(counts[row] or 1)
                     ranked.append((bool(names & entry.names), total, row))

@@ -64,6 +64,12 @@ CODE_PAGES = {
     "alert": "reference/alert-rules/",
     "checkup": "reference/checkup-rules/",
 }
+# Former pages, and those that now have their text and anchors.
+_MOVED_PAGES = {
+    "reference/bootstrap-discovery-v2": "reference/bootstrap-discovery",
+    "reference/bootstrap-discovery-v3": "reference/bootstrap-discovery",
+    "reference/bootstrap-discovery-public": "reference/bootstrap-discovery",
+}
 
 
 def get_help_url(topic: str, code: str = "") -> str:
@@ -75,7 +81,7 @@ def get_help_url(topic: str, code: str = "") -> str:
 @require_safe
 def show(request: HttpRequest, path: str = "") -> HttpResponse:
     """Serve the index, a page, a picture or the results of a search."""
-    from clusters.manual.pages import INDEX
+    from clusters.manual.pages import INDEX, INTERNALS
     from clusters.manual.terms import MAX_QUERY_LENGTH
 
     manual, name = _get_manual(), path.rstrip("/").removesuffix(".md") or INDEX
@@ -90,13 +96,15 @@ def show(request: HttpRequest, path: str = "") -> HttpResponse:
         context["with_internals"] = with_internals = request.GET.get("internals") == "1"
         results = _get_search_index().search(query, with_internals=with_internals)
         return render(request, "manual/search.html", context | {"results": results})
+    name = _MOVED_PAGES.get(name, name)
     if name not in manual.sources:
         return render(
             request, "manual/missing.html", context, status=HTTPStatus.NOT_FOUND
         )
     page = manual.get_page(name)
-    if request.path != page.url:  # such as the name of the file
+    if request.path != page.url:  # such as the name of the file, or a former name
         return redirect(page.url)
+    context["with_internals"] = name.startswith(INTERNALS)
     return render(request, "manual/page.html", context | {"page": page})
 
 

@@ -50,8 +50,8 @@ def results(visitor, query):
     return [link["href"] for item in found.all("li") for link in item.all("a")]
 
 
-def test_every_page_is_reached_from_the_index_and_its_links_work(follow):
-    seen, waiting = set(), {"/help/"}
+def test_every_page_is_reached_from_an_index_and_its_links_work(follow):
+    seen, waiting = set(), {"/help/", "/help/internals/README/"}
     while waiting:
         seen.add(path := waiting.pop())
         html = follow(path)
@@ -70,7 +70,7 @@ def test_the_navigation_has_five_groups_of_guides_and_marks_the_page(visitor):
     nav = visitor.get("/help/guides/keys/").root.one("nav", cls="manual-pages")
     assert [each.text for each in nav.all("summary")] == [
         *("Install", "Clusters", "Monitor", "Back up", "Recover"),
-        *("Reference", "Internals"),
+        "Reference",
     ]
     (opened,) = (each for each in nav.all("details") if each.has("open"))
     assert opened.one("a", **{"aria-current": "page"}).text == "Keys"
@@ -136,12 +136,20 @@ def test_a_verdict_links_to_its_cause_but_not_to_a_note(notes, section):
     )
 
 
-def test_the_internals_are_searched_on_request(visitor):
-    page = visitor.get("/help/", q="sequence test")
-    assert not any("/internals/" in url for url in results(visitor, "sequence test"))
-    offer = page.root.one("div", cls="manual-results").all("a")[0]["href"]
-    found = visitor.get(f"/help/{offer}").root.one("div", cls="manual-results")
-    assert "/internals/sequence-test/" in found.all("li")[0].one("a")["href"]
+@pytest.mark.parametrize("page", ["guides/keys", "internals/engine"])
+def test_only_a_search_from_the_internals_finds_them(visitor, page):
+    form = visitor.get(f"/help/{page}/").root.one("div", cls="manual").one("form")
+    fields = {each["name"]: each["value"] for each in form.all("input", type="hidden")}
+    found = visitor.get("/help/", q="sequence test", **fields).root
+    urls = [link["href"] for link in found.one("div", cls="manual").all("a")]
+    assert any("internals" in url for url in urls) == page.startswith("internals")
+
+
+@pytest.mark.parametrize("mode", ["v2", "v3", "public"])
+def test_a_merged_page_redirects_to_one_with_its_sections(visitor, follow, mode):
+    url = visitor.client.get(f"/help/reference/bootstrap-discovery-{mode}/").url
+    for anchor in ("steps", "flags", "extra-members", "log-messages", "limits"):
+        assert f"discovery_{mode}" in follow(f"{url}#{anchor}")
 
 
 def test_a_code_finds_its_row_first(visitor):
