@@ -9,6 +9,7 @@ from clusters.actions.audit.context import add_details
 from clusters.actions.enqueue import enqueue_store_check
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+from clusters.actions.provisioning.new_hosts import await_host_releases
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
@@ -35,12 +36,14 @@ def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
     problems = tuple(managed_store_problems(request))
     if problems:
         raise SpecError(problems)
+    cluster_request = build_store_cluster_request(request)
+    await_host_releases(cluster_request)
     try:
         with transaction.atomic():
             # An idempotent replay must not overwrite later changes to the store.
             is_new = not Store.objects.filter(name=request.name).exists()
             add_details(anonymous=request.anonymous)
-            operation = create_cluster(actor, build_store_cluster_request(request))
+            operation = create_cluster(actor, cluster_request)
             if request.anonymous and is_new:
                 Store.objects.filter(name=request.name).update(anonymous=True)
     except SpecError as error:

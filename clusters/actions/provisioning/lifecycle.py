@@ -14,6 +14,7 @@ from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
+from clusters.actions.provisioning.new_hosts import await_host_releases
 from clusters.actions.provisioning.restored_keys import restore_authorities
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import (
@@ -72,6 +73,7 @@ def create_cluster(
 
 
 def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    await_host_releases(request)
     for _ in range(_MAX_ATTEMPTS):
         try:
             with transaction.atomic():
