@@ -135,7 +135,11 @@ def _issue_finding(issue: HealthIssue) -> Finding:
 def _link_findings(seen: Observation) -> Iterator[Finding]:
     names = {m.id: m.name for m in seen.health.members if m.report}
     links = find_unconnected_pairs({key: int(key, 16) for key in names}, seen.peers)
-    do = say("Check the network and firewalls between their peer URLs, both ways.")
+    do = say(
+        "Check the network and firewalls between their peer URLs, both ways. If those "
+        "work, restart one of the two: etcd can keep a restarted peer marked as "
+        "inactive, and then refuses to add members."
+    )
     for one, other in links:
         text = say(
             "{one} and {other} are not connected to each other.",

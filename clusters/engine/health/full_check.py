@@ -76,7 +76,7 @@ from clusters.engine.health.member_diagnosis import (
     diagnose_member_address,
     diagnose_member_data,
 )
-from clusters.engine.health.peer_connections import read_active_peers
+from clusters.engine.health.peer_connections import read_active_peers, with_logged_peers
 from clusters.engine.health.pool import deactivate
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.taken_over import observe_taken_over
@@ -230,11 +230,12 @@ def probe_etcd(
     etcd = backends.etcd(spec)
     has_all_reports = fresh_reports.keys() >= {member.name for member in spec.peers}
     reports = fresh_reports if has_all_reports else probe_members(spec, backends)
+    active = {} if has_all_reports else read_active_peers(spec, etcd, reports)
     return EtcdProbes(
         reports=reports,
         hung=find_hung_members(etcd, {m.name: reports[m.name] for m in spec.peers}),
         proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
-        active_peers={} if has_all_reports else read_active_peers(spec, etcd, reports),
+        active_peers=with_logged_peers(spec, backends, reports, active),
     )
 
 

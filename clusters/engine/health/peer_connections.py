@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from itertools import permutations
 
 from clusters.core.etcd.options import DEFAULT_HEARTBEAT
 from clusters.core.health.partitions import (
@@ -12,7 +13,8 @@ from clusters.core.health.partitions import (
 )
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
-from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.engine.job import Backends
+from clusters.engine.probes import PROBE_TIMEOUT, has_open_stream
 from clusters.etcd.connection import Connection
 
 # A follower is silent if it has answered none of this many heartbeats.
@@ -37,6 +39,25 @@ def read_active_peers(
         if reports[name].leader_id == reports[name].member_id:
             active[name] -= _find_silent(spec, etcd, name, pages[name], peers - serving)
     return active
+
+
+def with_logged_peers(
+    spec: ClusterSpec,
+    backends: Backends,
+    reports: Mapping[str, MemberReport],
+    active: ActivePeers,
+) -> ActivePeers:
+    """Add the connections that one end omits, but its log and the other end show."""
+    ids = {name: reports[name].member_id for name in active if reports[name].serves}
+    corrected = dict(active)
+    for name, other in permutations(ids, 2):
+        host = backends.facts.get(spec.member(name).host)
+        is_one_sided = ids[other] not in active[name] and ids[name] in active[other]
+        if not is_one_sided or (host and not host.usable):
+            continue
+        if has_open_stream(spec, backends, name, ids[other]):
+            corrected[name] |= {ids[other]}
+    return corrected
 
 
 def _find_silent(

@@ -12,7 +12,7 @@ from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.probes import PROBE_TIMEOUT, probe_members
+from clusters.engine.probes import PROBE_TIMEOUT, has_open_stream, probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import EXTENDED_PROBE_TIMEOUT
 from clusters.engine.steps.members import exit_failure, missing_instance_failure
@@ -214,16 +214,20 @@ def _choose_voter(job: Job, observed: MembershipState) -> Membership:
     """Return a client of the leader or, as the step goes on, of each follower in turn.
 
     A voter answers "unhealthy cluster" while it lists too few peers as active, and a
-    restarted peer can stay listed as inactive (see `peer_links`). Followers that the
-    leader lists as inactive are skipped, because they may really be unreachable. With
-    two voters, that leaves only the leader.
+    restarted peer can stay listed as inactive (see `has_open_stream`). Followers that
+    the leader really cannot reach are skipped.
     """
     turn = int(job.waited // SECONDS_PER_VOTER)
     names = {i: name for name, i in observed.by_name.items() if i in observed.serving}
     if not turn or observed.leader not in names:
         return observed.calls
-    page = job.etcd.metrics(names[observed.leader], PROBE_TIMEOUT)
-    voters = [observed.leader, *sorted(names.keys() & (parse_active_peers(page) or ()))]
+    leader = names[observed.leader]
+    active = parse_active_peers(job.etcd.metrics(leader, PROBE_TIMEOUT)) or ()
+    voters = [observed.leader] + [
+        peer
+        for peer in sorted(names.keys() - {observed.leader})
+        if peer in active or has_open_stream(job.spec, job.backends, leader, peer)
+    ]
     return job.etcd.membership(names[voters[turn % len(voters)]])
 
 

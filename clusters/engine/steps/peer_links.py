@@ -2,28 +2,23 @@
 
 Raft works as long as one side of a pair can dial the other, so a member with a bad peer
 certificate looks healthy until it needs a snapshot. A member that cannot dial a peer
-reports it as inactive. That metric reflects only the latest event: it stays inactive if
-a message from before the peer's restart fails after the reconnect. The member's log
-then decides.
+reports it as inactive. That metric can be outdated, so the member's log decides.
 """
 
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from itertools import permutations
 
-from clusters.core.errors import BackendError
-from clusters.core.health.partitions import has_dialed, parse_active_peers
+from clusters.core.health.partitions import parse_active_peers
 from clusters.core.outcome import Failed, NotYet
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
-from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.engine.probes import PROBE_TIMEOUT, has_open_stream
 
 POLL_SECONDS = 0.02
 # Connections normally appear sooner, so logs are read only after this time.
 _LOG_AFTER_SECONDS = 2.0
 _LOG_POLL_SECONDS = 0.25
-_LOG_LINES = 1000
 
 
 def check_peer_links(
@@ -52,17 +47,9 @@ def check_peer_links(
         reason = _no_connection(source, target)
         if job.waited < _LOG_AFTER_SECONDS:
             return NotYet(why=reason, retry_in=POLL_SECONDS)
-        if not has_dialed(_read_log(job, source), ids[target]):
+        if not has_open_stream(job.spec, job.backends, source, ids[target]):
             return NotYet(why=reason, retry_in=_LOG_POLL_SECONDS)
     return None
-
-
-def _read_log(job: Job, name: str) -> tuple[str, ...]:
-    member = job.spec.member(name)
-    with suppress(BackendError):
-        driver = job.backends.drivers[member.host]
-        return driver.log_tail(job.spec.instance(member), _LOG_LINES)
-    return ()
 
 
 def link_failure(outcome: NotYet, seconds: int) -> Failed | None:
