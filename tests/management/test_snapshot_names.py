@@ -70,6 +70,18 @@ def test_a_target_is_recovered_from_the_snapshot_of_its_cut_over(moved, store):
     assert "`a --at latest`" in str(warning.text)
 
 
+def test_a_point_in_time_that_was_just_restored_counts_as_newer_data(store):
+    own = {"cluster_uuid": str(builders.cluster_row("a").pk)}
+    old = store(**own, revision=5)
+    rewind = {"source_revision": 5}
+    restored = store(**own, revision=9, reason="point_in_time", rewind=rewind)
+    Cluster.objects.update(etcd_id="2", snapshot=restored.key)
+
+    assert choose(load_history(old.cluster_uuid)).source.key == restored.key
+    (warning,) = newer_data_warnings(old)
+    assert "`a --at latest`" in str(warning.text)
+
+
 def test_that_snapshot_stays_until_the_target_has_its_own(moved, store):
     empty, copied = moved
     with pytest.raises(ConflictError, match="only backup of a migration's target"):

@@ -23,7 +23,7 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
     # Of several branches that may be live, the user has chosen this snapshot's.
     wanted = Wanted(snapshot=manifest) if branch in history.live else NEWEST
     for newest in list_newest(history, wanted):
-        if (source := newest.source) is None or source.rewind:
+        if (source := newest.source) is None:
             continue
         count = newest.revision - row.revision
         what = say("The cluster was restored or reset after this snapshot.")
@@ -41,9 +41,9 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
             "latest` instead of this snapshot.",
             what=what,
             when=format_time(newest.at),
-            # The ID of a cut-over's snapshot would select the source's history.
+            # The ID of a cut-over's or a rewound snapshot selects its source's history.
             id=str(get_snapshot_id(source.key))[:8]
-            if source.cluster_uuid == row.cluster_uuid
+            if source.cluster_uuid == row.cluster_uuid and not source.rewind
             else row.cluster_name,
         )
         yield Problem(
