@@ -33,11 +33,6 @@ _MAX_PORTS = 64
 # The names of the option fields, without a form's prefix.
 OTHER = "other"
 OPTION_FIELDS = (*OPTIONS, OTHER)
-# For the create forms only: REST and the command line keep etcd's defaults.
-PRESELECTED_OPTIONS = {
-    "auto_compaction_mode": "periodic",
-    "auto_compaction_retention": "1h",
-}
 
 
 class NameList(forms.CharField):

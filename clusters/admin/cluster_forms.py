@@ -13,6 +13,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters import queries
 from clusters.admin.form_errors import ActionForm, add_action_errors
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.etcd.releases import MINOR_RELEASES, known_version
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
@@ -23,7 +24,6 @@ from clusters.core.provisioning.fields import (
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.forms import (
-    PRESELECTED_OPTIONS,
     DurationField,
     entered_options,
     option_fields,

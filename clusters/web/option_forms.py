@@ -6,6 +6,7 @@ from typing import Any
 from django import forms
 
 from clusters.core.errors import Problem
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.etcd.option_input import format_option, option_value
 from clusters.core.etcd.option_values import Value
 from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
@@ -14,7 +15,6 @@ from clusters.core.provisioning.fields import CONTAINER_FIELDS
 from clusters.core.reconfiguration.options import OptionChanges
 from clusters.forms import (
     OPTION_FIELDS,
-    PRESELECTED_OPTIONS,
     option_fields,
     option_texts,
     refuse_repeated_options,

@@ -20,7 +20,7 @@ TESTED_SOURCE_SNAPSHOT = "tested_source"
 
 def with_source_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition with the source's snapshot and the `options` it gets."""
-    options = {**request.get("options", {}), **spec.options}
+    options = {**spec.options, **request.get("options", {})}
     return replace(
         spec, snapshot=SOURCE_SNAPSHOT, raises_revision=True, options=options
     )

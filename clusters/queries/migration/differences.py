@@ -1,10 +1,11 @@
 """What a cut-over gives the target, and how the target then differs from the source."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS, auto_compacts
 from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.migration.options import (
     Difference,
@@ -16,9 +17,11 @@ from clusters.core.migration.options import (
     read_options,
 )
 from clusters.core.reconfiguration.options import QUOTA, Options
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.models import CheckupEvidence, Cluster, ClusterMigration
 from clusters.models.migrated_settings import DifferentSetting, compare_settings
+from clusters.models.operation import Operation, OperationKind, Via
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 
@@ -87,7 +90,7 @@ def compare_clusters(
 ) -> Comparison:
     """Once it `is_switched`, nothing is left to carry."""
     known, spec = load_source_settings(source), target.to_spec()
-    carried = {} if is_switched else find_carried_options(known, spec)
+    carried = {} if is_switched else _find_carried(known, target, spec)
     settings = tuple(
         one._replace(is_carried=one.is_carried and not is_switched)
         for one in compare_settings(source, target)
@@ -100,6 +103,26 @@ def compare_clusters(
             *list_differences(known, spec.name, spec.version, options),
             *_kept_settings(target.name, settings),
         ),
+    )
+
+
+def _find_carried(known: SourceSettings, target: Cluster, spec: ClusterSpec) -> Options:
+    """The source's auto-compaction replaces the one that a create form preselected."""
+    own = spec.options
+    if auto_compacts(known.options) and _has_preselected_options(target):
+        own = {n: value for n, value in own.items() if n not in PRESELECTED_OPTIONS}
+    found = find_carried_options(known, replace(spec, options=own))
+    return {n: value for n, value in found.items() if spec.options.get(n) != value}
+
+
+def _has_preselected_options(target: Cluster) -> bool:
+    creates = Operation.objects.filter(
+        cluster=target, kind=OperationKind.CREATE, via__in=(Via.FORM, Via.ADMIN)
+    )
+    request = creates.values_list("request", flat=True).first() or {}
+    return all(
+        PRESELECTED_OPTIONS.items() <= options.items()
+        for options in (request.get("options", {}), target.options)
     )
 
 

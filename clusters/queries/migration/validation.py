@@ -51,7 +51,7 @@ def migration_problems(
         yield from errors
         return
     spec, compared = target.to_spec(), compare_clusters(source, target)
-    spec = replace(spec, options={**compared.options, **spec.options})
+    spec = replace(spec, options={**spec.options, **compared.options})
     yield from rules.reset_problems(source.name, load_history(str(source.pk)))
     yield from restore_problems(spec, spec.version)
     yield from unreachable_host_problems(target)

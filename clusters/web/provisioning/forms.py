@@ -8,6 +8,7 @@ from django import forms
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import Problem
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.provisioning.fields import (
     CA_FIELDS,
     CLUSTER_FIELDS,
@@ -15,7 +16,7 @@ from clusters.core.provisioning.fields import (
 )
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import LOOPBACK, BootstrapMode
-from clusters.forms import PRESELECTED_OPTIONS, entered_options, request_fields
+from clusters.forms import entered_options, request_fields
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
 from clusters.web.option_forms import BaseOptionsForm

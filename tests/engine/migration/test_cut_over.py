@@ -18,6 +18,7 @@ from clusters.actions.migration.requests import (
 )
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.errors import BackendError, PanelError
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.migration.results import Proof
 from clusters.core.text import quote
 from clusters.engine import wiring
@@ -458,6 +459,15 @@ def test_the_target_gets_limits_that_only_the_source_s_variables_set(move):
         assert target.txn(etcdrpc.TxnRequest(success=puts)).succeeded
     assert Cluster.objects.get(name="shop").options["max_txn_ops"] == 4096
     assert summarize_migration(move.view)["carried"] == []
+
+
+def test_the_source_s_auto_compaction_replaces_the_preselected_one(move):
+    move.start_source(flags=["--auto-compaction-retention=7h"])
+    move.connect(options=PRESELECTED_OPTIONS)
+    Operation.objects.update(via="form")
+    assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+    assert move.cut_over() == DONE
+    assert Cluster.objects.get(name="shop").options["auto_compaction_retention"] == "7h"
 
 
 def test_a_copy_that_differs_is_not_proven(move):
