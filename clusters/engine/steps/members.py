@@ -249,7 +249,11 @@ def _describe_exit(member: str, observed: ObservedInstance) -> Text:
 
 
 def _await_first_member(job: Job) -> None:
-    """Give the first member a head start; the others wait for this step."""
+    """Give the first member a head start; the others wait for this step.
+
+    A new member asks each peer whether the cluster exists, and waits a second for any
+    that listens but does not serve yet. With discovery, it asks the store instead.
+    """
     spec, member = job.spec, job.member
     is_first = spec.bootstrap not in BY_REGISTRY and member == spec.asked_first
     if is_first and spec.size > 1 and not job.formed:
