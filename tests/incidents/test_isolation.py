@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.models import CheckupEvidence, Observation
+from clusters.models import CheckupEvidence, Installation, Observation, SnapshotSchedule
 from tests.alert_evaluation import Evaluations, ago, checked_cluster
 from tests.incidents.shortages import short_of_space
 from tests.incidents.test_agreement import recorded
@@ -52,3 +52,18 @@ def test_only_the_damaged_cluster_is_not_judged(
     if not is_full or damage is bad_gap:  # else `writes_refused` covers its space
         expected.add(("firing", "needs_attention", "a"))
     assert set(alerts.lasting(900)) == expected
+
+
+def test_a_shared_alert_stays_while_its_cluster_is_not_judged(db, monkeypatch):
+    alerts, a, b = Evaluations(monkeypatch), *map(checked_cluster, "ab")
+    full = {"snapshots_full": {str(a.pk): 0}}
+    Installation.objects.update_or_create(defaults={"snapshot_warnings": full})
+    assert alerts.lasting(300) == [("firing", "backup_overdue", "a")]
+
+    bad_gap(a)
+    assert alerts.lasting(900) == [("firing", "needs_attention", "a")]
+
+    SnapshotSchedule.objects.all().delete()
+    Installation.objects.update(snapshot_warnings={})
+    bad_gap(b)
+    assert ("resolved", "backup_overdue", "a") in alerts.lasting(900)

@@ -146,7 +146,7 @@ class AlertChanges:
 
     def _update(self, key: AlertKey, alert: Alert) -> None:
         context, before = self._context, _values(alert)
-        found = context.findings.get(key)
+        found = context.findings.get(key, alert.cluster_names)
         if isinstance(found, Condition):
             self._describe(alert, found)
         alert.is_silenced = is_silenced(

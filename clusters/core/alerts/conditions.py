@@ -69,6 +69,7 @@ class Findings:
         self._absences: dict[AlertKey, Absence] = {}
         self._endings: dict[AlertKey, Text] = {}
         self._unknown_rules: set[str] = set()
+        self._unjudged: dict[str, Collection[str]] = {}
 
     def add(self, condition: Condition) -> None:
         self.conditions.setdefault(AlertKey(condition.rule, condition.key), condition)
@@ -77,6 +78,10 @@ class Findings:
         """Record the reason for one key, or for all keys of a scope."""
         for rule in rules:
             self._absences[AlertKey(rule, key)] = absence
+
+    def mark_unjudged(self, cluster_name: str, rules: Collection[RuleName]) -> None:
+        """Make the alerts UNKNOWN that list this cluster, whatever their scope."""
+        self._unjudged[cluster_name] = rules
 
     def end(self, key: AlertKey, reason: Text) -> None:
         self.conditions.pop(key, None)
@@ -92,8 +97,13 @@ class Findings:
             k: v for k, v in self._absences.items() if k.rule not in rules
         }
 
-    def get(self, key: AlertKey) -> Condition | Absence:
-        default = Absence.UNKNOWN if key.rule in self._unknown_rules else Absence.CLEAR
+    def get(
+        self, key: AlertKey, cluster_names: Iterable[str] = ()
+    ) -> Condition | Absence:
+        is_unknown = key.rule in self._unknown_rules or any(
+            key.rule in self._unjudged.get(name, ()) for name in cluster_names
+        )
+        default = Absence.UNKNOWN if is_unknown else Absence.CLEAR
         scope = AlertKey(key.rule, key.key.partition("/")[0])
         return (
             self.conditions.get(key)

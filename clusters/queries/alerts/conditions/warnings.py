@@ -90,6 +90,7 @@ def find_warning_conditions(context: Context) -> None:
     for cluster in found[NOT_JUDGED.code]:  # its alerts must not resolve
         rules = (*RULES, *space.RULES, *certificates.RULES)
         context.findings.mark(Absence.UNKNOWN, str(cluster.pk), *rules)
+        context.findings.mark_unjudged(cluster.name, RULES)
     _report_storage(context, found)
     _report_backups(context, found)
     _report_tests(context, found.pop(FAILED_TEST, {}))
