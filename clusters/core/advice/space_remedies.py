@@ -163,7 +163,7 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
     No retention is ever lengthened, and a burst never shortens one below 5 minutes.
     """
     kept, current = facts.history_seconds, _estimate_current(facts, forecast)
-    quotas = list(_list_quotas(facts))
+    quotas = list(_list_quotas(facts, forecast))
     new_keys = 0 if forecast.is_burst else forecast.lasting * _TIME_TO_FIX_CLIENT
     # If no rate was ever measured, the history that filled the database gives one.
     rate = forecast.old_rate or (
@@ -189,13 +189,21 @@ def _fit_options(facts: SpaceFacts, forecast: Forecast) -> tuple[dict[str, str],
     if facts.analysis.current_bytes is None and not is_filled_by_keys(facts, forecast):
         room = max(room, quotas[-1] / 2)  # the estimate is only an upper bound
     found = fit(room, _RETENTIONS + (() if forecast.is_burst else _LAST_RESORTS))
+    shortest = _periodic(_RETENTIONS[-1])
+    is_needed = found is None and forecast.is_burst and forecast.old_rate
+    found = shortest if is_needed and kept > kept_seconds(shortest, 0) else found
     return (found or {}) | raised, found is not None or forecast.is_burst
 
 
-def _list_quotas(facts: SpaceFacts) -> Iterator[int]:
-    """Yield the present quota, and the larger ones that the disks have room for."""
+def _list_quotas(facts: SpaceFacts, forecast: Forecast) -> Iterator[int]:
+    """Yield the present quota, and the larger ones that the disks have room for.
+
+    A burst may not recur, so it raises the quota by one step, or up to etcd's default.
+    """
     quota = facts.quota or max(DEFAULT_QUOTA, 2 * facts.size)
     limit = math.inf if facts.disk_room is None else facts.size + facts.disk_room
+    if forecast.is_burst and forecast.rise.rate:
+        limit = min(limit, max(larger_quota(facts.size, quota) or 0, DEFAULT_QUOTA))
     yield quota
     while facts.quota and 0 < (quota := larger_quota(facts.size, quota) or 0) <= limit:
         yield quota

@@ -236,3 +236,17 @@ def test_the_keys_of_a_writer_that_has_stopped_are_not_compacted():
         "set_options",
         {QUOTA: str(256 * MB)},
     )
+
+
+@pytest.mark.parametrize("rate", [5 * MB, 50 * MB])
+@pytest.mark.parametrize(("quota", "raised"), [(64, 2048), (2048, 4096)])
+def test_a_burst_that_fills_the_database_gets_a_moderate_quota(rate, quota, raised):
+    found = first_remedy(quota, quota, Rise(rate, 995, 1000), has_alarm=True)
+
+    assert found == ("fix_space", raised, "5m")
+
+
+def test_a_burst_sets_no_retention_for_kubernetes():
+    burst = Rise(50 * MB, 995, 1000)
+
+    assert first_remedy(64, 64, burst, has_alarm=True, is_kubernetes=True)[2] is None
