@@ -251,6 +251,7 @@ def test_the_url_selects_an_analysis_while_it_is_kept(visitor):
     for wanted, is_automatic in ((own.pk, False), ("x", True), ("0" * 32, True)):
         text = visitor.get(SPACE, analysis=wanted).root.id("finding").text
         assert ("Started by an alert" in text) == is_automatic
+        assert ("no longer kept" in text) == is_automatic
 
 
 def test_gaps_are_in_their_sections(visitor):

@@ -34,7 +34,7 @@ def add_finding(
 ) -> None:
     """Add the result of an analysis. Only `alert.finding` may name keys.
 
-    A finding stays until the next, which may take hours, so it has its time.
+    A finding stays until the next, which may take hours, so it has its time and ID.
     """
     for pk, name in sorted(condition.clusters.items()):
         if (found := known.get(pk)) is None:
@@ -45,7 +45,7 @@ def add_finding(
                 name=name,
                 time=f"{found.at:%Y-%m-%d %H:%M} UTC",
                 finding=found.finding.cause or found.finding.message,
-            ).as_json()
+            ).as_json() | {"cluster": name, "analysis": str(found.analysis)}
             if found.finding.code != NOTHING_STANDS_OUT:
                 return  # of several clusters on a slow disk, one with a cause
 

@@ -54,6 +54,10 @@ class AlertRow:
     analysis_path: str = ""
 
     @property
+    def leads_to_analysis(self) -> bool:
+        return self.path.endswith(_ANALYSIS_PAGE)
+
+    @property
     def silence_fields(self) -> dict[str, str]:
         """The fields of a silence for this rule and subject."""
         if self.subject in self.clusters and len(self.clusters) == 1:
@@ -263,8 +267,17 @@ def _hide_other_clusters(row: AlertRow, visible: Collection[str]) -> AlertRow:
 def _analysis_path(alert: Alert) -> str:
     """The alert of a full database links to its cure, and this beside it."""
     if alert.key.endswith(f"/{IssueCode.NO_SPACE}") and not alert.resolved_at:
-        return alert.path + _ANALYSIS_PAGE
-    return alert.path if alert.path.endswith(_ANALYSIS_PAGE) else ""
+        return _quoted_path(alert) or alert.path + _ANALYSIS_PAGE
+    if alert.path.endswith(_ANALYSIS_PAGE):
+        return _quoted_path(alert) or alert.path
+    return ""
+
+
+def _quoted_path(alert: Alert) -> str:
+    """Return the path of the analysis that the alert's finding is from, if any."""
+    if "analysis" not in (found := alert.finding or {}):
+        return ""
+    return f"/clusters/{found['cluster']}/{_ANALYSIS_PAGE}?analysis={found['analysis']}"
 
 
 def _row(alert: Alert) -> AlertRow:

@@ -57,7 +57,7 @@ def test_the_finding_is_kept_apart_and_notifies_nobody(alerts):
     assert row.finding.endswith("UTC: /app/state is hot.")
     assert "50 MB can be reclaimed. Compaction would free 700 MB" in row.next_step
     assert "/app/state" not in row.cause + row.next_step
-    assert row.path == row.analysis_path == "/clusters/a/keys/space/"
+    assert row.path == "/clusters/a/keys/space/"
     assert queries.database_space("a").compactable_bytes == 700 * MB
     analyzed(cluster, "/other")
     assert alerts.after(5) == []
@@ -74,6 +74,15 @@ def test_a_full_database_links_to_its_cure_and_to_the_analysis(alerts):
     assert shown().path == "/clusters/a/"
     assert shown().analysis_path == "/clusters/a/keys/space/"
     assert Analysis.pending().count() == 1
+
+
+def test_an_alert_links_to_the_analysis_that_it_quotes(alerts, admin_client):
+    analyzed(cluster := nearly_full())
+    link = f"/clusters/a/keys/space/?analysis={Analysis.objects.get().pk}"
+    cluster.analyses.create(state="succeeded", progress=1, prefix="/other/")
+    alerts.lasting(60)
+    assert shown().analysis_path == link
+    assert f'href="{link}"' in admin_client.get("/alerts/").text
 
 
 def test_the_keys_of_a_store_are_never_named(alerts):
