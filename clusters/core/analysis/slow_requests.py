@@ -21,6 +21,11 @@ _SLOW_SECONDS = 0.3
 _MAX_CLIENTS, _PREFIXES_PER_CLIENT = 20, 5
 # Health checks and maintenance, mostly the panel's own
 _MONITORING = ("/etcdserverpb.Maintenance/", "/etcdserverpb.Cluster/")
+# The panel counts one key to check health, or to learn the revision.
+_PROBE = re.compile(
+    r'key: ?"(?:health|\\000|\\x00)"(?: +(?:revision|serializable): ?\w+)*'
+    r" +count_only: ?true *"
+)
 
 _DURATION = re.compile(r"(\d{1,9}(?:\.\d{1,9})?)(ms|h|m|s)")
 _UNIT_SECONDS = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
@@ -50,6 +55,8 @@ def parse_slow_request(raw: str) -> SlowRequest | None:
     if "line" in entry.fields:  # a long line is cut within its request
         entry = parse_entry(raw.rstrip("\\") + '"}')
     fields = entry.text_fields()
+    if _PROBE.fullmatch(fields.get("request content") or fields.get("request", "")):
+        return None
     if entry.message == SLOW_APPLY and "request" in fields:
         return _parse_apply(fields["request"], _to_seconds(fields.get("took", "")))
     method = fields.get("response type", "")

@@ -95,3 +95,19 @@ def test_requests_are_grouped_by_client_and_prefix():
         ("10.0.0.2", RowKind.PREFIX, "", 1, "Range"),
     ]
     assert (rows[0].resource, rows[1].slowest_seconds) == ("pods", 30)
+
+
+@pytest.mark.parametrize("line", [stats, slow_apply])
+@pytest.mark.parametrize(
+    ("content", "is_own"),
+    [
+        ('key:"health" count_only:true ', True),
+        ('key:"health"  revision:7  count_only:true', True),
+        ('key:"health" serializable:true count_only:true ', True),
+        (r'key:"\000" count_only:true ', True),
+        ('key:"health" value_size:3 ', False),
+        ('key:"health" range_end:"healti" count_only:true ', False),
+    ],
+)
+def test_the_reads_of_the_panels_checks_are_left_out(line, content, is_own):
+    assert (parse_slow_request(line(content)) is None) == is_own
