@@ -163,6 +163,10 @@ class _Run:
         rows = Analysis.pending().filter(pk=self._row.pk)
         if not Analysis.renew(rows, self._owner, LEASE, updated_at=Now(), **values):
             raise _LeaseLostError
+        # Those that wait for this worker are not abandoned while it makes progress.
+        queued = Analysis.pending().filter(state=AnalysisState.QUEUED)
+        waiting = queued.exclude(routing.on_foreign_host("cluster"))
+        waiting.filter(updated_at__lt=Now() - LEASE).update(updated_at=Now())
 
 
 def _attempt(

@@ -6,6 +6,7 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
+from django.db.models import F
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -645,3 +646,18 @@ def test_rest_finds_an_analysis_only_below_its_cluster(row, bob):
     other = request_analysis(ACTOR, "b", snapshot="none")
     answer = RoleClient(bob, clusters=["a"]).program.get(f"{URL}{other.id}/")
     assert (answer.status_code, answer.json()["code"]) == (404, "no_such_analysis")
+
+
+def test_an_analysis_does_not_expire_while_it_waits_for_another(row):
+    def pass_minutes(count):
+        Analysis.objects.update(updated_at=F("updated_at") - timedelta(minutes=count))
+
+    request_automatic_analysis(row)
+    automatic = Analysis.objects.get()
+    builders.cluster_row("b", host=Host.objects.get(), first_port=21_000)
+    waiting = request_analysis(ACTOR, "b", snapshot="none")
+    pass_minutes(9)
+    run.run_analysis(automatic.pk)
+    pass_minutes(9)
+
+    assert run.get_claimable() == [waiting.id]
