@@ -13,7 +13,7 @@ from kombu.exceptions import OperationalError
 
 from clusters.actions.enqueue import enqueue_host_checks
 from clusters.management.progress import explain_delay
-from clusters.models import Installation
+from clusters.models import Installation, Rollout
 from etcdpanel.home import Home
 from etcdpanel.up.lock import HomeLock
 from tests import builders
@@ -133,3 +133,30 @@ def test_a_request_says_that_the_panel_is_stopped(manage, home, caplog, monkeypa
     monkeypatch.setattr(current_app, "send_task", Mock(side_effect=OperationalError))
     enqueue_host_checks()
     assert "broker" not in caplog.text
+
+
+def test_a_failed_rollout_is_shown_until_it_is_old_or_repeated(manage, admin_user):
+    def store(state, **turns):
+        row = Rollout.objects.create(kind="upgrade", state=state, finished_at=now)
+        for name, own in turns.items():
+            row.turns.create(cluster_name=name, state=own)
+        return str(row.pk)
+
+    def failed(*name):
+        found = manage("status", *name, "--json").json()
+        assert found["rollouts"] == []
+        return [one["id"] for one in found["failed_rollouts"]]
+
+    check_with("k8s", answers_of())
+    now = timezone.now()
+    pk = store("failed", k8s="succeeded", shop="failed")
+    assert (failed(), failed("k8s")) == ([pk], [])
+    assert "Rollout: failed" in manage("status").out
+    assert pk[:8] not in run(
+        token_actor(admin_user, clusters=["k8s"]), "status", "--json"
+    )
+    Rollout.objects.update(finished_at=now - timedelta(days=4))
+    assert failed() == []
+    Rollout.objects.update(finished_at=now)
+    store("succeeded", shop="succeeded")
+    assert failed() == []

@@ -34,7 +34,7 @@ from clusters.queries.panel_status import (
     panel_home,
     panel_summary,
 )
-from clusters.queries.rollouts.views import RolloutView, rollout_list
+from clusters.queries.rollouts.views import RolloutView, failed_rollouts, rollout_list
 
 MAX_SHOWN = 10
 _ALERT_COUNTS = ("critical", "warning", "silenced", "pending")
@@ -67,12 +67,13 @@ class Command(PanelCommand):
         panel = panel_summary(self.actor.scope, is_in_web_process=is_web)
         home = None if self.actor.user else panel_home()
         clusters, operations, alerts = [], [], dict.fromkeys(_ALERT_COUNTS, 0)
-        hosts, rollouts = [], []
+        hosts, rollouts, failed = [], [], []
         if has_data := panel.state != RunState.NEVER_STARTED:
             clusters = self._find_clusters(args.name)
             operations = self._find_operations(args.name)
             hosts = self._find_unusable_hosts(args.name)
             rollouts = rollout_list(self.actor.scope, cluster=args.name, only_open=True)
+            failed = failed_rollouts(self.actor.scope, cluster=args.name)
             found = alert_counts(AlertFilter(cluster=args.name, scope=self.actor.scope))
             alerts = {name: getattr(found, name) for name in _ALERT_COUNTS}
         if args.json:
@@ -84,13 +85,14 @@ class Command(PanelCommand):
                     "alerts": alerts,
                     "unusable_hosts": [host.name for host in hosts],
                     "rollouts": [asdict(rollout) for rollout in rollouts],
+                    "failed_rollouts": [asdict(rollout) for rollout in failed],
                 }
             )
         else:
             self.print_line("\n".join(_panel_lines(panel, home)))
             if has_data:
                 self._print_activity(args.name, operations, alerts)
-                self._print_rollouts(rollouts)
+                self._print_rollouts([*failed, *rollouts])
                 self._print_hosts(hosts)
                 self._print_clusters(clusters, is_named=bool(args.name))
                 self._print_next_step(args.name, clusters, alerts["critical"])

@@ -4,10 +4,11 @@ import json
 import uuid
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models.functions import Now
 
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS
@@ -26,6 +27,8 @@ from clusters.queries.rollouts.starts import describe_start, load_windows
 from clusters.queries.texts import translate, translate_stored
 
 MAX_LISTED = 50
+# Long enough for a failure in a weekend's maintenance window
+_FAILURE_SHOWN = timedelta(days=3)
 _SECRET_FIELDS = ("discovery.token", "discovery.url")
 _MAX_NAMED = 20
 
@@ -256,6 +259,21 @@ def rollout_list(
         rows = rows.filter(turns__cluster_name=cluster)
     rows = rows.prefetch_related("turns")[:MAX_LISTED]
     return [_describe(row, {}) for row in rows]
+
+
+def failed_rollouts(scope: ClusterScope, *, cluster: str = "") -> list[RolloutView]:
+    """Return recent failures, until later rollouts cover their unfinished clusters."""
+    turns = RolloutTurn.objects.all()
+    later = turns.filter(cluster_name=OuterRef("cluster_name"), pk__gt=OuterRef("pk"))
+    left = turns.filter(~Exists(later), rollout=OuterRef("pk"))
+    if cluster:
+        left = left.filter(cluster_name=cluster)
+    rows = _visible(scope).filter(
+        Exists(left.exclude(state=RolloutState.SUCCEEDED)),
+        state=RolloutState.FAILED,
+        finished_at__gt=Now() - _FAILURE_SHOWN,
+    )
+    return [_describe(row, {}) for row in rows.prefetch_related("turns")[:MAX_LISTED]]
 
 
 def upgradable_clusters(chosen: Sequence[str]) -> list[tuple[str, str]]:
