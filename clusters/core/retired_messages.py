@@ -3,6 +3,7 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say("Run the stage again, from the Security tab or with the same command."),
     say("Add a destination: an S3 bucket, or a folder on another disk."),
     say("Correct the endpoints in the connection settings."),
     say(

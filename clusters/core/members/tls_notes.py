@@ -2,12 +2,15 @@
 
 from collections.abc import Iterator, Mapping
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, build_warning
+from clusters.core.command_lookup import to_current_words
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.spec import BootstrapMode, ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.stages import (
     Stage,
+    available_stages,
     incoming_generation,
     member_states,
     with_cluster_state,
@@ -30,7 +33,7 @@ _INTERRUPTED = build_warning(
     code="tls_change_interrupted",
     label=say("TLS change interrupted"),
     what=say("A stage of enabling TLS or of a CA rotation is only partly applied."),
-    do=say("Run the stage again, from the Security tab or with the same command."),
+    do=say("Complete it on the Security tab, or with a command."),
 )
 _HALF_FINISHED = build_warning(
     code=_INTERRUPTED.code,
@@ -41,6 +44,14 @@ _HALF_FINISHED = build_warning(
     ),
     do=say("Give those clients the current ca.crt, then finish the rotation."),
 )
+_COMMANDS = {
+    Stage.ENABLE_TLS: ("enable_tls",),
+    Stage.FINISH_TLS: ("enable_tls", "--finish"),
+    Stage.UNDO_TLS: ("enable_tls", "--undo"),
+    Stage.ROTATE_CA: ("rotate_ca",),
+    Stage.FINISH_ROTATION: ("rotate_ca", "--finish"),
+    Stage.UNDO_ROTATION: ("rotate_ca", "--undo"),
+}
 
 _NOTES: Mapping[Stage, tuple[Text, ...]] = {
     Stage.ENABLE_TLS: (
@@ -131,7 +142,19 @@ def describe_unfinished(spec: ClusterSpec) -> Finding | None:
         and spec.tls.is_rotating
         and spec.tls.issuer == max(spec.tls.trusted)
     ):
-        return _HALF_FINISHED
+        return _with_commands(_HALF_FINISHED, spec)
     if len(states) > 1:
-        return _INTERRUPTED
+        return _with_commands(_INTERRUPTED, spec)
     return _ROTATING if is_rotation else _MIXED
+
+
+def _with_commands(found: Finding, spec: ClusterSpec) -> Finding:
+    """Name each stage that can follow: the state does not show which one stopped."""
+    commands = [
+        " ".join(("etcdpanel", *to_current_words(module, (spec.name, *flags))))
+        for module, *flags in (_COMMANDS[stage] for stage in available_stages(spec))
+    ]
+    forward = say("To continue, run `{command}`.", command=commands[0])
+    back = (say("To go back, run `{command}`.", command=one) for one in commands[1:])
+    advice = join_sentences(found.advice, forward, *back)
+    return build_warning(found.code, found.label, found.text, advice)

@@ -103,8 +103,15 @@ def test_a_stage_can_be_run_again_or_rolled_back_from_every_commit(stage):
             assert_peers_connect(each)
         assert again[-1].tls == after
         assert [member.tls for member in back[-1].members] == [None] * 3
+    command = {
+        Stage.ENABLE_TLS: "tls enable",
+        Stage.FINISH_TLS: "tls finish",
+        Stage.UNDO_TLS: "tls undo",
+    }.get(stage, f"certificate {stage.replace('_', '-')}")
     for spec in partial[1:]:
-        assert describe_unfinished(spec).code == "tls_change_interrupted"
+        found = describe_unfinished(spec)
+        assert found.code == "tls_change_interrupted"
+        assert f"`etcdpanel {command} {spec.name}`" in str(found.advice)
 
 
 def test_finishing_a_rotation_restarts_each_member_once():
