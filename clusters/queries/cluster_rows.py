@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db.models import Prefetch, QuerySet
+from django.db.models import F, Prefetch, QuerySet
 
 from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.errors import NotFoundError
@@ -40,6 +40,7 @@ from clusters.queries.health.superseded import has_superseded_members
 from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
+_MAX_READS = 3
 _TLS_LABELS = {
     "off": say("no TLS"),
     "mixed": say("TLS and plain HTTP"),
@@ -161,7 +162,9 @@ def _read_cluster(name: str) -> QuerySet[Cluster]:
 
 @compiled_once
 def _members_of(cluster_id: uuid.UUID) -> QuerySet[Member]:
-    rows = Member.objects.filter(cluster=cluster_id)
+    rows = Member.objects.filter(cluster=cluster_id).annotate(
+        cluster_seen_at=F("cluster__observation__seen_at")
+    )
     return rows.select_related("host", "observation")
 
 
@@ -176,7 +179,20 @@ def _prefetch_members(cluster: Cluster) -> None:
 
 
 def find_cluster(name: str) -> Cluster:
-    """Return one cluster, loaded as by `with_observation(of_members=True)`."""
+    """Return one cluster, loaded as by `with_observation(of_members=True)`.
+
+    It is read again if a health check was stored between its row and its members.
+    """
+    for _ in range(_MAX_READS):
+        cluster = _load_cluster(name)
+        observation = getattr(cluster, "observation", None)
+        seen_at = observation.seen_at if observation else None
+        if all(vars(m)["cluster_seen_at"] == seen_at for m in cluster.members.all()):
+            break
+    return cluster
+
+
+def _load_cluster(name: str) -> Cluster:
     cluster = next(iter(_read_cluster(name)), None)
     if cluster is None:
         raise NotFoundError(

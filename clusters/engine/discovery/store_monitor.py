@@ -14,8 +14,10 @@ from clusters.core.health.issue import IssueCode
 from clusters.engine import routing, wiring
 from clusters.engine.discovery import token_lifecycle
 from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.health.results import is_outdated
 from clusters.engine.health.threads import network_call
 from clusters.models import DiscoveryToken, Observation, Store
+from clusters.models.clock_guard import read_uptime
 from clusters.models.discovery_token import TokenState
 
 # The time for which a token is observed after members begin to use it.
@@ -32,23 +34,33 @@ def own_stores() -> QuerySet[Store]:
     return Store.objects.exclude(routing.on_foreign_host("cluster"))
 
 
-def observe_store(store_id: int) -> None:
-    """Check one store and refresh the registrations of its tokens."""
+def observe_store(store_id: int, *, is_repeat: bool = False) -> None:
+    """Check one store and refresh the registrations of its tokens.
+
+    An outdated check, as of a worker that was frozen, is repeated once.
+    """
+    began = read_uptime()
     store = own_stores().select_related("cluster").filter(pk=store_id).first()
     if store is None:
         return
-    if problem := _get_cluster_problem(store):
-        Observation.keep("unusable", problem, store=store)
+    status, facts = _check(store)
+    if not is_repeat and is_outdated(began):
+        observe_store(store_id, is_repeat=True)
         return
+    Observation.keep(status, facts, store=store)
+    if status == "usable":
+        _refresh_registrations(store)
+
+
+def _check(store: Store) -> tuple[str, dict[str, Any]]:
+    if problem := _get_cluster_problem(store):
+        return "unusable", problem
     try:
         registry = wiring.registry_of(store)
         with network_call():
-            observed = registry.probe()
+            return "usable", _facts(registry.probe())
     except BackendError as error:
-        Observation.keep("unusable", _error_facts(error), store=store)
-        return
-    Observation.keep("usable", _facts(observed), store=store)
-    _refresh_registrations(store)
+        return "unusable", _error_facts(error)
 
 
 def observe_stores() -> None:

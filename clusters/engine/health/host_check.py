@@ -15,22 +15,29 @@ from clusters.core.spec import HostKind
 from clusters.drivers.base import Driver
 from clusters.engine import epochs, wiring
 from clusters.engine.health import stale_members
+from clusters.engine.health.results import is_outdated
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts import orphans, other_panels
 from clusters.engine.hosts.listings import Listing, list_host
 from clusters.models import Host, Installation, Observation
+from clusters.models.clock_guard import read_uptime
 from clusters.models.panel_state import get_panel_state
 
 _PINS = ("host_key", "jump_host_key")
 
 
 def observe_host(
-    host: Host, lister: Callable[[Driver, str], Listing | None] = list_host
+    host: Host,
+    lister: Callable[[Driver, str], Listing | None] = list_host,
+    *,
+    is_repeat: bool = False,
 ) -> HostFacts:
     """Check whether a host is usable, find its orphans, and store the result.
 
     Nothing is stored if the host was removed or given another connection meanwhile.
+    An outdated check, as of a worker that was frozen, is repeated once.
     """
+    began = read_uptime()
     if host.engine_id and not host.members.exists():
         host.engine_id = ""  # no members there: accept any engine
     driver = wiring.driver_for(host)
@@ -56,6 +63,8 @@ def observe_host(
         stale_members.remove_stale_members(host, driver, listing)
     else:
         facts = _with_last_address(host, facts)
+    if not is_repeat and is_outdated(began):
+        return observe_host(host, is_repeat=True)
     status = "usable" if facts.usable else "unusable"
     with transaction.atomic():
         if _if_unchanged(host).select_for_update().exists():

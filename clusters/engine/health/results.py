@@ -19,6 +19,7 @@ from clusters.engine.health import revision_times, space_samples
 from clusters.engine.health.external_transitions import member_transitions
 from clusters.engine.health.growth import measure_growth
 from clusters.models import Cluster, Observation, StateTransition
+from clusters.models.clock_guard import read_uptime
 from clusters.models.compiled import compiled_once
 from clusters.models.compiled_writes import (
     CompiledWrite,
@@ -100,6 +101,11 @@ class CheckResult:
     space: SpaceUsage | None
     revision: int = 0
     is_repeat: bool = False
+
+
+def is_outdated(began: float) -> bool:
+    """Return whether a check that began at this `read_uptime` is too old to store."""
+    return read_uptime() - began > MAX_AGE_SECONDS
 
 
 def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:

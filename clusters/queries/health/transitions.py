@@ -3,16 +3,23 @@
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
+from uuid import UUID
 
-from django.db.models import Q
+from django.db.models import OuterRef, Q, Subquery
 
-from clusters.models import Cluster, Member, StateTransition
+from clusters.core.operations.kinds import select_kinds
+from clusters.models import Cluster, Member, Operation, StateTransition
 from clusters.models.transition import NOT_SERVING
+
+_DISRUPTIVE_KINDS = select_kinds(lambda rules: rules.is_disruptive)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TransitionRow:
-    """A new status, with the code of its problem if there is one."""
+    """A new status, with the code of its problem if there is one.
+
+    `operation` was changing the cluster at that time, as by restarting its members.
+    """
 
     id: int
     at: datetime
@@ -20,6 +27,7 @@ class TransitionRow:
     name: str
     status: str
     code: str
+    operation: UUID | None
 
 
 def recent_transitions(name: str, limit: int) -> list[TransitionRow]:
@@ -31,7 +39,16 @@ def recent_transitions(name: str, limit: int) -> list[TransitionRow]:
     )
     rows = StateTransition.objects.filter(Q(cluster__in=cluster) | on_hosts)
     columns = ("pk", "at", "member_name", "host__name", "status", "code")
-    newest = rows.order_by("-pk").values_list(*columns)[:limit]
+    running = Operation.objects.filter(
+        Q(finished_at=None) | Q(finished_at__gte=OuterRef("at")),
+        Q(paused_at=None) | Q(paused_at__gte=OuterRef("at")),
+        cluster=OuterRef("cluster"),
+        kind__in=_DISRUPTIVE_KINDS,
+        started_at__lte=OuterRef("at"),
+    )
+    latest = StateTransition.objects.filter(pk__in=rows.order_by("-pk")[:limit])
+    during = Subquery(running.values("pk")[:1])
+    newest = latest.order_by("-pk").values_list(*columns, during)
     return [
         TransitionRow(
             id=pk,
@@ -40,6 +57,7 @@ def recent_transitions(name: str, limit: int) -> list[TransitionRow]:
             name=member or host or name,
             status=code if code == NOT_SERVING else status,
             code="" if code == NOT_SERVING else code,
+            operation=operation,
         )
-        for pk, at, member, host, status, code in newest
+        for pk, at, member, host, status, code, operation in newest
     ]

@@ -79,8 +79,6 @@ def test_panel_that_is_cut_off_does_not_call_the_cluster_down(site):
     second.cut_off_from_panel()
     third.cut_off_from_panel()
     both = dict.fromkeys((second.name, third.name), "panel_cut_off")
-    # A response reads the verdict first, so its members can be one health check newer.
-    wait_for(site, name, lambda c: causes(c) == both)
     partly = wait_for(site, name, lambda c: causes(c) == both)
     assert partly["verdict"]["state"] == "degraded"
     assert partly["verdict"]["what"].startswith("The cluster has a quorum")
