@@ -58,6 +58,7 @@ class Cluster(models.Model):
     bind_address = models.GenericIPAddressField(_("bind address"), default=LOOPBACK)
     network = models.CharField(_("existing network"), max_length=128, blank=True)
     options = models.JSONField(_("etcd options"), default=dict, blank=True)
+    # A DiscoveryConfig. Stored definitions and plans use this name too.
     ticket = models.JSONField(_("discovery"), default=dict, blank=True)
     serves = models.CharField(
         _("discovery store for"), max_length=2, blank=True, editable=False

@@ -50,7 +50,8 @@ class WindowAnswer(Answer):
     """A weekly window, and its present or next opening."""
 
     warning = described(
-        "Why it stays closed, or empty. It then opens in the year 9999."
+        "Why the window never opens, or empty. With a warning, its opening and closing "
+        "times are placeholders in the year 9999."
     )
 
 

@@ -53,8 +53,8 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.keyspace.base import KeysApiView, respond
+from clusters.queries.migration.prepare import propose_target
 from clusters.queries.migration.summary import (
-    propose_target,
     summarize_migration,
     summarize_pair,
 )

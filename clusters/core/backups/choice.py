@@ -25,7 +25,9 @@ ReadTimes = Callable[[Segment], Iterable[tuple[float, int]]]
 class Wanted:
     """A time, a revision, or neither for the newest data.
 
-    A `snapshot` selects its branch, and is the source for a revision that it leads to.
+    A `snapshot` selects its branch. It is also the source of the data if it has exactly
+    the wanted revision, or if the change log continues from it to that revision.
+
     With `is_acknowledged`, the newest data comes from no snapshot that may have writes
     which a quorum never stored. With `is_copyable`, it comes from none that the panel
     keeps only on its own disk.

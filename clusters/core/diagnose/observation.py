@@ -20,7 +20,7 @@ from clusters.core.external.member_health import (
 )
 from clusters.core.external.members import member_specs
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.external.summary import Findings
+from clusters.core.external.summary import ExternalCheckResult
 from clusters.core.external.survey import Survey
 from clusters.core.health.alarms import space_commands
 from clusters.core.health.partitions import ActivePeers
@@ -69,10 +69,10 @@ class Observation:
     not_checked: tuple[NotChecked, ...] = ()
 
     @cached_property
-    def health(self) -> Findings:
+    def health(self) -> ExternalCheckResult:
         survey = self.survey
         connected = judge_connections(survey.members, self.peers)
-        return Findings(
+        return ExternalCheckResult(
             known_id=survey.cluster_id,
             via="",
             answers=survey.answers,

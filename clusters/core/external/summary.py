@@ -42,7 +42,7 @@ LOST_CREDENTIALS = HealthSummary(
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Findings:
+class ExternalCheckResult:
     """What one check found. `reports` are those of this cluster's members, by ID.
 
     `name` is the cluster's name in the panel, if it is connected.
@@ -127,7 +127,9 @@ def is_silent(answer: EndpointAnswer) -> bool:
     return bool(find_incident(ClusterState.UNREACHABLE, {"code": answer.problem.code}))
 
 
-def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> HealthSummary:
+def summarize_external(
+    found: ExternalCheckResult, issues: Sequence[HealthIssue]
+) -> HealthSummary:
     """Summarize a check; `issues` are those that any cluster can have."""
     if not found.reports:
         return replace(_summarize_without_reports(found), notes=tuple(issues))
@@ -158,7 +160,7 @@ def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> Health
 
 
 def build_external_brief(
-    summary: HealthSummary, found: Findings, issues: Sequence[HealthIssue]
+    summary: HealthSummary, found: ExternalCheckResult, issues: Sequence[HealthIssue]
 ) -> HealthBrief:
     """Return the cause and next step for the cluster list."""
     if summary.code in {issue.code for issue in issues if issue.is_threat}:
@@ -175,7 +177,7 @@ def build_external_brief(
     return HealthBrief(cause, say("Details"))
 
 
-def _summarize_without_reports(found: Findings) -> HealthSummary:
+def _summarize_without_reports(found: ExternalCheckResult) -> HealthSummary:
     if found.found_id:
         return _summarize_other_cluster(found)
     # An endpoint that answers tells more than one that is silent.
@@ -201,7 +203,7 @@ def _summarize_without_reports(found: Findings) -> HealthSummary:
     return summary
 
 
-def _summarize_other_cluster(found: Findings) -> HealthSummary:
+def _summarize_other_cluster(found: ExternalCheckResult) -> HealthSummary:
     return HealthSummary(
         state=ClusterState.DEGRADED,
         what=say(
@@ -219,7 +221,7 @@ def _summarize_other_cluster(found: Findings) -> HealthSummary:
     )
 
 
-def _summarize_without_reads(found: Findings) -> HealthSummary:
+def _summarize_without_reads(found: ExternalCheckResult) -> HealthSummary:
     reports, why = found.reports.values(), _describe_failing(found.failing)
     if all(r.is_learner and r.error != NO_LEADER for r in reports):
         return HealthSummary(
@@ -244,7 +246,7 @@ def _summarize_without_reads(found: Findings) -> HealthSummary:
     )
 
 
-def _describe_serving(found: Findings) -> Text:
+def _describe_serving(found: ExternalCheckResult) -> Text:
     size, serving = len(found.voters), found.serving
     if serving is None:
         return say("The cluster has a quorum. A gRPC proxy hides its members.")
@@ -263,7 +265,7 @@ def _describe_failing(failing: Sequence[CheckedMember]) -> Text:
     return join_sentences(*each)
 
 
-def _learner_issues(found: Findings) -> Iterator[HealthIssue]:
+def _learner_issues(found: ExternalCheckResult) -> Iterator[HealthIssue]:
     names = [member.name for member in found.members if member.is_learner]
     if names and found.name:
         yield HealthIssue(
@@ -278,7 +280,7 @@ def _learner_issues(found: Findings) -> Iterator[HealthIssue]:
         )
 
 
-def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
+def _endpoint_issues(found: ExternalCheckResult) -> Iterator[HealthIssue]:
     if foreign := found.split:
         yield HealthIssue(
             code=IssueCode.FOREIGN_PROCESS,

@@ -91,7 +91,7 @@ class StepKind(StrEnum):
     COPY_SOURCE = "copy_source"
     HASH_SOURCE = "hash_source"
     RECHECK_SOURCE = "recheck_source"
-    PROVE_COPY = "prove_copy"
+    PROVE_COPY = "prove_copy"  # compares a migration's target with its source
     TIME_RESTORE = "time_restore"
     ESTIMATE_PAUSE = "estimate_pause"
 

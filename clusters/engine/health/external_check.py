@@ -14,7 +14,7 @@ from clusters.core.external.member_health import check_members
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import (
     LOST_CREDENTIALS,
-    Findings,
+    ExternalCheckResult,
     build_external_brief,
     summarize_external,
 )
@@ -72,7 +72,7 @@ def observe_external(
         key: replace(report, quota=report.quota or scraped.quotas.get(key, 0))
         for key, report in survey.reports.items()
     }
-    found = Findings(
+    found = ExternalCheckResult(
         known_id=known_id or survey.cluster_id,
         via=settings.via,
         answers=survey.answers,
@@ -105,7 +105,10 @@ def _without_credentials(cluster: Cluster, start: CheckStart) -> CheckResult:
 
 
 def _evaluate(
-    cluster: Cluster, start: CheckStart, settings: ConnectionSettings, found: Findings
+    cluster: Cluster,
+    start: CheckStart,
+    settings: ConnectionSettings,
+    found: ExternalCheckResult,
 ) -> CheckResult:
     spec, now = cluster.to_spec(), timezone.now().isoformat()
     serving = [report for report in found.reports.values() if report.serves]
@@ -153,7 +156,7 @@ def _evaluate(
 def _find_issues(
     spec: ClusterSpec,
     settings: ConnectionSettings,
-    found: Findings,
+    found: ExternalCheckResult,
     reached: RevisionWatermark,
 ) -> Iterator[HealthIssue]:
     serving = {key: report for key, report in found.reports.items() if report.serves}
@@ -175,7 +178,7 @@ def _find_issues(
         )
 
 
-def _etcdctl(settings: ConnectionSettings, found: Findings) -> str:
+def _etcdctl(settings: ConnectionSettings, found: ExternalCheckResult) -> str:
     """Return etcdctl for the endpoints of the serving members, the leader's last."""
     serving = [member for member in found.members if member.serves and member.url]
     serving.sort(key=lambda member: bool(member.as_facts().get("is_leader")))
@@ -199,7 +202,7 @@ def _as_warning(issue: HealthIssue) -> dict[str, Any]:
 
 
 def _member_facts(
-    found: Findings, start: CheckStart, now: str
+    found: ExternalCheckResult, start: CheckStart, now: str
 ) -> dict[str, MemberHealthFacts]:
     """Return the facts by member ID; `since` is when each condition began."""
     stored = {}

@@ -27,7 +27,8 @@ class ExternalConnection(EtcdConnection):
     """Calls to members at their confirmed endpoints; others are never dialed.
 
     Each call is made on a connection that has just proved to lead to the intended
-    member of the cluster `cluster_id`. A load balancer is dialed until it does.
+    member of the cluster `cluster_id`. Behind a load balancer, new connections are
+    opened until one reaches that member.
     """
 
     def __init__(

@@ -34,6 +34,7 @@ from clusters.management.provisioning import ProvisioningCommand
 from clusters.models.operation import Operation, OperationKind
 from clusters.queries import OperationProgress
 from clusters.queries.migration import summary
+from clusters.queries.migration.prepare import propose_target
 
 
 class Command(ProvisioningCommand):
@@ -143,7 +144,7 @@ class Command(ProvisioningCommand):
     def _prepare(self, args: Namespace) -> ExitCode:
         if not args.hosts:
             await_host_checks()
-        request = summary.propose_target(args.name, args.to, args.version)
+        request = propose_target(args.name, args.to, args.version)
         request = replace(request, hosts=tuple(args.hosts) or request.hosts)
         operation = with_accepted_warnings(self, args, partial(self._create, request))
         args.host = args.hosts  # only this step offers another host

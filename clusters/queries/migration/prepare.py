@@ -1,16 +1,41 @@
 """What to set up before a migration: a target like the source, and certificates."""
 
 from clusters.core.backups.restore_settings import raised_quota
+from clusters.core.errors import SpecError
 from clusters.core.etcd.options import OTHER_FLAG, OTHER_OPTIONS
-from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, known_version
+from clusters.core.etcd.releases import (
+    MINOR_RELEASES,
+    NEWEST,
+    Version,
+    is_newer_line,
+    known_version,
+)
 from clusters.core.etcd.topology import SIZES
 from clusters.core.migration.options import propose_options
+from clusters.core.migration.rules import older_version_problem
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster
-from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.migration.differences import load_source_settings
+from clusters.queries.advisory import report_advisory
+from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.migration.differences import (
+    load_source_settings,
+    warn_of_other_flags,
+)
+from clusters.queries.migration.validation import source_problems
+
+
+def propose_target(name: str, target: str, version: str = "") -> ClusterRequest:
+    """Return the request that creates a target, unless the source cannot be moved."""
+    source = find_cluster(name)
+    if errors := [each for each in source_problems(source) if not each.can_accept]:
+        raise SpecError(errors)
+    if version and is_newer_line(source.version, str(find_release(version))):
+        raise SpecError([older_version_problem(source.version)])
+    request = target_request(source, target, version)
+    report_advisory(warn_of_other_flags(request.options))
+    return request
 
 
 def target_request(source: Cluster, name: str, version: str = "") -> ClusterRequest:

@@ -3,19 +3,11 @@
 from dataclasses import asdict
 from typing import Any
 
-from clusters.core.errors import SpecError
-from clusters.core.etcd.releases import is_newer_line
-from clusters.core.migration.rules import older_version_problem
-from clusters.core.request import ClusterRequest
-from clusters.queries.advisory import report_advisory
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.migration.differences import compare_clusters, warn_of_other_flags
+from clusters.queries.migration.differences import compare_clusters
 from clusters.queries.migration.prepare import (
     certificate_advice,
-    find_release,
-    target_request,
 )
-from clusters.queries.migration.validation import source_problems
 from clusters.queries.migration.views import MigrationView
 from clusters.queries.texts import translate
 
@@ -24,18 +16,6 @@ _UNKNOWN_PAIR: dict[str, Any] = {
     "differences": (),
     "certificate_advice": "",
 }
-
-
-def propose_target(name: str, target: str, version: str = "") -> ClusterRequest:
-    """Return the request that creates a target, unless the source cannot be moved."""
-    source = find_cluster(name)
-    if errors := [each for each in source_problems(source) if not each.can_accept]:
-        raise SpecError(errors)
-    if version and is_newer_line(source.version, str(find_release(version))):
-        raise SpecError([older_version_problem(source.version)])
-    request = target_request(source, target, version)
-    report_advisory(warn_of_other_flags(request.options))
-    return request
 
 
 def summarize_pair(

@@ -89,6 +89,11 @@ class Log:
 
 
 @pytest.fixture
+def log(keys, finish):
+    return Log(finish, keys.cluster)
+
+
+@pytest.fixture
 def short_cycles(monkeypatch):
     monkeypatch.setattr(refresh, "TIMEOUT_SECONDS", 0)  # no worker makes checks
     for name in ("SEGMENT_SECONDS", "USERS_SECONDS", "_RETRY_SECONDS", "_READ_SECONDS"):

@@ -59,15 +59,10 @@ from tests.samples import LINES
 from tests.up.panels import until
 
 broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
-connect, keys = key_restore.connect, key_restore.keys
+connect, keys, log = key_restore.connect, key_restore.keys, change_logs.log
 short_cycles, manage = change_logs.short_cycles, commands.manage
 
 pytestmark = [pytest.mark.usefixtures("process_host", "short_cycles"), pytest.mark.real]
-
-
-@pytest.fixture
-def log(keys, finish):
-    return Log(finish, keys.cluster)
 
 
 def test_an_expired_base_is_kept_for_continuous_backup(log, etcd):

@@ -31,16 +31,18 @@ from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.past_checks import Moment
 from tests.backups import test_rewind as files
 from tests.engine.conftest import ACTOR
+from tests.engine.external import backups, change_logs, key_restore
 from tests.engine.external import test_change_log as logs
 from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_change_log import put, refusal, replace_panel, sync
 from tests.external_etcd import running_etcd
+from tests.management import conftest as commands
 from tests.up.panels import until
 
-broker, etcd, process_host = logs.broker, logs.etcd, logs.process_host
-connect, keys, log = logs.connect, logs.keys, logs.log
-short_cycles, manage = logs.short_cycles, logs.manage
+broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
+connect, keys, log = key_restore.connect, key_restore.keys, change_logs.log
+short_cycles, manage = change_logs.short_cycles, commands.manage
 
 pytestmark = [
     pytest.mark.guarantee,

@@ -11,13 +11,13 @@ from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.text import say
 from clusters.queries.alerts.conditions import (
     certificates,
+    inactive_panel,
     migrations,
     operations,
     outages,
     panel,
     performance,
     space,
-    takeover,
     warnings,
 )
 from clusters.queries.alerts.conditions.context import Context
@@ -42,7 +42,7 @@ COSTLY_SOURCES = (
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
     Source(migrations.find_written_sources, migrations.RULES),
-    Source(takeover.find_inactive_panel, takeover.RULES),
+    Source(inactive_panel.find_inactive_panel, inactive_panel.RULES),
     Source(panel.find_panel_outages, panel.RULES),
 )
 # One error, as from a row that was deleted between two queries, raises no alert.
