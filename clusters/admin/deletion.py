@@ -135,7 +135,7 @@ def _ask_again(
     """Show the page with the warnings that only the request itself has found."""
     form = DeletionForm(list(refused))
     for cluster, warnings in refused.items():
-        form.show_warnings(cluster, warnings)
+        form.show_warnings(cluster, (*uncopied_write_warnings(cluster.name), *warnings))
     return _render_page(admin, request, form)
 
 

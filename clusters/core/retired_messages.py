@@ -3,6 +3,11 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say(
+        "To find the others, run `etcdpanel key copy` with --dry-run. Copy them with "
+        "--keep-existing, which spares the target's newer values. Keys that were "
+        "deleted on the target come back. Then end the migration."
+    ),
     say("Run the stage again, from the Security tab or with the same command."),
     say("Add a destination: an S3 bucket, or a folder on another disk."),
     say("Correct the endpoints in the connection settings."),

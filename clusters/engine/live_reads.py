@@ -16,7 +16,10 @@ from clusters.engine import routing
 from clusters.engine.backups.key_comparison import prepare_comparison
 from clusters.engine.keyspace.requests import prepare_key_request
 from clusters.engine.logs.member_log import prepare_log_read
-from clusters.engine.migration.late_writes import prepare_late_writes
+from clusters.engine.migration.late_writes import (
+    prepare_late_writes,
+    prepare_user_check,
+)
 from clusters.engine.worker_identity import worker_absent_error
 from clusters.live_reads.server import Call, LiveReadServer
 from clusters.models import Installation
@@ -30,6 +33,7 @@ KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     READ_LOG: prepare_log_read,
     **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
     **{kind: partial(prepare_late_writes, kind) for kind in _TWO_CLUSTERS},
+    KeyRequest.USERS_CHANGED: prepare_user_check,
     COMPARE_KEYS: partial(prepare_comparison, COMPARE_KEYS),
     COMPARE_VALUES: partial(prepare_comparison, COMPARE_VALUES),
 }

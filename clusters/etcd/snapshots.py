@@ -115,11 +115,7 @@ class EtcdSnapshots:
         with self._client(stop) as client:
             if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
-            # The request message is empty.
-            call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(b"")
-            watchdog = _StallWatchdog(call, stop, self._stall_seconds)
-            with watchdog.running():
-                yield from watchdog.blobs()
+            yield from stream_database(client, stop, self._stall_seconds)
 
     def _open(self, seconds: float) -> Any:
         from clusters.etcd.auth import open_member
@@ -157,6 +153,17 @@ class EtcdSnapshots:
         if any(known in message for known in _REVISION_MOVED_MESSAGES):
             return Unavailable(text, code="revision_moved")
         return BackendError(text, code="snapshot_refused")
+
+
+def stream_database(
+    client: Any, stop: Callable[[], bool], stall_seconds: float = STALL_SECONDS
+) -> Generator[bytes]:
+    """Yield a snapshot from a client that has logged in; raise RpcError if it fails."""
+    # The request message is empty.
+    call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(b"")
+    watchdog = _StallWatchdog(call, stop, stall_seconds)
+    with watchdog.running():
+        yield from watchdog.blobs()
 
 
 def accepts_writes(

@@ -3,7 +3,7 @@
 import math
 import uuid
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from django.db.models import QuerySet
 
@@ -35,6 +35,12 @@ def committed_restores(cluster: Cluster) -> QuerySet[Operation]:
 
 def find_last_cut_over(cluster: Cluster) -> Operation | None:
     return committed_restores(cluster).filter(request__has_key="migration").first()
+
+
+def read_cut_over_result(cluster: Cluster, kind: StepKind) -> dict[str, Any]:
+    """Return the result of a step of the last cut-over; empty if it is not stored."""
+    steps = StepRecord.objects.filter(operation=find_last_cut_over(cluster), kind=kind)
+    return steps.values_list("result", flat=True).first() or {}
 
 
 def find_last_restore(cluster: Cluster) -> LastRestore:

@@ -215,6 +215,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "unsafe_defragmentation": _("defragmenting can corrupt a member of this release"),
     "members_skipped": _("some members are not defragmented"),
     "kubernetes_compacts": _("Kubernetes clients may have to list all objects again"),
+    "late_users_uncopied": _("some changes of users may be only on the source"),
     "late_writes_uncopied": _("some writes may be only on the source"),
     "undoes_cut_over": _("clients must use the source again"),
     "undo_of_migration": _("the source's clients get the wrong data"),

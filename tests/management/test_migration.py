@@ -142,6 +142,17 @@ def test_copying_says_that_some_writes_are_not_listed(manage, monkeypatch, flags
     assert "Some writes are not listed" in manage("copy_late_writes", "a", *flags).out
 
 
+def test_no_copy_is_suggested_after_a_restore_of_the_target(manage):
+    target = store_migration("external", "a", late_writes=LATE).target
+    done = Operation.objects.create(cluster=target, kind="restore", state="succeeded")
+    done.steps.create(seq=1, kind="keep_data", target="a", state="succeeded")
+
+    shown = manage("show_migration", "a").out
+
+    assert "--dry-run" not in shown
+    assert "a has been reset or restored" in shown
+
+
 def test_an_unproven_cut_over_does_not_suggest_disconnecting(manage):
     store_migration("external", "a", proof=None)
 

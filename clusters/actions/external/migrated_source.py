@@ -11,26 +11,41 @@ from clusters.core.migration.late_writes import (
     SourceCheck,
     history_replaced_error,
 )
+from clusters.core.migration.rules import uncopied_users_warning
+from clusters.core.plan import StepKind
 from clusters.core.text import say
-from clusters.models import ClusterMigration
+from clusters.models import Cluster, ClusterMigration
 from clusters.models.late_writes import (
     get_checked_revision,
     store_check,
     store_resets,
     store_source_reset,
 )
+from clusters.models.restores import read_cut_over_result
 from clusters.queries.migration.views import get_migration, uncopied_write_warnings
 
 
 def warn_of_uncopied_writes(actor: Actor, name: str, accept: Collection[str]) -> None:
     """Read the source for a last time, and warn of writes that the target lacks."""
-    row, is_unread = get_migration(name), False
+    row, is_unread, has_changed_users = get_migration(name), False, False
     try:
         if row.source and row.switched_at:
             check_source(name)
+            has_changed_users = _has_changed_users(row.source, row.target)
     except PanelError:
         is_unread = True
-    require_accepted(actor, uncopied_write_warnings(name, is_unread=is_unread), accept)
+    warnings = uncopied_write_warnings(name, is_unread=is_unread)
+    if has_changed_users:
+        warnings.append(uncopied_users_warning(row.source_name))
+    require_accepted(actor, warnings, accept)
+
+
+def _has_changed_users(source: Cluster, target: Cluster) -> bool:
+    """Releases before 0.6 stored no auth revision."""
+    known = read_cut_over_result(target, StepKind.RECHECK_SOURCE).get("auth_revision")
+    return known is not None and request_once(
+        source, KeyRequest.USERS_CHANGED, bool, revision=known
+    )
 
 
 def check_source(name: str) -> ClusterMigration:

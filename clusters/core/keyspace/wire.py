@@ -34,6 +34,7 @@ class KeyRequest(StrEnum):
     EXPORT = "keys.export"
     WATCH = "keys.watch"
     CHANGES = "keys.changes"
+    USERS_CHANGED = "keys.users_changed"
     PREVIEW_COPY = "keys.preview_copy"
     COPY = "keys.copy"
     CONFLICT = "keys.conflict"

@@ -12,9 +12,10 @@ from clusters.core.text import say
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
 COPY_UNLISTED = say(
-    "To find the others, run `etcdpanel key copy` with --dry-run. Copy them with "
-    "--keep-existing, which spares the target's newer values. Keys that were deleted "
-    "on the target come back. Then end the migration."
+    "To find the others, take a snapshot of the source, and compare it with the target "
+    "with `etcdpanel snapshot compare`. Where the source is right, write the missing "
+    "and changed keys with `etcdpanel key restore`, and delete the added ones from the "
+    "target. Then end the migration."
 )
 
 

@@ -7,7 +7,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.spec import ClusterSpec
@@ -16,7 +16,7 @@ from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"
 FINISHED, LOCKED_OUT = "migration_finished", "target_locked_out"
-UNCOPIED = "late_writes_uncopied"
+UNCOPIED, USERS_UNCOPIED = "late_writes_uncopied", "late_users_uncopied"
 COPY_KEYS = say("To copy only some keys into a cluster, use `etcdpanel key copy`.")
 
 
@@ -134,6 +134,15 @@ def own_keys_warning(name: str, count: int | None) -> Problem:
         )
     text = join_sentences(text, COPY_KEYS)
     return Problem(field="accept", code=TARGET_HAS_KEYS, text=text, can_accept=True)
+
+
+def uncopied_users_warning(source: str) -> Problem:
+    text = say(
+        "Users, roles or passwords of {name} have changed since its cut-over. The "
+        "panel does not copy these changes: repeat them on the migration's target.",
+        name=source,
+    )
+    return advisory_problem("accept", USERS_UNCOPIED, text)
 
 
 def finished_problem(name: str) -> Problem:

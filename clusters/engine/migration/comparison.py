@@ -1,7 +1,8 @@
 """Compare the users, leases and keys in a source's snapshot with a running cluster."""
 
 import math
-from collections.abc import Iterator, Mapping
+import tempfile
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +17,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.options import DEFAULT_ELECTION, DEFAULT_HEARTBEAT
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.spec import ClusterSpec
+from clusters.disk import translate_os_errors
 from clusters.engine.auth.members import connect_to_serving_member
 from clusters.etcd.keyspace.digest import KeyDigest
 
@@ -60,18 +62,26 @@ def has_same_users(spec: ClusterSpec, expected: AuthState) -> bool:
     return found == wanted
 
 
-def has_later_auth_revision(session: "KeySession", revision: int) -> bool:
-    """Detect any change, also of a password. etcd 3.4 refuses the call."""
+def has_later_auth_revision(
+    session: "KeySession", revision: int, folder: Path, stop: Callable[[], bool]
+) -> bool:
+    """Detect any change of users or roles, also of a password.
+
+    etcd 3.4 has no AuthStatus, so its database is read into a temporary file.
+    """
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.AuthStatusRequest()
     try:
-        status = session.call("Auth", "AuthStatus", request, _CALL_SECONDS)
-    except BackendError as error:
-        if isinstance(error, Unavailable):
-            raise
-        return False
-    return bool(status.authRevision > max(revision, 1))
+        found = session.call("Auth", "AuthStatus", request, _CALL_SECONDS).authRevision
+    except Unavailable:
+        raise
+    except BackendError:
+        with translate_os_errors(folder), tempfile.TemporaryFile(dir=folder) as file:
+            session.save_database(file, stop)
+            with translate_read_errors(), map_file(file) as data:
+                found = read_auth_revision(data)
+    return bool(found > max(revision, 1))
 
 
 def find_minimum_ttl(options: Mapping[str, Any]) -> int:

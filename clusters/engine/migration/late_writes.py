@@ -11,13 +11,15 @@ from django.db.models import QuerySet
 
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.migration.late_writes import Compared, RecordedWrite
 from clusters.core.text import say
-from clusters.engine import shutdown
+from clusters.engine import shutdown, wiring
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
+from clusters.engine.migration.comparison import has_later_auth_revision
 from clusters.models import Cluster, ClusterMigration
 from clusters.models.compiled import compiled_once
 from clusters.models.key_rules import require_keys_writable
@@ -34,6 +36,8 @@ log = logging.getLogger(__name__)
 
 # One run starts no check after this time, to free its worker process.
 RUN_SECONDS = 4.0
+# Shorter than the time for which a live read is awaited.
+_USER_CHECK_SECONDS = 30.0
 _runs = count()
 
 
@@ -147,5 +151,21 @@ def prepare_late_writes(
                 return to_wire(late_conflicts.overwrite(source, target, writes, shown))
             copier = LateCopier(source, target, params["revision"], row.target.options)
             return to_wire(copier.run(writes, is_preview=not kind.is_write))
+
+    return call
+
+
+def prepare_user_check(params: Mapping[str, Any]) -> Callable[[], bool]:
+    """Return the call that tells whether `cluster` is past an auth `revision`."""
+    if (source := Cluster.objects.filter(pk=params["cluster"]).first()) is None:
+        raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
+    connect, folder = prepare_session(source), wiring.get_snapshot_catalog().folder.root
+
+    def call() -> bool:
+        end = time.monotonic() + _USER_CHECK_SECONDS
+        with connect(NUL) as session:
+            return has_later_auth_revision(
+                session, params["revision"], folder, lambda: time.monotonic() > end
+            )
 
     return call

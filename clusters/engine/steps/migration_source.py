@@ -131,16 +131,16 @@ class RecheckSource(StepHandler):
         copy = get_step_result(job, StepKind.COPY_SOURCE)
         _complete_test_restore(job)
         check_target(job)
-        stored = comparison.read_leases_and_users(
-            job.backends.catalog.folder.data(copy["key"])
-        )
+        folder = job.backends.catalog.folder
+        stored = comparison.read_leases_and_users(folder.data(copy["key"]))
         with _reading_source(job) as source:
             with _open(source) as session:
                 if rules.LEASES_RENEWED not in job.accepted:
                     deadlines = get_step_result(job, StepKind.CHECK_SOURCE)["deadlines"]
                     source_checks.require_no_renewals(session, stored.leases, deadlines)
-                is_later = comparison.has_later_auth_revision(
-                    session, stored.auth_revision
+                # Only a password can change without showing in the lists.
+                is_later = stored.auth.users and comparison.has_later_auth_revision(
+                    session, stored.auth_revision, folder.root, job.stop
                 )
             if is_later or not comparison.has_same_users(source.to_spec(), stored.auth):
                 text = say("The source's users or roles changed during the copy.")
@@ -148,7 +148,7 @@ class RecheckSource(StepHandler):
             with _open(source) as session:  # last, and at the latest revision
                 source_checks.require_unchanged(session, copy["revision"])
         text = say("no writes since revision {revision}", revision=copy["revision"])
-        return Done(message=text)
+        return Done(message=text, result={"auth_revision": stored.auth_revision})
 
 
 @contextmanager

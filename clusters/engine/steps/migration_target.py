@@ -61,7 +61,8 @@ class ProveCopy(StepHandler):
         row = ClusterMigration.objects.get(operation__pk=job.operation)
         cut_over = row.operation and row.operation.request.get("proves", job.operation)
         key = read_result(str(cut_over), StepKind.COPY_SOURCE)["key"]
-        stored = comparison.read_leases_and_users(job.backends.catalog.folder.data(key))
+        folder = job.backends.catalog.folder
+        stored = comparison.read_leases_and_users(folder.data(key))
         with prepare_session(row.target)(NUL) as session:
             keys = digest_keys(read_pages(session, row.target_revision))
             if (
@@ -72,7 +73,9 @@ class ProveCopy(StepHandler):
             if not comparison.has_same_leases(session, stored.leases, keys, job.spec):
                 raise differs_error(say("leases"))
             if not comparison.has_same_users(row.target.to_spec(), stored.auth):
-                if comparison.has_later_auth_revision(session, stored.auth_revision):
+                if comparison.has_later_auth_revision(
+                    session, stored.auth_revision, folder.root, job.stop
+                ):
                     raise _users_changed_error(row.target.name)
                 raise differs_error(say("users and roles"))
         users, roles = len(stored.auth.users), len(stored.auth.roles)

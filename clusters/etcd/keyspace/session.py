@@ -5,7 +5,8 @@ This module loads gRPC, so import it where a call is made.
 
 import time
 from collections.abc import Callable, Iterable
-from typing import Any
+from contextlib import closing
+from typing import IO, Any
 
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
@@ -18,6 +19,7 @@ from clusters.etcd.compat import etcdrpc, grpc
 from clusters.etcd.external.channel import EndpointClient
 from clusters.etcd.external.identity import OtherClusterError, is_user_denied
 from clusters.etcd.external.verification import open_verified
+from clusters.etcd.snapshots import stream_database
 
 CALL_SECONDS = 10.0
 # No further member is tried after this time.
@@ -113,6 +115,16 @@ class KeySession(Closing):
             stub = getattr(etcdrpc, f"{service}Stub")
             self._stubs[service] = stub(self._client.auth_channel)
         return self._call(getattr(self._stubs[service], method), request, seconds)
+
+    def save_database(self, file: IO[bytes], stop: Callable[[], bool]) -> None:
+        """Write the member's snapshot to a file, unless `stop()` becomes true."""
+        try:
+            with closing(stream_database(self._client, stop)) as chunks:
+                file.writelines(chunks)
+        except grpc.RpcError as error:
+            message = str(error.details() or "")
+            raise self.translate(message, error.code().name) from error
+        file.flush()
 
     def watch(
         self, requests: Any, seconds: float | None, *, is_parsed: bool = True

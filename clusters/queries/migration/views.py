@@ -23,9 +23,11 @@ from clusters.core.migration.results import (
     Stage,
 )
 from clusters.core.migration.rules import UNCOPIED
+from clusters.core.plan import StepKind
 from clusters.core.text import NOTHING, Text, say
-from clusters.models import Cluster, ClusterMigration
+from clusters.models import Cluster, ClusterMigration, Snapshot
 from clusters.models.late_writes import find_replaced
+from clusters.models.restores import read_cut_over_result
 from clusters.queries.cluster_rows import find_cluster, fresh_facts, observed_facts
 
 
@@ -170,9 +172,22 @@ def describe_copy_refusal(view: MigrationView) -> Text:
 
 
 def describe_unlisted_advice(view: MigrationView) -> Text:
-    """A reset source has nothing to copy."""
-    is_reset = view.replaced_cluster == view.source
-    return describe_copy_refusal(view) if is_reset else COPY_UNLISTED
+    """Say how to find the writes that are not listed; empty if there are none."""
+    if not view.has_unlisted_writes:
+        return NOTHING
+    if view.replaced_cluster == view.source:  # it has nothing to copy
+        return describe_copy_refusal(view)
+    copy = read_cut_over_result(find_cluster(view.target), StepKind.COPY_SOURCE)
+    row = Snapshot.objects.filter(key=copy.get("key", ""), deleted_at=None).first()
+    if row is None:
+        return COPY_UNLISTED
+    since_cut_over = say(
+        "`etcdpanel snapshot compare {id} --cluster {name}` lists every key that has "
+        "changed on the source since the cut-over.",
+        id=str(row.pk)[:8],
+        name=view.source,
+    )
+    return join_sentences(COPY_UNLISTED, since_cut_over)
 
 
 def describe_unreadable_source(view: MigrationView) -> Text:

@@ -192,7 +192,8 @@ def _render_confirmation(
     }
     if (connection := cluster_connection(name)) or removal.is_taken_over:
         context["connection"] = connection
-        context |= choices_context(request, warnings or uncopied_write_warnings(name))
+        by_code = {one.code: one for one in (*uncopied_write_warnings(name), *warnings)}
+        context |= choices_context(request, list(by_code.values()))
         return render(request, "external/disconnect.html", context, status=status)
     context["migration"] = find_migration(name)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER

@@ -13,7 +13,7 @@ from clusters.actions.migration.requests import preview_cut_over, read_migration
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.migration.results import Stage
-from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED
+from clusters.core.migration.rules import LEASES_RENEWED, UNCOPIED, USERS_UNCOPIED
 from clusters.models import Cluster, ClusterMigration
 from clusters.models.operation import OperationState
 from clusters.models.restores import find_last_cut_over, find_last_restore
@@ -157,6 +157,10 @@ def _error_context(error: SpecError | ConflictError, shown: Context) -> Context:
     known = {*shown.get("blocks", ()), *shown.get("reasons", ())}
     others = [text for text in context.get("others", ()) if text not in known]
     problems = error.problems if isinstance(error, SpecError) else ()
-    if ending := [(p.code, translate(p.text)) for p in problems if p.code == UNCOPIED]:
-        context["end_warnings"] = ending
+    ending = dict(shown.get("end_warnings", ())) | {
+        p.code: translate(p.text)
+        for p in problems
+        if p.code in {UNCOPIED, USERS_UNCOPIED}
+    }
+    context["end_warnings"] = list(ending.items())
     return context | {"warnings": list(warnings.items()), "others": others}

@@ -11,6 +11,7 @@ from clusters.actions.accounts.users import set_viewer
 from clusters.actions.external import migrated_source
 from clusters.actions.migration import conflicts, late_writes, requests
 from clusters.core.advice.evidence import Evidence
+from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome
@@ -22,6 +23,7 @@ from clusters.models import (
     Observation,
     Operation,
 )
+from clusters.queries.migration.differences import compare_clusters
 from clusters.queries.migration.prepare import target_request
 from clusters.web.labels import COPY_OUTCOMES
 from tests import builders
@@ -103,6 +105,26 @@ def test_a_higher_request_limit_is_proposed_and_warned_of(visitor, row):
     Cluster.objects.filter(name="shop").update(options={"max_request_bytes": 2 << 20})
     assert visitor.get(PAGE).root.one("input", value="lower_request_limit")
     assert target_request(row.source, "new").options["max_request_bytes"] == 5_000_000
+
+
+@pytest.mark.parametrize(
+    ("via", "own", "found", "is_carried"),
+    [
+        ("form", "1h", "7h", True),
+        ("form", "2h", "7h", False),
+        ("form", "1h", "0", False),
+        ("rest", "1h", "7h", False),
+    ],
+)
+def test_only_a_preselected_auto_compaction_is_replaced(
+    row, via, own, found, is_carried
+):
+    store_evidence(row.source, flags={"auto-compaction-retention": found})
+    create = {"kind": "create", "request": {"options": PRESELECTED_OPTIONS}}
+    Operation.objects.create(cluster=row.target, state="succeeded", via=via, **create)
+    row.target.options = PRESELECTED_OPTIONS | {"auto_compaction_retention": own}
+    carried = compare_clusters(row.source, row.target).options
+    assert carried == ({"auto_compaction_retention": found} if is_carried else {})
 
 
 def test_a_chosen_target_shows_what_clients_need(visitor, target):
@@ -287,6 +309,19 @@ def test_a_failed_last_read_of_the_source_needs_acceptance(visitor, row, path):
         assert refused.status == 422
         accept = refused.root.one("input", name="accept")["value"]
         assert visitor.post(path, confirm="old", accept=accept).status == 302
+
+
+@pytest.mark.parametrize("path", [f"{PAGE}end/", "/clusters/old/delete/"])
+def test_changed_users_are_accepted_together_with_late_writes(visitor, row, path):
+    change(**finished())
+    with (
+        patch.object(migrated_source, "check_source"),
+        patch.object(migrated_source, "_has_changed_users", return_value=True),
+    ):
+        refused = visitor.post(path, confirm="old", accept="late_writes_uncopied")
+        accept = [box["value"] for box in refused.root.all("input", name="accept")]
+        assert accept == ["late_writes_uncopied", "late_users_uncopied"]
+        assert visitor.post(path, {"accept": accept}, confirm="old").status == 302
 
 
 def test_the_cut_over_leads_with_fresh_counts_and_the_write_rate(visitor, row, target):
