@@ -28,8 +28,8 @@ from clusters.web.clusters import (
     automatic_maintenance,
     certificates,
     checkup,
+    cluster_changes,
     credentials,
-    detail,
     maintenance,
     overview,
     server_names,
@@ -119,7 +119,7 @@ urlpatterns = [
         exports.download,
         name="export_file",
     ),
-    path("clusters/<slug:name>/delete/", detail.delete, name="cluster_delete"),
+    path("clusters/<slug:name>/delete/", cluster_changes.delete, name="cluster_delete"),
     path(
         "clusters/<slug:name>/credentials/",
         credentials.set_credentials,
@@ -151,17 +151,17 @@ urlpatterns = [
     *changes.action_routes(CLUSTER_ACTIONS),
     path(
         "clusters/<slug:name>/automatic-repair/",
-        detail.set_repair_paused,
+        cluster_changes.set_repair_paused,
         name="hands_off",
     ),
     path(
         "clusters/<slug:name>/replace-after/",
-        detail.replace_after,
+        cluster_changes.replace_after,
         name="replace_after",
     ),
     path(
         "clusters/<slug:name>/free-space-days/",
-        detail.free_space_days,
+        cluster_changes.free_space_days,
         name="free_space_days",
     ),
     path(
@@ -175,7 +175,9 @@ urlpatterns = [
         cluster_takeover.take_over,
         name="take_over_cluster",
     ),
-    path("clusters/<slug:name>/accept-id/", detail.accept_id, name="accept_id"),
+    path(
+        "clusters/<slug:name>/accept-id/", cluster_changes.accept_id, name="accept_id"
+    ),
     path("hosts/<slug:name>/accept-engine/", hosts.accept_engine, name="accept_engine"),
     path("clusters/<slug:name>/snapshots/take/", snapshots.take, name="snapshot_take"),
     path(

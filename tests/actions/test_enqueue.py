@@ -128,5 +128,5 @@ def test_a_web_process_does_not_load_the_engine(tmp_path):
         check=True,
     )
     loaded = done.stdout.split()
-    assert "clusters.web.clusters.detail" in loaded
+    assert "clusters.web.clusters.cluster_changes" in loaded
     assert not {"clusters.tasks", "clusters.engine", "docker", "grpc"} & set(loaded)

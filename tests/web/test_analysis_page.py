@@ -9,10 +9,10 @@ import pytest
 from django.utils import timezone
 
 from clusters.core.analysis.results import (
+    AnalysisFinding,
     AnalysisResult,
     Cure,
     CureKind,
-    Finding,
     Gap,
     GrowthRow,
     HistoryRow,
@@ -54,7 +54,9 @@ CURES = (
     Cure(kind=CureKind.CLIENT, message=say("Write less.")),
 )
 RESULT = AnalysisResult(
-    finding=Finding(code="old_revisions", message=say("It is one key."), cures=CURES),
+    finding=AnalysisFinding(
+        code="old_revisions", message=say("It is one key."), cures=CURES
+    ),
     size=1000,
     quota=2000,
     compactable_bytes=700,
@@ -221,7 +223,9 @@ def test_live_updates_show_the_previous_result_and_then_the_partial_one(visitor)
     root = visitor.get(SPACE, part="live").root
     assert root.id("analysis-progress").one("progress")["value"] == "10"
     assert "Previous result" in root.id("finding").text
-    partial = AnalysisResult(finding=Finding(code="new_keys", message=say("So far.")))
+    partial = AnalysisResult(
+        finding=AnalysisFinding(code="new_keys", message=say("So far."))
+    )
     Analysis.objects.filter(pk=running.pk).update(
         stage="reading", result=to_wire(partial)
     )
@@ -275,7 +279,7 @@ def test_names_stay_text(visitor):
     name = '/a"><b id=planted>&x=1#{y}%s\\xff'
     row = {"kind": RowKind.KEY, "prefix": name, "resource": name, "namespace": name}
     result = AnalysisResult(
-        finding=Finding(code="x", message=say("It is {name}.", name=name)),
+        finding=AnalysisFinding(code="x", message=say("It is {name}.", name=name)),
         write_period=WriteScope(source="sample", ended_at=0, seconds=5, prefix=name),
         writes=(WriteRow(**row, writes_per_second=1, bytes_per_second=1),),
     )

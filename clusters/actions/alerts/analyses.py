@@ -11,7 +11,7 @@ from clusters.core.advice.load import MANY_WATCHERS, SLOW_WATCHERS
 from clusters.core.alerts.conditions import AlertKey, Condition
 from clusters.core.alerts.rules import RuleName
 from clusters.core.analysis.finding import CAUSE_UNKNOWN, NOTHING_STANDS_OUT
-from clusters.core.analysis.results import Finding
+from clusters.core.analysis.results import AnalysisFinding
 from clusters.core.text import say
 from clusters.models import Alert, Analysis, Cluster
 from clusters.queries.advice.analyses import RecentFinding, recent_findings
@@ -50,7 +50,7 @@ def add_finding(
                 return  # of several clusters on a slow disk, one with a cause
 
 
-def _explains(finding: Finding, rule: RuleName) -> bool:
+def _explains(finding: AnalysisFinding, rule: RuleName) -> bool:
     """Watchers explain no shortage of space, and their own alert has their number."""
     if rule == RuleName.MANY_WATCHERS or finding.code == CAUSE_UNKNOWN:
         return False

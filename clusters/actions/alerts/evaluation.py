@@ -16,7 +16,7 @@ from clusters.actions.alerts.analyses import request_analyses
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
 from clusters.actions.audit.retention import delete_expired_entries
 from clusters.core.alerts.clock import Clock
-from clusters.core.alerts.conditions import Findings
+from clusters.core.alerts.conditions import ConditionCollector
 from clusters.core.jobs import JOBS
 from clusters.models import Alert, AlertEvaluation, Cluster, DrillResult, Silence
 from clusters.models.alert import AlertState
@@ -92,7 +92,7 @@ def evaluate_alerts() -> bool:
         ongoing={
             k: row.cluster_names for k, row in alerts.items() if not row.is_recovering
         },
-        findings=Findings(),
+        findings=ConditionCollector(),
     )
     is_full = clock.elapsed >= last.next_full_at
     changes = AlertChanges(context, alerts, find_conditions(context, is_full=is_full))

@@ -5,7 +5,7 @@ from django.db.models.functions import Now
 
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
 from clusters.core.alerts.clock import Clock
-from clusters.core.alerts.conditions import Findings
+from clusters.core.alerts.conditions import ConditionCollector
 from clusters.core.alerts.panel_outages import Component
 from clusters.core.alerts.rules import RuleName
 from clusters.models import Alert, Outage
@@ -26,7 +26,7 @@ def evaluate_workers_down() -> bool:
     outage = current_outages().get(Component.WORKERS)
     if now is None or outage is None:
         return False
-    findings = Findings()
+    findings = ConditionCollector()
     findings.add(outage.as_condition())
     alerts = {
         key: row for key, row in load_active_alerts().items() if key.rule == _RULE

@@ -67,7 +67,7 @@ class CureAnswer(Answer):
     settings = CureSettingAnswer(many=True)
 
 
-@derived_from(results.Finding)
+@derived_from(results.AnalysisFinding)
 class AnalysisFindingAnswer(Answer):
     """The main cause, and the steps that cure it, in order."""
 

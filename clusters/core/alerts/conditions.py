@@ -61,7 +61,7 @@ class Absence(Enum):
     ENDED = auto()
 
 
-class Findings:
+class ConditionCollector:
     """Collects the conditions, and the reasons for absences other than CLEAR."""
 
     def __init__(self) -> None:

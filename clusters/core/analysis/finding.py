@@ -24,10 +24,10 @@ from clusters.core.analysis.measurements import (
 )
 from clusters.core.analysis.prefixes import with_folders
 from clusters.core.analysis.results import (
+    AnalysisFinding,
     AnalysisResult,
     Cure,
     CureKind,
-    Finding,
     HistoryRow,
     Row,
     RowKind,
@@ -100,7 +100,7 @@ def find_cause(
 
 def _conclude(
     result: AnalysisResult, cause: _Cause, leases: _Cause | None, load: Load
-) -> Finding:
+) -> AnalysisFinding:
     """Add leases that may hold a notable share: no other cure removes their keys."""
     text, advice = cause.message, _get_client_advice(cause, load)
     cures = [Cure(kind=CureKind.CLIENT, message=message) for message in advice]
@@ -111,7 +111,7 @@ def _conclude(
         cures.append(Cure(kind=CureKind.CLIENT, message=leases.advice))
     if result.size is None and result.write_period is None:
         text = say("No member answered. In the last snapshot: {cause}", cause=text)
-    return Finding(
+    return AnalysisFinding(
         code=cause.code,
         message=text,
         cause=text,
@@ -286,7 +286,7 @@ def _is_leased(cause: _Cause | None, leases: _Cause) -> bool:
     return cause.code in {CURRENT_KEYS, NEW_KEYS} and 2 * row.leased_keys > row.keys
 
 
-def _select_watchers(clients: LoadFacts) -> Finding | None:
+def _select_watchers(clients: LoadFacts) -> AnalysisFinding | None:
     judged = judge_load(clients)
     found = [judged[c] for c in (MANY_WATCHERS, SLOW_WATCHERS) if c in judged]
     if not found:
@@ -295,17 +295,17 @@ def _select_watchers(clients: LoadFacts) -> Finding | None:
         kind=CureKind.CLIENT, message=join_sentences(*(f.advice for f in found))
     )
     text = join_sentences(*(one.text for one in found))
-    return Finding(code=found[0].code, message=text, cures=(cure,))
+    return AnalysisFinding(code=found[0].code, message=text, cures=(cure,))
 
 
-def _calm(result: AnalysisResult, load: Load) -> Finding:
+def _calm(result: AnalysisResult, load: Load) -> AnalysisFinding:
     if not load.has_snapshot:
         text = say(
             "Nothing stands out, but only a new snapshot can show what is stored."
         )
         if any(gap.part == "writes" for gap in result.gaps):
             text = say("The cause is unknown: too little could be measured.")
-        return Finding(code=CAUSE_UNKNOWN, message=text)
+        return AnalysisFinding(code=CAUSE_UNKNOWN, message=text)
     top = max(
         load.history, key=lambda row: (bool(row.prefix), row.bytes), default=_NO_ROW
     )
@@ -316,7 +316,7 @@ def _calm(result: AnalysisResult, load: Load) -> Finding:
     )
     if not top.prefix:
         text = say("Nothing stands out among {keys}.", keys=count_keys(top.keys))
-    return Finding(code=NOTHING_STANDS_OUT, message=text, prefix=top.prefix)
+    return AnalysisFinding(code=NOTHING_STANDS_OUT, message=text, prefix=top.prefix)
 
 
 def _get_client_advice(cause: _Cause, load: Load) -> Iterator[Text]:

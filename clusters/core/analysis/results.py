@@ -141,7 +141,7 @@ class Cure:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Finding:
+class AnalysisFinding:
     """The main cause, and the steps that cure it, in order.
 
     `prefix` is the one that the message names, if any. `cause` says only what takes
@@ -164,7 +164,7 @@ class AnalysisResult:
     The forecast and the panel's own cures are added when the result is read.
     """
 
-    finding: Finding | None = None
+    finding: AnalysisFinding | None = None
     evidence: SpaceEvidence | None = None
     size: int | None = None
     in_use: int | None = None

@@ -10,7 +10,7 @@ from django.db.models.functions import Now
 
 from clusters.core.advice.space_facts import SpaceEvidence
 from clusters.core.analysis.finding import CAUSE_UNKNOWN
-from clusters.core.analysis.results import Finding
+from clusters.core.analysis.results import AnalysisFinding
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import NOTHING, Text
 from clusters.models import Analysis, Operation
@@ -26,7 +26,7 @@ class RecentFinding:
 
     analysis: uuid.UUID
     at: datetime
-    finding: Finding
+    finding: AnalysisFinding
     compactable_bytes: int | None
     evidence: SpaceEvidence
 
@@ -72,7 +72,7 @@ def recent_findings(
         cluster: RecentFinding(
             analysis=pk,
             at=at,
-            finding=from_wire(Finding, found),
+            finding=from_wire(AnalysisFinding, found),
             compactable_bytes=old,
             evidence=from_wire(SpaceEvidence, evidence or {"old_bytes": old or 0}),
         )

@@ -9,7 +9,12 @@ from clusters.actions.alerts.analyses import MAX_AT_ONCE
 from clusters.actions.notifications import attempts
 from clusters.actions.notifications.channels import ChannelRequest
 from clusters.actions.notifications.outbox import enqueue_notifications
-from clusters.core.analysis.results import AnalysisResult, Cure, CureKind, Finding
+from clusters.core.analysis.results import (
+    AnalysisFinding,
+    AnalysisResult,
+    Cure,
+    CureKind,
+)
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.text import Text, say
@@ -37,7 +42,7 @@ def nearly_full(name="a"):
 
 def analyzed(cluster, prefix="/app/state"):
     message = Text("{prefix} is hot.", {"prefix": prefix})
-    finding = Finding(code="old_revisions", message=message, prefix=prefix)
+    finding = AnalysisFinding(code="old_revisions", message=message, prefix=prefix)
     result = to_wire(AnalysisResult(finding=finding, compactable_bytes=700 * MB))
     cluster.analyses.all().delete()
     cluster.analyses.create(state="succeeded", progress=1, result=result)
@@ -145,7 +150,9 @@ def test_a_channel_gets_key_names_only_while_it_is_allowed(url):
 def explained(cluster):
     cause = say("It is one key.")
     cure = Cure(kind=CureKind.CLIENT, message=say("Write less."))
-    finding = Finding(code="current_keys", message=cause, cause=cause, cures=(cure,))
+    finding = AnalysisFinding(
+        code="current_keys", message=cause, cause=cause, cures=(cure,)
+    )
     result = to_wire(AnalysisResult(finding=finding))
     cluster.analyses.create(state="succeeded", progress=1, result=result)
 

@@ -20,10 +20,10 @@ from clusters.actions.analysis import (
 )
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.analysis.results import (
+    AnalysisFinding,
     AnalysisResult,
     Cure,
     CureKind,
-    Finding,
     HistoryRow,
     RowKind,
     SlowRequestRow,
@@ -104,7 +104,7 @@ def parts(monkeypatch):
     def find_cause(result, facts, _scraped):
         clients = [row.client for row in result.slow_requests]
         cure = Cure(kind=CureKind.CLIENT, message=quote("Raise it."), command="raise a")
-        finding = Finding(
+        finding = AnalysisFinding(
             code="history" if result.history else "writes",
             message=quote(" ".join(["It is hot.", *clients])),
             cures=(cure,) if facts.may_maintain else (),

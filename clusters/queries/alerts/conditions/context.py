@@ -9,7 +9,7 @@ from typing import Any
 from django.db.models import QuerySet, prefetch_related_objects
 
 from clusters.core.alerts.clock import Clock
-from clusters.core.alerts.conditions import AlertKey, Condition, Findings
+from clusters.core.alerts.conditions import AlertKey, Condition, ConditionCollector
 from clusters.core.alerts.rules import Rule, RuleName
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -38,7 +38,7 @@ class Context:
     first_evaluated_at: datetime
     rules: Mapping[RuleName, Rule]
     ongoing: Mapping[AlertKey, Collection[str]]
-    findings: Findings
+    findings: ConditionCollector
     stalled_members: set[tuple[str, str]] = field(default_factory=set)
     slow_disks: Mapping[tuple[str, str], Text] = field(default_factory=dict)
 
