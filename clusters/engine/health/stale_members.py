@@ -6,11 +6,10 @@ and `superseded_data` looks in them for writes that they accepted.
 """
 
 import logging
-import uuid
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import QuerySet
 
 from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
@@ -23,7 +22,7 @@ from clusters.engine.hosts import left_behind, provenance
 from clusters.engine.hosts.listings import Listing
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.compiled import compiled_once
-from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
+from clusters.models.operation import ACTIVE_STATES
 from clusters.models.superseded import NOT_DISABLED, SupersededState
 
 log = logging.getLogger(__name__)
@@ -150,32 +149,14 @@ def _find_members_of_deleted_clusters(
     That a cluster is missing is not enough: the database may be an old backup.
     """
     members = [instance for instance in listing.instances.values() if instance.member]
-    creators = list(map(provenance.get_creator_id, members))
-    deleted = dict(_creators_of_deleted_clusters(frozenset(filter(None, creators))))
-    for instance, creator in zip(members, creators, strict=True):
+    for instance in provenance.select_deleted(members):
         name = _get_cluster_name(instance)
-        if not creator or deleted.get(creator) != name:
-            continue
         reused = Member.objects.filter(
             host=host, cluster__name=name, name=instance.member
         )
         if not reused.exists():
             volume = _get_volume(driver, instance)
             yield _StaleMember(None, name, instance.member, volume, instance)
-
-
-@compiled_once
-def _creators_of_deleted_clusters(
-    ids: frozenset[uuid.UUID],
-) -> QuerySet[Operation, tuple[uuid.UUID, str]]:
-    deletions = Operation.objects.filter(
-        cluster_name=OuterRef("cluster_name"),
-        kind=OperationKind.DELETE,
-        state=OperationState.SUCCEEDED,
-        created_at__gte=OuterRef("created_at"),
-    )
-    creators = Operation.objects.filter(Exists(deletions), cluster=None, pk__in=ids)
-    return creators.values_list("pk", "cluster_name")
 
 
 def _get_cluster_name(instance: ObservedInstance) -> str:

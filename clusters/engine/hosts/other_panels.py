@@ -17,6 +17,7 @@ from clusters.core.observed import (
 from clusters.core.takeover.records import TakeoverRecord, newest_records
 from clusters.drivers.base import Driver
 from clusters.engine.hosts.listings import Listing
+from clusters.engine.hosts.provenance import select_deleted
 from clusters.engine.hosts.takeover_records import note_takeover, record_takeover
 from clusters.models import Cluster, Installation, Observation
 from clusters.models.panel_state import may_make_changes
@@ -57,11 +58,15 @@ def review_listing(
             record_takeover(cluster, driver, volumes)
     ended = (r for key, r in records.items() if key not in used and key not in clusters)
     _remove_records(driver, [record for record in ended if record.manager == panel])
+    taken = {key for key, record in records.items() if record.manager == panel}
+    left = {key for key in taken - clusters.keys() if _is_left_by_delete(listing, *key)}
 
     def is_own(observed: ObservedObject) -> bool:
         key = (observed.installation, observed.cluster)
         if key in clusters:
             return not clusters[key].taken_over_by
+        if key in left:
+            return True
         is_given_up = key in records and records[key].manager != panel
         is_record = TakeoverRecord.from_volume(observed) is not None
         return observed.installation == panel and not (is_given_up or is_record)
@@ -77,6 +82,14 @@ def review_listing(
         if instance.member and is_dns_label(instance.cluster) and not is_own(instance)
     )
     return listing.select(is_own), tuple(foreign[:MAX_FOREIGN_MEMBERS])
+
+
+def _is_left_by_delete(listing: Listing, installation: str, name: str) -> bool:
+    """Its creator may have made a new cluster of that name, with the same labels."""
+    found = listing.select(lambda one: one.belongs_to(installation, name))
+    members: list[ObservedObject] = [i for i in found.instances.values() if i.member]
+    objects = members or [*found.volumes.values()]
+    return bool(objects) and select_deleted(objects) == objects
 
 
 def may_be_in_use(volume: ObservedObject, driver: Driver) -> bool:

@@ -11,8 +11,9 @@ are always recorded.
 import uuid
 from collections.abc import Collection
 from functools import lru_cache
+from typing import TypeVar
 
-from django.db.models import QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedInstance, ObservedObject
@@ -20,7 +21,9 @@ from clusters.core.operations.kinds import select_kinds
 from clusters.core.plan import StepKind
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.compiled import compiled_once
-from clusters.models.operation import OperationState
+from clusters.models.operation import OperationKind, OperationState
+
+_Object = TypeVar("_Object", bound=ObservedObject)
 
 
 def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> set[str]:
@@ -38,6 +41,42 @@ def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> se
         if observed.id in creators
         and not _has_created(rows.get(creators[observed.id]), observed)
     }
+
+
+def select_deleted(objects: Collection[_Object]) -> list[_Object]:
+    """Return the objects that a cluster had created or adopted before its deletion."""
+    creators = frozenset(filter(None, map(get_creator_id, objects)))
+    rows = list(_creators(creators))
+    deleted = {(pk, name) for pk, name, is_deleted in rows if is_deleted}
+    adopted = set()
+    if len(rows) < len(creators):
+        deletions = StepRecord.objects.filter(
+            kind=StepKind.FORGET_CLUSTER,
+            operation__cluster_name__in={one.cluster for one in objects},
+        )
+        results = deletions.values_list("result", flat=True)
+        adopted = {one for result in results for one in result.get("adopted", ())}
+    return [
+        one
+        for one in objects
+        if (get_creator_id(one), one.cluster) in deleted or one.id in adopted
+    ]
+
+
+@compiled_once
+def _creators(
+    ids: frozenset[uuid.UUID],
+) -> QuerySet[Operation, tuple[uuid.UUID, str, bool]]:
+    deletions = Operation.objects.filter(
+        cluster_name=OuterRef("cluster_name"),
+        kind=OperationKind.DELETE,
+        state=OperationState.SUCCEEDED,
+        created_at__gte=OuterRef("created_at"),
+    )
+    rows = Operation.objects.filter(pk__in=ids).order_by()
+    return rows.annotate(is_deleted=Q(cluster=None) & Exists(deletions)).values_list(
+        "pk", "cluster_name", "is_deleted"
+    )
 
 
 def get_creator_id(observed: ObservedObject) -> uuid.UUID | None:

@@ -7,7 +7,7 @@ from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
-from clusters.models import Observation
+from clusters.models import Cluster, Observation
 
 
 class CheckHost(StepHandler):
@@ -29,7 +29,12 @@ class ForgetCluster(StepHandler):
         # Members left on an unreachable host are later compared with this revision.
         last = Observation.objects.filter(cluster__name=job.spec.name).first()
         reached = RevisionWatermark.from_facts(last.cluster_facts if last else {})
+        result: dict[str, object] = {"revision": reached.revision}
+        # The labels of adopted members name no operation of this panel.
+        cluster = Cluster.objects.filter(name=job.spec.name).first()
+        if cluster and (adopted := cluster.adopted.get("objects")):
+            result["adopted"] = adopted
         return Done(
             message=say("the configuration was deleted and its ports released"),
-            result={"revision": reached.revision},
+            result=result,
         )

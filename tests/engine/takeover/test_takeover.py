@@ -10,7 +10,16 @@ from clusters.core.epochs import record_labels, record_name
 from clusters.core.errors import PanelError
 from clusters.core.request import DiscoveryRequest
 from clusters.engine import sweep, wiring
-from clusters.models import AuditEntry, Cluster, Host, Member, Operation, Snapshot
+from clusters.models import (
+    AuditEntry,
+    Cluster,
+    Host,
+    Member,
+    Operation,
+    Snapshot,
+    StepRecord,
+    SupersededMember,
+)
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
 from tests.engine.machines import power_off, power_on
@@ -300,3 +309,26 @@ def test_a_worker_in_a_container_is_on_the_network_only_while_it_probes(cluster,
 
     assert world.counts()[("join_network", "a-net")] == 3
     assert wiring.driver_for(Host.objects.get(name="world")).joined_networks() == set()
+
+
+@pytest.mark.parametrize("is_same", [True, False])
+def test_a_member_that_a_delete_skipped_is_removed_when_its_host_returns(
+    spanning, world, finish, is_same
+):
+    start_new_panel()
+    take_over()
+    observe()
+    power_off(world, "m3")
+    observe()
+    delete = actions.delete_cluster(ACTOR, "a", confirm="a", skip_unreachable=True)
+    assert finish(delete).state == "succeeded"
+    if not is_same:  # as if the other panel had created the member anew
+        StepRecord.objects.update(result={"adopted": ["another ID"]})
+
+    power_on(world, "m3")
+    for _ in range(2):
+        sweep.check_hosts()
+
+    assert bool(world.things()["instances"]) != is_same
+    assert "a-etcd3-data" in world.things()["volumes"]
+    assert SupersededMember.objects.exists() == is_same
