@@ -77,5 +77,11 @@ def _notes(row: SnapshotRow) -> Iterator[str]:
         yield _("verified")
     if row.before_key_drop:
         yield _("last before a sharp drop in keys")
-    if not (row.is_there or row.uploaded):
-        yield _("cluster disconnected") if row.is_external else _("cluster deleted")
+    if row.is_cluster_deleted:
+        yield _("cluster deleted")
+    elif not (row.is_there or row.uploaded):
+        yield (
+            _("cluster disconnected")
+            if row.is_external
+            else _("cluster not in this panel")
+        )

@@ -111,12 +111,18 @@ def _get_keys_of_operations() -> set[str]:
 
 
 def get_capped_clusters() -> set[str]:
-    """Return clusters with a current schedule, and those this panel deleted.
+    """Return clusters with a current schedule, and those this panel deleted."""
+    current = SnapshotSchedule.objects.filter(is_stale=False)
+    scheduled = {str(pk) for pk in current.values_list("cluster", flat=True)}
+    return scheduled | get_deleted_clusters()
+
+
+def get_deleted_clusters() -> set[str]:
+    """Return the clusters with snapshots that this panel deleted.
 
     A cluster that the database merely does not know may still be running. So may a
     disconnected one, even if a managed cluster of its name was deleted since.
     """
-    current = SnapshotSchedule.objects.filter(is_stale=False)
     alive = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
     deletes = Operation.objects.filter(
         kind=OperationKind.DELETE, state=OperationState.SUCCEEDED
@@ -124,7 +130,7 @@ def get_capped_clusters() -> set[str]:
     deleted_at = dict(deletes.values_list("cluster_name").annotate(Max("finished_at")))
     of_managed = Snapshot.objects.exclude(manifest__has_key="external")
     owners = of_managed.values_list("cluster_uuid", "cluster_name")
-    return {str(pk) for pk in current.values_list("cluster", flat=True)} | {
+    return {
         cluster
         for cluster, name, newest in owners.annotate(Max("taken_at"))
         if cluster not in alive and deleted_at.get(name) and newest <= deleted_at[name]

@@ -18,7 +18,7 @@ from clusters.queries.backups.snapshots import SnapshotRow
 from clusters.queries.backups.undo import UndoPreview
 
 
-@derived_from(SnapshotRow, exclude=["reason_label"])
+@derived_from(SnapshotRow, exclude=["reason_label", "is_cluster_deleted"])
 class SnapshotAnswer(Answer):
     """One snapshot on the panel's disk."""
 

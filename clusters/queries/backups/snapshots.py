@@ -33,6 +33,7 @@ from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, IS_DRILL, OperationKind
 from clusters.models.snapshot import IS_BACKUP, ORDER
+from clusters.models.snapshot_capacity import get_deleted_clusters
 from clusters.queries.backups.expiry import expiry_times, explain_overdue
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
@@ -81,6 +82,8 @@ class SnapshotRow:
     is_here: bool
     is_coming: bool
     places: tuple[str, ...]
+    # This panel deleted its cluster. One that it merely lacks may still be running.
+    is_cluster_deleted: bool = False
 
     @property
     def keys_told(self) -> str:
@@ -269,8 +272,17 @@ def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
     )
     failed = {test.request.get("snapshot"): test for test in tests}
     notes = explain_overdue(rows, expiry)
+    has_unknown = any(row.cluster_uuid not in existing for row in rows)
+    deleted = get_deleted_clusters() if has_unknown else set()
     return tuple(
-        _row(r, existing, expiry.get(r.key), notes.get(r.key), failed.get(r.key))
+        _row(
+            r,
+            existing,
+            expiry.get(r.key),
+            notes.get(r.key),
+            failed.get(r.key),
+            is_cluster_deleted=r.cluster_uuid in deleted,
+        )
         for r in rows
     )
 
@@ -286,6 +298,8 @@ def _row(
     expires_at: datetime | None,
     expiry_note: Text | None,
     failed: Operation | None,
+    *,
+    is_cluster_deleted: bool,
 ) -> SnapshotRow:
     manifest = Manifest.from_json(row.manifest)
     verification = describe_verification(manifest)
@@ -317,6 +331,7 @@ def _row(
         path=snapshot_file_path(row.key),
         manifest=row.manifest,
         is_there=row.cluster_uuid in existing,
+        is_cluster_deleted=is_cluster_deleted,
         uploaded=manifest.uploaded,
         is_external=bool(manifest.external),
         is_here=row.is_here,

@@ -45,7 +45,12 @@ def test_cluster_page_shows_the_newest_snapshots(visitor, kept):
 
 
 def test_snapshots_of_a_deleted_cluster_are_listed(visitor, home):
-    store_snapshot(home, members={"etcd1": "same", "etcd2": "other"})
+    row = store_snapshot(home, members={"etcd1": "same", "etcd2": "other"})
+    assert "not in this panel" in visitor.get("/snapshots/").text
+    assert "still runs" in visitor.get(f"/snapshots/{row.pk}/delete/").text
+    builders.operation_row(
+        row.cluster_name, "delete", "succeeded", finished_at=row.taken_at
+    )
     text = visitor.get("/snapshots/").text
     assert "deleted" in text
     assert "etcd2 had different data" in text
