@@ -196,9 +196,8 @@ def preview_recovery(
     point = newest[0] if len(newest) == 1 else None
     source = point.source if point and not remaining.has_data else None
     snapshot = Snapshot.objects.get(key=source.key) if source else None
-    problems = tuple(
-        recovery_problems(cluster, remaining, snapshot, relocation, newest)
-    )
+    data = _describe_data(snapshot, point, reads_log=reads_log)
+    problems = tuple(recovery_problems(cluster, remaining, data, relocation, newest))
     if own_hosts.undecided and remaining.serving < needed:
         problems = (undecided_host_problem("name", sorted(own_hosts.undecided)),)
     target = (
@@ -221,7 +220,6 @@ def preview_recovery(
         is_enabled = may_have_authentication(cluster)
         base = Snapshot.objects.get(key=stored.key)
         problems += tuple(restored_user_warnings(cluster, base, is_enabled=is_enabled))
-    data = _describe_data(snapshot, point, reads_log=reads_log)
     if not snapshot and _is_survivor_used(members, newest):
         data = replace(data, keys=survivor_keys)
     if all(problem.can_accept for problem in problems):
@@ -265,8 +263,10 @@ def _describe_data(
 ) -> RestoredData:
     if not (snapshot and point and point.uses_log):
         return RestoredData.of(snapshot)
-    keys = preview_contents(point)[0] if reads_log else None
-    return RestoredData(source=snapshot, revision=point.revision, keys=keys)
+    keys, leases = preview_contents(point) if reads_log else (None, None)
+    return RestoredData(
+        source=snapshot, revision=point.revision, keys=keys, unknown_leases=leases
+    )
 
 
 def _read_history(name: str, snapshot_id: str, remaining: SurvivorSummary) -> Wanted:

@@ -6,7 +6,11 @@ from dataclasses import dataclass
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.choice import Choice, describe_choice
 from clusters.core.backups.choice_messages import several_histories_error
-from clusters.core.backups.rewind import describe_leases, describe_recorded_source
+from clusters.core.backups.rewind import (
+    UnknownLeases,
+    describe_leases,
+    describe_recorded_source,
+)
 from clusters.core.clock import format_time
 from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
@@ -15,6 +19,7 @@ from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Snapshot
+from clusters.queries.backups.replacement import RestoredData
 from clusters.queries.backups.restore_validation import in_place_problems
 
 
@@ -52,12 +57,12 @@ def version_warning(version: str) -> Problem:
 def recovery_problems(
     cluster: Cluster,
     remaining: SurvivorSummary,
-    snapshot: Snapshot | None,
+    data: RestoredData,
     relocation: Relocation,
     newest: Sequence[Choice],
 ) -> Iterator[Problem]:
-    """Yield the problems; `snapshot` is the source if no member has data."""
-    name = cluster.name
+    """Yield the problems; `data` has a source only if no member has data."""
+    name, snapshot = cluster.name, data.source
     if remaining.serving >= remaining.needed:
         text = say("{name} has a quorum, so it needs no recovery.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
@@ -77,7 +82,7 @@ def recovery_problems(
     if snapshot is not None:
         version = find_recovery_version(cluster, snapshot.manifest["etcd_version"])
         yield from in_place_problems(cluster, snapshot, version)
-        yield _snapshot_warning(name, snapshot, newest[0], version)
+        yield _snapshot_warning(name, snapshot, newest[0], version, data.unknown_leases)
     yield from relocation_problems(relocation)
     yield from _old_quorum_warnings(relocation, remaining.needed)
 
@@ -124,7 +129,11 @@ def _no_data_message(name: str, relocation: Relocation) -> Text:
 
 
 def _snapshot_warning(
-    name: str, snapshot: Snapshot, point: Choice, version: str
+    name: str,
+    snapshot: Snapshot,
+    point: Choice,
+    version: str,
+    leases: UnknownLeases | None,
 ) -> Problem:
     text = say(
         "No member of {name} has reachable data. Recovery would use the newest "
@@ -140,7 +149,7 @@ def _snapshot_warning(
             name=name,
             timing=point.timing,
             source=describe_recorded_source(when),
-            leases=describe_leases(None),
+            leases=describe_leases(leases),
         )
     if version:
         text = join_sentences(text, version_warning(version).text)

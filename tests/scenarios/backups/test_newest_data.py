@@ -65,6 +65,18 @@ def test_recovery_takes_the_writes_that_a_stale_survivor_lacks_from_the_log(
     assert len(keys(driven, name)) == 25
 
 
+def test_a_recovery_from_the_log_previews_its_leases(discovery_panel, name):
+    driven = discovery_panel.driven
+    create_alone(driven, name)
+    write(driven, name, 3)
+    lose_process(driven.panel, name, "etcd1")
+    driven.await_check(
+        name, lambda page: (page["next_act"] or {}).get("offer") == "recover"
+    )
+    preview = driven.ask("POST", f"/clusters/{name}/recover/?dry_run=true", {})[1]
+    assert "Every lease keeps its ID and its TTL." in str(preview)
+
+
 def test_a_time_is_restored_in_place_and_a_deleted_cluster_under_its_name(
     discovery_panel, name
 ):
