@@ -132,7 +132,9 @@ def _retry_config(*, for_uploads: bool) -> dict[str, object]:
         return {"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=1)}
     return {
         "max_retries": UPLOAD_RETRIES,
-        "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
+        # A retry reuses the signature, whose credentials may have only five minutes
+        # left. The last retry begins up to 15 s after this limit.
+        "retry_timeout": timedelta(minutes=4),
         "backoff": {"init_backoff": timedelta(seconds=1)},
     }
 

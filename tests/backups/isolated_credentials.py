@@ -7,6 +7,7 @@ from urllib.parse import unquote
 
 import pytest
 
+from clusters.backups import object_stores
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.errors import BackendError
@@ -18,6 +19,7 @@ from tests.cloud.credential_services import SECRET
 from tests.cloud.stores import start_cloud
 from tests.offline import CLOSED
 from tests.s3 import KEY, bucket_at
+from tests.s3_proxy import s3_proxy
 from tests.up.panels import until
 
 NAMES = {
@@ -142,6 +144,28 @@ def test_a_token_that_expires_during_an_upload_is_renewed(where, services):
     destination.save(TAKEN, parts())
     assert b"".join(destination.read_chunks(TAKEN.key)) == part * 4
     destination.remove(TAKEN.key)
+
+
+@pytest.mark.parametrize("source", ["instance"])
+def test_a_full_server_is_named_and_no_retry_outlasts_its_token(
+    where, cloud, services, monkeypatch
+):
+    def refuse_parts(request):
+        if "partNumber" not in request.path:
+            return services.check_session(request)
+        expiry = services.expiries[request.headers["X-Amz-Security-Token"]]
+        margins.append(expiry - time.time())
+        return 507, "XMinioStorageFull"
+
+    margins, services.lifetime = [], 301  # about to be renewed
+    monkeypatch.setattr(object_stores, "UPLOAD_RETRIES", 1)
+    with s3_proxy(cloud.s3, refuse_parts) as url, pytest.raises(BackendError) as caught:
+        SnapshotDestination(replace(where[0], endpoint=url), where[1]).save(
+            TAKEN, PIECES
+        )
+    assert caught.value.code == "place_full"
+    retrying = object_stores._retry_config(for_uploads=True)["retry_timeout"]
+    assert margins[0] > retrying.total_seconds() + 15  # the longest backoff
 
 
 @each_source
