@@ -8,15 +8,20 @@ from pathlib import Path
 from typing import Any
 
 from django.db import transaction
+from django.utils import timezone
 
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.change_log import SEGMENT_FOLDER
 from clusters.core.backups.manifest import Manifest, SnapshotReason
 from clusters.core.backups.retention import key_drops
 from clusters.core.errors import BackendError
+from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import Text, say
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, index_segments
-from clusters.engine.snapshot_catalog.retention import apply_retention
+from clusters.engine.snapshot_catalog.retention import (
+    apply_retention,
+    spare_newest_data,
+)
 from clusters.engine.snapshot_catalog.stale_schedules import (
     find_unlisted_copies,
     mark_stale_schedules,
@@ -34,6 +39,7 @@ from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.panel_state import may_make_changes
+from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
@@ -67,6 +73,20 @@ class SnapshotCatalog:
         return get_available_bytes(
             self.cluster_uuid(cluster_name), self.max_bytes, reason
         )
+
+    def make_room(self, needed: int, keep: str = "") -> int:
+        """Delete analysis snapshots until `needed` bytes fit; return the free bytes."""
+        if (free := self.folder.free()) >= needed:
+            return free
+        self._read_protections()
+        rows = Snapshot.objects.filter(STAYS_LOCAL, is_here=True, deleted_at=None)
+        rows = rows.filter(copies=None).exclude(key__in={keep, *get_keys_in_use()})
+        for key in rows.order_by("taken_at").values_list("key", flat=True):
+            if free < needed and spare_newest_data({key}):
+                rows.filter(key=key).update(deleted_at=timezone.now(), is_settled=False)
+                self._apply_pending_changes()
+                free = self.folder.free()
+        return free
 
     def cluster_uuid(self, name: str) -> str:
         return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
@@ -174,6 +194,8 @@ class SnapshotCatalog:
         if not may_make_changes():
             return
         self._apply_pending_changes()  # frees a full disk before anything is written
+        if self.folder.root.is_dir():
+            self.make_room(DISK_NEEDED)  # for the change logs
         self._read_protections()
         undecided = find_unlisted_copies()  # before a listing can change the schedules
         mark_stale_schedules(self.folder.root)

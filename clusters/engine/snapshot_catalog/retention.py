@@ -60,7 +60,7 @@ def apply_retention(
     expired |= {
         k for own in clusters.values() for k in select_temporary(own, now.timestamp())
     }
-    expired = set() if clock.wait else _spare_newest_data(expired)
+    expired = set() if clock.wait else spare_newest_data(expired)
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()
     shortened = set(
@@ -81,7 +81,7 @@ def _remove(expired: set[str], over: set[str]) -> set[str]:
     """Mark the rows; return those `over` the cap that were deleted without a copy."""
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
-    lost, now = _spare_newest_data(over - copied), timezone.now()
+    lost, now = spare_newest_data(over - copied), timezone.now()
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
     rows.filter(key__in=copied).update(is_here=False, is_settled=False)
     deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
@@ -89,7 +89,7 @@ def _remove(expired: set[str], over: set[str]) -> set[str]:
     return lost
 
 
-def _spare_newest_data(keys: set[str]) -> set[str]:
+def spare_newest_data(keys: set[str]) -> set[str]:
     """Spare the newest data of each branch that may be the live one."""
     clusters = {key.partition("/")[0] for key in keys}
     newest = (one for cluster in clusters for one in list_needed(load_history(cluster)))

@@ -81,11 +81,13 @@ class TakeSnapshot(StepHandler):
         )
         if job.spec.is_managed:  # an external connection admits only the accepted ID
             reports = exclude_foreign_reports(job.spec, reports)
+        source = choose_snapshot_source(job.spec, reports, _get_failed_sources(job))
+        size = reports[source.name].db_size if source else 0
         return SnapshotState(
             taken=None,
             reports=reports,
-            source=choose_snapshot_source(job.spec, reports, _get_failed_sources(job)),
-            free=catalog.folder.free(),
+            source=source,
+            free=catalog.make_room(size + DISK_NEEDED),
             capacity=catalog.available_bytes(job.spec.name, _reason(job)),
             recorder=recorder,
             seen=seen,
