@@ -7,6 +7,7 @@ not have forwards the message to the queue of the workers that do.
 import os
 import uuid
 from collections.abc import Callable
+from contextlib import nullcontext
 from typing import Any
 
 from billiard.process import current_process
@@ -15,6 +16,7 @@ from django.db.models import QuerySet
 
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
 from clusters.engine.backups import destination_sync, scheduler, sync_process
+from clusters.engine.backups.awaited_downloads import supervised_by
 from clusters.engine.change_log.leases import start_recorder
 from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
@@ -46,7 +48,10 @@ FORWARD_EXPIRES = 60
 def run_operation(operation_id: str) -> None:
     """Advance one operation. The time limit allows for a slow image pull."""
     pk = uuid.UUID(operation_id)
-    if not dispatch.advance_operation(pk):
+    is_worker = _is_delivered(run_operation)
+    with supervised_by(_get_worker_pid()) if is_worker else nullcontext():
+        has_advanced = dispatch.advance_operation(pk)
+    if not has_advanced:
         for row in Operation.claimable().filter(pk=operation_id):
             _forward(run_operation, operation_id, routing.find_host_of_operation(row))
     elif scheduler.continue_first_backup(pk) or scheduler.continue_restore(pk):

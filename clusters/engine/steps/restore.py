@@ -26,6 +26,7 @@ from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
 from clusters.drivers.base import RestoredState, VolumeRestoreSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS, restore_stopped_error
+from clusters.engine.backups.awaited_downloads import start_downloads
 from clusters.engine.backups.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
 from clusters.engine.preflight.ports import require_own_addresses
@@ -276,6 +277,7 @@ def _build_restore_request(
 def await_download(job: Job) -> Outcome:
     """Wait for the snapshot's download from a destination; fail if none has it."""
     reason = job.backends.catalog.request_download(job.spec.snapshot)
+    start_downloads()
     if reason is None and get_source_snapshot(job) is not None:
         # The download ended after the step had looked for the file.
         reason = say("The snapshot is being copied to the panel's disk.")

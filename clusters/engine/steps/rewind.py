@@ -43,6 +43,7 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.disk import translate_os_errors
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine.backups import survivors
+from clusters.engine.backups.awaited_downloads import start_downloads
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
@@ -293,6 +294,7 @@ def _await_segments(source_key: str, segments: Sequence[Segment]) -> NotYet | No
     try:
         require_local(source_key.partition("/")[0], segments)
     except ConflictError as error:
+        start_downloads()
         return NotYet(why=error.text, retry_in=1)
     return None
 
@@ -302,8 +304,8 @@ def _check_space(job: Job, source: Manifest, observed: RewindState) -> Outcome |
     size = source.size + sum(rows.values_list("size", flat=True))
     catalog = job.backends.catalog
     # The file is written twice: its checksum needs the first pages, written last.
-    needed, free = 2 * size + DISK_NEEDED, catalog.folder.free()
-    if free < needed:
+    needed = 2 * size + DISK_NEEDED
+    if (free := catalog.make_room(needed, keep=source.key)) < needed:
         return disk_full_failure(needed, free)
     capacity = get_available_bytes(source.cluster_uuid, catalog.max_bytes, _REASON)
     # The disk cap never blocks a restore or a recovery.

@@ -7,7 +7,7 @@ import pytest
 from django.core.management import call_command
 from django.utils import timezone
 
-from clusters import actions, queries
+from clusters import actions, queries, tasks
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
@@ -16,7 +16,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.engine import wiring
-from clusters.engine.backups import destination_sync
+from clusters.engine.backups import destination_sync, sync_process
 from clusters.management.commands import add_destination
 from clusters.models import Place, Snapshot
 from tests.engine.conftest import ACTOR
@@ -113,6 +113,28 @@ def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
     sync_destinations()
     assert finish(operation).state == "succeeded"
     assert row().is_here
+
+
+def test_a_restore_starts_its_download_while_it_waits(take, add, home, monkeypatch):
+    add()
+    take()
+    sync_destinations()
+    shutil.rmtree(home)
+    sync_destinations()
+    operation = actions.restore_as_new(ACTOR, row().id, "b")
+    monkeypatch.setattr(tasks, "_is_delivered", lambda _: True)
+    monkeypatch.setattr(tasks, "enqueue_operations", lambda: None)
+    monkeypatch.setattr(
+        sync_process,
+        "start_sync_process",
+        lambda pk, _: destination_sync.sync_destination(
+            pk, wiring.get_snapshot_catalog(), lambda: False
+        ),
+    )
+
+    tasks.run_operation(str(operation.pk))
+
+    assert Snapshot.objects.get(cluster_name="a").is_here
 
 
 def test_restore_uses_a_download_that_ends_while_its_step_checks(
