@@ -264,8 +264,11 @@ class SnapshotDestination:
 
     def stat_snapshot(self, key: str) -> tuple[int, str]:
         """Return the stored file's size, and a text that changes if it is replaced."""
+        return self._stat(key, self._suffix(_DATA_SUFFIX))
+
+    def _stat(self, key: str, suffix: str) -> tuple[int, str]:
         with self._translate_errors(reading=key):
-            found = obstore.head(self._store, self.data_path(key))
+            found = obstore.head(self._store, f"{key}{suffix}")
         return found["size"], f"{found['e_tag']} {found['last_modified']}"
 
     def remove(self, key: str) -> None:
@@ -316,8 +319,11 @@ class SnapshotDestination:
         """Upload an archive, which is encrypted already."""
         self._upload(name, chunks, size)
 
-    def read_archive(self, name: str) -> Generator[bytes]:
-        return self._download(name, "")
+    def read_archive(self, name: str, offset: int = 0) -> Generator[bytes]:
+        return self._download(name, "", offset)
+
+    def stat_archive(self, name: str) -> tuple[int, str]:
+        return self._stat(name, "")
 
     def remove_archive(self, name: str) -> None:
         self._delete(name)

@@ -2,14 +2,15 @@
 
 from django.db import transaction
 
+from clusters.actions.advisory_log import log_advisory, report_logged_advisory
 from clusters.actions.audit.context import add_details
 from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import preempt_operation, start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, get_active_operation, run_idempotent
 from clusters.core.backups.drill import DRILL
-from clusters.core.errors import ConflictError
-from clusters.core.text import say
+from clusters.core.errors import ConflictError, advisory_problem
+from clusters.core.text import quote, say, with_details
 from clusters.models import Cluster, Operation, Place
 from clusters.models.drill_requests import build_drill_request
 from clusters.models.operation import OperationKind, Via
@@ -34,6 +35,11 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
             and actor.scope.includes(scheduled.cluster_id)
         ):
             free_at = preempt_operation(actor, scheduled)
+            text = say(
+                "This drill canceled the running weekly drill of {name}.",
+                name=with_details(say("a cluster"), quote(scheduled.cluster_name)),
+            )
+            log_advisory([advisory_problem("name", "drill_preempted", text)])
         stored = build_drill_request(cluster, place)
         running = get_active_operation(cluster.name)
         # A repair is not preempted: restarting members matters more.
@@ -42,6 +48,7 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
         operation.request = stored
         delay = {"next_run_at": free_at} if free_at else {}
         Operation.objects.filter(pk=operation.pk).update(request=stored, **delay)
+        report_logged_advisory(operation)
         return operation
 
     return run_idempotent(actor, kind, request, submit)

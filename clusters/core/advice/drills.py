@@ -34,18 +34,20 @@ _NEEDS_SNAPSHOT = {
     "snapshot_differs",
 }
 # Other failures, such as a timeout, do not show that the backup is faulty.
-_FAULTY = {*_NEEDS_SNAPSHOT, "place_empty"}
+FAULT_CODES = {*_NEEDS_SNAPSHOT, "place_empty"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DrillFacts:
     """A destination's last result, and the `schedule` if a drill may be overdue.
 
-    `operation` is the ID of a failed drill's operation, if that still exists.
+    `operation` is the ID of a failed drill's operation, if that still exists. `verdict`
+    is the report of the last drill that passed or showed the backup to be faulty.
     """
 
     destination: str
     report: DrillReport | None = None
+    verdict: DrillReport | None = None
     finished_at: float = 0
     operation: str = ""
     is_dismissed: bool = False
@@ -63,17 +65,20 @@ def judge_drills(
 def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
     name, report, schedule = facts.destination, facts.report, facts.schedule
     if report and not report.passed:
-        is_faulty = report.files or report.code in _FAULTY
+        cause, verdict = report.why, facts.verdict
+        if verdict and _shows_fault(verdict) and not _shows_fault(report):
+            earlier = say("An earlier drill found: {why}", why=verdict.why)
+            cause, report = join_sentences(cause, earlier), verdict
         yield Finding(
             code=FAILED,
             label=NOTHING if facts.is_dismissed else LABELS[FAILED],
-            severity=Severity.CRITICAL if is_faulty else Severity.WARNING,
+            severity=Severity.CRITICAL if _shows_fault(report) else Severity.WARNING,
             text=say(
                 "The recovery drill from {name} failed at {when} UTC.",
                 name=name,
                 when=format_time(facts.finished_at),
             ),
-            cause=report.why,
+            cause=cause,
             remedies=_remedies(cluster, name, report),
             subject=(FAILED, name, facts.finished_at),
             operation=facts.operation,
@@ -97,6 +102,10 @@ def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
             subject=(OVERDUE, name, when),
             destination=name,
         )
+
+
+def _shows_fault(report: DrillReport) -> bool:
+    return bool(report.files) or report.code in FAULT_CODES
 
 
 def describe_pass(facts: DrillFacts) -> Text:

@@ -19,7 +19,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
-from clusters.engine.backups.copier import DAMAGED_COPY_CODES, verify_checksum
+from clusters.engine.backups.copier import DAMAGED_COPY_CODES
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.key_sync import read_key_backup
 from clusters.models import ChangeSegment, Cluster, Installation, Place, Snapshot
@@ -29,16 +29,19 @@ from clusters.models.key_files import load_key_files, store_found_key_file
 _BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged")
 # A segment that waited for its upload interval may arrive after a later one.
 _UPLOAD_SECONDS = 30
-# Each cluster's drill reads the archive, and cannot resume that in a later task.
-_MAX_ARCHIVE_BYTES = 16 << 20
+ARCHIVE_UNTESTED = say("The panel's archive was not tested.")
 
 
 @dataclass(frozen=True, slots=True)
 class Inspection:
-    """The faults that show without the data, and what could not be checked."""
+    """The faults that show without the data, and what could not be checked.
+
+    `archive` has the name and the SHA-256 of the panel's archive to read, if any.
+    """
 
     faults: tuple[FaultyFile, ...]
     not_compared: tuple[Text, ...]
+    archive: tuple[str, ...] = ()
 
 
 def open_read_only(place: Place) -> RepairableDestination:
@@ -100,7 +103,7 @@ class CopyInspector:
         with self._files.one_listing():
             paths = self._files.list_paths()
             marker, key_file = list(self._check_marker()), self._check_key_file()
-            archive = self._check_archive()
+            newest = self._select_archive()
             faults = (
                 *marker,
                 *key_file.faults,
@@ -108,9 +111,9 @@ class CopyInspector:
                 *self._find_damaged_manifests(),
                 *self._find_missing_segments(segments),
                 *(self._check_tls_keys(paths) if had_tls_keys else ()),
-                *archive.faults,
             )
-        return Inspection(faults, key_file.not_compared + archive.not_compared)
+        not_compared = key_file.not_compared + newest.not_compared
+        return Inspection(faults, not_compared, newest.archive)
 
     def find_snapshot_fault(self, key: str, error: BackendError) -> FaultyFile | None:
         """Name the file of a failed download; None if retention has deleted it.
@@ -243,26 +246,14 @@ class CopyInspector:
         untested = describe_untested(keys, self._place.name)
         return Inspection((), () if keys.is_tested else (untested,))
 
-    def _check_archive(self) -> Inspection:
-        """Compare the newest archive with the checksum from its upload."""
+    def _select_archive(self) -> Inspection:
+        """Return the newest archive with the checksum from its upload."""
         if not (name := self._find_newest_archive()):
             return Inspection((), ())
-        untested = Inspection((), (say("The panel's archive was not tested."),))
         last = self._place.last_archive or {}
-        if (
-            last.get("name") != name
-            or not 0 < last.get("size", 0) <= _MAX_ARCHIVE_BYTES
-        ):
-            return untested
-        try:
-            for _ in verify_checksum(self._files.read_archive(name), last["sha256"]):
-                self._pace()
-        except BackendError as error:
-            if _is_missing(error):  # deleted since the listing
-                return untested
-            file = FaultyFile(name=name, fault=FileFault.DAMAGED, is_here=True)
-            return Inspection((file,), ())
-        return Inspection((), ())
+        if last.get("name") != name or not last.get("sha256"):
+            return Inspection((), (ARCHIVE_UNTESTED,))
+        return Inspection((), (), (name, last["sha256"]))
 
     def _find_missing_snapshots(
         self, keys: Collection[str], paths: Collection[str]

@@ -1,9 +1,11 @@
 """Download a drill's files, in slices that stay within a task's time limit."""
 
+import hashlib
 import os
 import shutil
 import threading
 import time
+from collections.abc import Callable, Generator
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
 from functools import partial
@@ -11,18 +13,24 @@ from pathlib import Path
 from typing import IO
 
 from django.db import connection
+from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
+from clusters.backups.destination_errors import MISSING
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
-from clusters.core.backups.drill import DRILL, GAP, FaultyFile
+from clusters.core.backups.drill import DRILL, GAP, FaultyFile, FileFault
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine import shutdown
 from clusters.engine.backups.copier import verify_checksum
-from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
+from clusters.engine.backups.copy_inspection import (
+    ARCHIVE_UNTESTED,
+    CopyInspector,
+    open_read_only,
+)
 from clusters.engine.drill.comparison import record_cluster_digest
 from clusters.engine.drill.selection import UnusableBackupError, select_data
 from clusters.engine.drill.workspace import Workspace, parse_segments
@@ -33,6 +41,7 @@ SLICE_SECONDS = 60.0
 GAP_PAUSE_SECONDS, _GAP_LISTINGS = 2.0, 3
 _MAX_LISTINGS = 20
 _THREADS, _CHUNK_BYTES, _POLL_SECONDS = 8, 1 << 20, 0.1
+_OUTAGE_CODES = ("place_silent", "place_failed")
 
 
 class _UnfinishedError(Exception):
@@ -66,7 +75,20 @@ def download_slice(work: Workspace) -> bool:
     except BackendError as error:  # also if unreachable: the client has retried
         work.pace()
         work.fail(error)
+        if error.code in _OUTAGE_CODES:
+            _record_outage(work, error)
     return False
+
+
+def _record_outage(work: Workspace, error: BackendError) -> None:
+    """Show the error on the destination, and request a sync, which may clear it."""
+    request = Operation.objects.get(pk=work.job.operation).request
+    Place.objects.filter(pk=request[DRILL], code="").update(
+        code=error.code,
+        reason=error.text.as_json(),
+        cure=error.advice.as_json(),
+        listing_wanted_at=timezone.now(),
+    )
 
 
 class _Download:
@@ -93,6 +115,8 @@ class _Download:
         with work.timing():
             self._fetch_segments()  # first, because a merge soon deletes them
         record_cluster_digest(work, self._cluster)
+        if work.progress.archive:
+            self._check_archive(*work.progress.archive)
         with work.timing():
             self._fetch_snapshot()
         if work.report.files:
@@ -107,6 +131,7 @@ class _Download:
         found = self._inspector.inspect()
         work.update_report(files=found.faults)
         work.progress.notes = [text.as_json() for text in found.not_compared]
+        work.progress.archive = list(found.archive)
         try:
             select_data(work, self._files, self._cluster)
         except UnusableBackupError as error:
@@ -154,6 +179,25 @@ class _Download:
             self._add_fault(self._inspector.find_segment_fault(segment, error), error)
             self._work.progress.faulty.append(segment.name)
 
+    def _check_archive(self, name: str, sha256: str) -> None:
+        work, files = self._work, self._files
+        path = work.folder.root / "archive"
+        try:
+            with translate_os_errors(work.folder.root):
+                read = partial(files.read_archive, name)
+                self._continue_file(path, read, *files.stat_archive(name))
+                with path.open("rb") as file:
+                    found = hashlib.file_digest(file, "sha256").hexdigest()
+            if found != sha256:
+                fault = FaultyFile(name=name, fault=FileFault.DAMAGED, is_here=True)
+                work.update_report(files=(*work.report.files, fault))
+        except BackendError as error:
+            if error.code != MISSING:  # newer archives may have replaced it
+                raise
+            work.progress.notes.append(ARCHIVE_UNTESTED.as_json())
+        path.unlink(missing_ok=True)
+        work.progress.archive = []
+
     def _fetch_snapshot(self) -> None:
         work, source = self._work, self._work.source
         if work.folder.manifest(source.key):
@@ -161,7 +205,8 @@ class _Download:
         path = work.folder.root / work.folder.data(source.key).name
         try:
             with translate_os_errors(work.folder.root):
-                self._continue_file(path)
+                read = partial(self._files.read_stored, source.key)
+                self._continue_file(path, read, *self._files.stat_snapshot(source.key))
                 work.folder.discard_partial(source.key)
                 with path.open("rb") as file:
                     stored = iter(partial(file.read, _CHUNK_BYTES), b"")
@@ -175,10 +220,15 @@ class _Download:
             )
         path.unlink(missing_ok=True)
 
-    def _continue_file(self, path: Path) -> None:
+    def _continue_file(
+        self,
+        path: Path,
+        read: Callable[[int], Generator[bytes]],
+        size: int,
+        version: str,
+    ) -> None:
         """Append the stored bytes: decryption cannot begin in the middle of a file."""
-        work, key = self._work, self._work.source.key
-        size, version = self._files.stat_snapshot(key)
+        work = self._work
         work.pace()
         is_same = version == work.progress.version and path.exists()
         work.progress.version = version
@@ -188,15 +238,15 @@ class _Download:
                 return
             work.require_space(size - start)
             try:
-                self._append(file, size)
+                self._append(file, read(start), size)
             except Unavailable as error:
                 if file.tell() == start:
                     raise
                 raise _UnfinishedError from error
 
-    def _append(self, file: IO[bytes], size: int) -> None:
+    def _append(self, file: IO[bytes], chunks: Generator[bytes], size: int) -> None:
         work = self._work
-        with closing(self._files.read_stored(work.source.key, file.tell())) as chunks:
+        with closing(chunks):
             for chunk in work.paced(chunks):
                 self._count(file.write(chunk))
                 work.job.progress(

@@ -84,11 +84,23 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
 
 
 def _list_history(work: Workspace, files: ChangeLogDestination, uuid: str) -> History:
-    """Return the history that a panel with an empty database would load."""
+    """Return the history that a panel with an empty database would load.
+
+    Files that a repair would replace count as present. The drill has failed then, and
+    reads on so that one repair suffices.
+    """
     with files.one_listing():
         keys = files.keys()
         names = [name for owner, name in files.list_segments() if owner == uuid]
-    rows = []
+    faulty = {file.name for file in work.report.files if file.is_here}
+    own = Snapshot.objects.filter(cluster_uuid=uuid) if faulty else ()
+    rows = [
+        row
+        for row in own
+        if faulty & {files.data_path(row.key), files.manifest_path(row.key)}
+    ]
+    keys -= {row.key for row in rows}
+    names += [path.rpartition("/")[2].removesuffix(".age") for path in faulty]
     for key in (key for key in keys if key.startswith(f"{uuid}/")):
         work.pace()
         if (manifest := files.manifest(key)) and manifest.key == key:

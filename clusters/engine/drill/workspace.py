@@ -33,9 +33,11 @@ class Progress:
     revision: int = 0
     segments: list[str] = field(default_factory=list)
     ttl_segments: list[str] = field(default_factory=list)
-    # The segments that could not be read, and the snapshot file's version.
+    # The segments that could not be read, and the version of the file in download.
     faulty: list[str] = field(default_factory=list)
     version: str = ""
+    # The name and the SHA-256 of the panel's archive, until it has been read.
+    archive: list[str] = field(default_factory=list)
     # Messages about files that could not be checked.
     notes: list[dict[str, Any]] = field(default_factory=list)
     # The SHA-256 of the cluster's keys at the revision, if it could be read.

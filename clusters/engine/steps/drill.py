@@ -27,11 +27,18 @@ from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.engine.job import Job
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.base import StepHandler
-from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR
+from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR, find_start_seconds
 from clusters.engine.steps.restore import get_trial_volume, run_verification
 from clusters.models import Operation, Place
 
 COPY_WAIT = timedelta(minutes=10)
+# A new panel syncs three times: to open the destination, to choose the newest data, and
+# to download it. Each sync starts a process, whose result is polled.
+_SYNCS, _SYNC_SECONDS = 3, 1.3
+# age chooses a work factor at which the passphrase takes about this long.
+_UNLOCK_SECONDS = 1.5
+# The checks of the hosts, and the least time for members to start and elect a leader.
+_CHECK_SECONDS, _MIN_START_SECONDS = 0.5, 1.0
 
 
 class _DrillStep(StepHandler):
@@ -108,14 +115,11 @@ class RestoreBackup(_DrillStep):
     def run(self, work: Workspace) -> bool:
         tested, seconds = _test(work, work.recovered)
         work.progress.recovered = tested.as_json()
-        # A restore tests a replayed snapshot, and then restores it for each member.
-        members = max(Counter(one.host for one in work.job.spec.voters).values())
-        restores = bool(work.progress.segments) + 1 + SHARED_HOST_FACTOR * (members - 1)
         prepared = work.progress.listing_seconds + work.progress.seconds
         work.update_report(
             keys=tested.proof["keys"],
             recovery_seconds=round(prepared + seconds, 2),
-            estimated_restore_seconds=round(prepared + restores * seconds, 2),
+            estimated_restore_seconds=round(_estimate_restore(work, seconds), 2),
         )
         return True
 
@@ -143,6 +147,21 @@ class CompareBackup(_DrillStep):
 
     def describe(self, work: Workspace) -> Text:
         return work.report.comparison
+
+
+def _estimate_restore(work: Workspace, test_seconds: float) -> float:
+    """Predict the seconds from adding the destination until the cluster serves."""
+    progress, spec = work.progress, work.job.spec
+    # The first two syncs list the destination before the download begins.
+    opening = _SYNCS * _SYNC_SECONDS + 2 * progress.listing_seconds
+    place = Operation.objects.get(pk=work.job.operation).request[DRILL]
+    if Place.objects.filter(pk=place, is_encrypted=True).exists():
+        opening += _UNLOCK_SECONDS
+    # A restore tests a replayed snapshot, and then restores it for each member.
+    members = max(Counter(one.host for one in spec.voters).values())
+    restores = bool(progress.segments) + 1 + SHARED_HOST_FACTOR * (members - 1)
+    start = _CHECK_SECONDS + max(_MIN_START_SECONDS, find_start_seconds(spec.name))
+    return opening + progress.seconds + restores * test_seconds + start
 
 
 def _awaits_copy(job: Job) -> bool:

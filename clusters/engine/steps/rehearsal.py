@@ -82,11 +82,11 @@ def _predict_seconds(job: Job) -> float:
     # The source is hashed during the restore, and the target for the proof.
     hashing = find_longest([StepKind.HASH_SOURCE])
     # One member starts to save the target's own data, and then all on the new data.
-    switch = max(_SWITCH_SECONDS, 2 * _find_start_seconds(job.spec.name))
+    switch = max(_SWITCH_SECONDS, 2 * find_start_seconds(job.spec.name))
     return copy + max(restore, hashing) + switch + hashing
 
 
-def _find_start_seconds(name: str) -> float:
+def find_start_seconds(name: str) -> float:
     """Return how long the members took to start when the cluster was created."""
     span = StepRecord.objects.filter(
         operation__cluster__name=name,

@@ -4,11 +4,12 @@ from collections import defaultdict
 from collections.abc import Sequence
 from uuid import UUID
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet, Subquery
 from django.utils import timezone
 
-from clusters.core.advice.drills import DrillFacts
-from clusters.models import Cluster, DrillState, Operation, Place
+from clusters.core.advice.drills import FAULT_CODES, DrillFacts
+from clusters.core.backups.drill import DrillReport
+from clusters.models import Cluster, DrillResult, DrillState, Operation, Place
 from clusters.models.compiled import compiled_once
 from clusters.models.drill import find_copied
 
@@ -34,9 +35,11 @@ def load_drills(
     found = defaultdict(list)
     for state in states:
         last, annotations = state.result, vars(state)
+        verdict = annotations["verdict"]
         facts = DrillFacts(
             destination=state.place.name,
             report=last.report if last else None,
+            verdict=DrillReport.from_json(verdict) if verdict else None,
             finished_at=last.finished_at.timestamp() if last else 0,
             operation=str(last.operation_id) if last and annotations["is_kept"] else "",
             is_dismissed=annotations["is_dismissed"],
@@ -49,8 +52,19 @@ def load_drills(
 @compiled_once
 def _states(ids: frozenset[UUID]) -> QuerySet[DrillState]:
     operation = Operation.objects.filter(pk=OuterRef("result__operation_id"))
+    verdicts = DrillResult.objects.filter(
+        Q(passed=True)
+        | Q(stored_report__code__in=sorted(FAULT_CODES))
+        | Q(stored_report__files__0__has_key="name"),
+        pk__lte=OuterRef("result_id"),
+        cluster_uuid=OuterRef("result__cluster_uuid"),
+        destination=OuterRef("result__destination"),
+        # A removed destination may have had the same name.
+        finished_at__gte=OuterRef("place__created_at"),
+    )
     rows = DrillState.objects.filter(cluster__in=ids).select_related("result")
     return rows.order_by("place_id").annotate(
+        verdict=Subquery(verdicts.order_by("-pk").values("stored_report")[:1]),
         is_kept=Exists(operation),
         is_dismissed=Exists(operation.exclude(dismissed_at=None)),
     )

@@ -6,7 +6,7 @@ from datetime import datetime
 from django.db.models import F, Q, QuerySet, Window
 from django.db.models.functions import RowNumber
 
-from clusters.models import ChangeSegment, Cluster, DrillResult, Snapshot
+from clusters.models import ChangeSegment, Cluster, DrillResult, Place, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.snapshot import ORDER
 
@@ -40,7 +40,7 @@ def weekly_drill_bytes(scope: ClusterScope = ALL_CLUSTERS) -> int:
 
 
 def estimate_download(keys: Collection[str]) -> int:
-    """Add up each cluster's newest snapshot and the segments that follow it."""
+    """Add up each cluster's newest snapshot, later segments and the panel's archive."""
     rank = Window(RowNumber(), partition_by=F("cluster_uuid"), order_by=ORDER.desc())
     own = Snapshot.taken.filter(cluster_uuid__in=keys, deleted_at=None)
     newest = list(own.annotate(rank=rank).filter(rank=1))
@@ -54,7 +54,9 @@ def estimate_download(keys: Collection[str]) -> int:
         deleted_at=None,
         until__gte=min(bases.values(), default=0),
     )
-    return sum(one.size for one in newest) + sum(
+    archives = Place.objects.values_list("last_archive__size", flat=True)
+    archive: int = max(filter(None, archives), default=0) if newest else 0
+    return sum(one.size + archive for one in newest) + sum(
         size
         for key, until, size in segments.values_list("cluster_uuid", "until", "size")
         if until >= bases[key]

@@ -1,5 +1,6 @@
 """A recovery drill's faults, its cleanup, and its place among other operations."""
 
+import hashlib
 import socket
 import sys
 import threading
@@ -10,6 +11,7 @@ from django.db.models import F
 
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
+from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.backups import destination, object_stores
@@ -33,9 +35,11 @@ from clusters.models import (
     Snapshot,
 )
 from clusters.models.history import load_history
+from clusters.queries.advisory import collect_advisory
 from tests.engine.backups import test_destination_sync as syncs
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.key_files import flip_byte, lock_quickly
 from tests.s3 import KEY, bucket_at
 
 home, add, take, passphrase_file = (
@@ -215,7 +219,9 @@ def test_only_a_scheduled_drill_yields_to_another(nas):
     with pytest.raises(ConflictError, match="Another recovery drill"):
         start_drill(ACTOR, "a")
     Operation.objects.filter(pk=first.pk).update(via="panel")
-    assert start_drill(ACTOR, "a") == Operation.active_drills().get()
+    with collect_advisory() as warnings:
+        assert start_drill(ACTOR, "a") == Operation.active_drills().get()
+    assert [warning.code for warning in warnings] == ["drill_preempted"]
 
 
 def test_a_drill_yields_to_a_repair(nas, drill):
@@ -364,3 +370,53 @@ def test_a_proxy_that_hides_the_size_causes_no_false_damage(nas, drill, monkeypa
     files = destination.SnapshotDestination
     monkeypatch.setattr(files, "stat_snapshot", lambda *_: (0, "version"))
     assert drill().passed
+
+
+def test_the_estimate_has_the_costs_that_do_not_grow_with_the_data(
+    nas, drill, monkeypatch
+):
+    monkeypatch.setattr(steps, "find_start_seconds", lambda _: 100)
+    report = drill()
+    assert report.estimated_restore_seconds - report.recovery_seconds > 103
+
+
+def test_an_outage_shows_on_the_destination_until_a_sync_succeeds(
+    nas, drill, monkeypatch
+):
+    def time_out():
+        raise Unavailable(quote("timed out"), code="place_silent")
+
+    after_listing(monkeypatch, time_out)
+    assert drill().code == queries.destination_row("nas").code == "place_silent"
+    sync_destinations()
+    assert not queries.destination_row("nas").code
+
+
+def test_one_repair_replaces_a_missing_manifest_and_damaged_data(nas, drill):
+    next(nas.glob("*/*Z-r*.json")).unlink()
+    flip_byte(next(nas.glob("*/*.db")))
+    assert [file.fault for file in drill().files] == ["missing", "damaged"]
+    repair_destination(ACTOR, "nas")
+    sync_destinations()
+    assert drill().passed
+
+
+def test_a_large_archive_is_read_in_slices(take, add, drill, monkeypatch):
+    monkeypatch.setattr(destination, "lock_identity", lock_quickly)
+    folder = add(passphrase=syncs.PASSPHRASE)
+    taken = take()
+    approve_archives(ACTOR, "nas")
+    sync_destinations()
+    (file := max(folder.glob("*/*.archive"))).write_bytes(content := bytes(17 << 20))
+    written = {"size": len(content), "sha256": hashlib.sha256(content).hexdigest()}
+    Place.objects.update(last_archive=Place.objects.get().last_archive | written)
+    assert queries.weekly_drill_bytes() == taken.size + len(content)
+    with monkeypatch.context() as patch:
+        patch.setattr(download, "SLICE_SECONDS", 0)
+        report = drill()
+    assert (report.passed, report.downloaded_bytes >> 20) == (True, 17), report
+    assert "not tested" not in str(report.comparison)
+    flip_byte(file)
+    assert [folder / one.name for one in drill().files] == [file]
+    after_listing(monkeypatch, file.unlink)
+    assert "archive was not tested" in str(drill().comparison)

@@ -14,6 +14,7 @@ from django.utils import timezone
 from clusters import actions
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.actions.backups.destinations import approve_archives
+from clusters.actions.backups.drill import start_drill
 from clusters.actions.takeover import mark_restored
 from clusters.backups import destination, encryption
 from clusters.backups.change_log import ChangeLogFolder, pack_records
@@ -447,12 +448,16 @@ def test_what_a_new_panel_lacks_follows_the_files_there(vault):
     assert not drill()
 
 
-def test_a_damaged_archive_is_named_and_a_newer_one_is_written(vault):
+def test_a_damaged_archive_is_named_and_a_newer_one_is_written(vault, finish):
+    def find_files():
+        finish(start_drill(ACTOR, "a"))
+        return [vault / one.name for one in DrillResult.objects.first().report.files]
+
     approve_archives(ACTOR, "vault")
     sync_destinations()
     flip_byte(file := max(vault.glob("*/*.archive")))
-    assert [vault / one.name for one in drill()] == [file]
-    assert (repair(), drill(), inspector().inspect().not_compared) == ("", [], ())
+    assert find_files() == [file]
+    assert (repair(), find_files(), inspector().inspect().not_compared) == ("", [], ())
     Place.objects.update(
         last_archive={"name": Place.objects.get().last_archive["name"]}
     )

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from clusters.actions.backups.destination_repair import repair_destination
 from clusters.actions.backups.drill import start_drill
 from clusters.backups.change_log import CHANGES, pack_records
 from clusters.engine import wiring
@@ -124,10 +125,23 @@ def test_all_damaged_segments_are_named(log, tmp_path):
     assert {tmp_path / "nas" / file.name for file in drill(log).files} == paths
 
 
+def test_one_repair_replaces_missing_and_damaged_files(log, tmp_path):
+    (missing := copy_of(tmp_path, 4)).unlink()
+    damaged = [copy_of(tmp_path, 5), *tmp_path.glob("nas/*/*.db")]
+    for path in damaged:
+        path.write_bytes(path.read_bytes()[:-1])
+    named = [tmp_path / "nas" / file.name for file in drill(log).files]
+    assert named == [missing, *damaged]
+    repair_destination(ACTOR, "nas")
+    sync()
+    assert drill(log).passed
+
+
 def test_a_drill_that_ends_at_the_listing_says_that_it_read_no_data(log, tmp_path):
-    copy_of(tmp_path, 4).unlink()
+    (path := copy_of(tmp_path, 4)).unlink()
+    ChangeSegment.objects.filter(name=path.name).update(is_here=False)
     report = drill(log)
-    assert report.code == "drill_files_faulty"
+    assert report.code == "drill_files_lost"
     assert "The data was not read" in str(report.why)
 
 

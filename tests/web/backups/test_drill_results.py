@@ -53,6 +53,19 @@ def test_only_a_pass_at_the_same_destination_ends_a_failure(cluster, monkeypatch
     assert alerts.lasting(60) == [("resolved", "drill_failed", "a")]
 
 
+@pytest.mark.parametrize("fault", [FAULTY, replace(TIMED_OUT, code="drill_differs")])
+def test_a_timeout_hides_no_fault_of_an_earlier_drill(cluster, admin_client, fault):
+    def severity_after(report, at="nas"):
+        drilled(cluster, report, at)
+        drilled(cluster, TIMED_OUT)
+        (finding,) = admin_client.get("/api/v1/clusters/a/").json()["findings"]
+        return finding["severity"]
+
+    assert severity_after(fault) == "critical"
+    assert severity_after(PASSED, at="s3") == "critical"
+    assert severity_after(PASSED) == "warning"
+
+
 def test_a_dismissed_failure_remains_only_in_the_checkup(cluster, admin_client):
     drilled(cluster, TIMED_OUT)
     assert codes(admin_client) == ["drill_failed"]
