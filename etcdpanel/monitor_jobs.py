@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from pkgutil import resolve_name
 
+from django.conf import settings  # noqa: TID251 (the home)
 from django.db import connection
 
 from clusters.actions.alerts.database_down import DatabaseAlert
@@ -35,7 +36,7 @@ _RETRY_SECONDS = 1.0
 def create_runner(max_channels: int) -> "JobRunner":
     runner, scraper = JobRunner(), Scraper()
     on_request = partial(runner.wake, REQUEST)
-    database = DatabaseAlert(socket.gethostname(), send)
+    database = DatabaseAlert(socket.gethostname(), send, settings.HOME.run)
     # The argument of each function that takes one; for a method, its object.
     arguments: dict[str, object] = {
         "health-checks": Monitor(max_channels, partial(runner.wake, CHECK)),

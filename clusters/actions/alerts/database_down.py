@@ -4,8 +4,10 @@ import logging
 import uuid
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import NamedTuple
 
 from django.db import transaction
@@ -25,8 +27,10 @@ from clusters.core.alerts.panel_outages import (
     PanelOutage,
 )
 from clusters.core.alerts.rules import Rule, RuleName
+from clusters.core.notifications.events import dump_event, load_event
 from clusters.core.notifications.message import Outgoing, SendResult
 from clusters.core.text import say
+from clusters.disk import read_json, write_json
 from clusters.models import Alert, Channel, ChannelAlert, Silence
 from clusters.models.alert import AlertState
 from clusters.models.compiled import compiled_once
@@ -63,10 +67,14 @@ class DatabaseAlert:
 
     The outage's age is the number of ticks since the last successful check. A query
     that hangs therefore counts, and a time in which the worker was suspended does not.
+    An announced alert has a file in `folder`, so that it also resolves after a restart.
     """
 
-    def __init__(self, machine: str, send: Callable[[Outgoing], SendResult]) -> None:
-        self._machine, self._send = machine, send
+    def __init__(
+        self, machine: str, send: Callable[[Outgoing], SendResult], folder: Path
+    ) -> None:
+        self._machine, self._send, self._folder = machine, send, folder
+        self._inherited = list(folder.glob(f"{_RULE}-*.json"))
         self._latest: _Settings | None = None
         self._seen: _Settings | None = None
         self._age = 0.0
@@ -82,13 +90,28 @@ class DatabaseAlert:
         if latest is not self._seen:
             self._seen, self._age = latest, 0.0
             if self._event is not None:
-                self._resolve(self._event)
-                self._event = None
+                self._resolve(self._event, self._announced)
+                file, self._event = self._file_of(self._event), None
+                file.unlink(missing_ok=True)
+            self._resolve_inherited()
         elif latest is not None:
             self._age += CHECK_SECONDS
             rule = latest.rule
             if rule.is_enabled and self._age >= CONFIRM_SECONDS + rule.hold_seconds:
                 self._notify(latest)
+
+    @property
+    def _announced(self) -> list[str]:
+        return [str(each.channel.pk) for each in self._recipients if each.is_announced]
+
+    def _file_of(self, event: AlertEvent) -> Path:
+        return self._folder / f"{_RULE}-{event.alert_id}.json"
+
+    def _resolve_inherited(self) -> None:
+        while self._inherited:
+            if stored := read_json(self._inherited[-1]):
+                self._resolve(load_event(stored["event"]), stored["announced"])
+            self._inherited.pop().unlink(missing_ok=True)
 
     def _notify(self, settings: _Settings) -> None:
         now = timezone.now()
@@ -101,6 +124,10 @@ class DatabaseAlert:
         due = [each for each in self._recipients if each.due <= self._age]
         with ThreadPoolExecutor(_MAX_SENDING) as threads:
             list(threads.map(lambda r: self._deliver(r, event, repeat_seconds), due))
+        if due and self._announced:
+            stored = {"event": dump_event(event), "announced": self._announced}
+            with suppress(OSError):  # a full disk may be the cause of the outage
+                write_json(self._file_of(event), stored, durable=True)
 
     def _create_event(self, rule: Rule, now: datetime) -> AlertEvent:
         cause = say(
@@ -141,11 +168,10 @@ class DatabaseAlert:
         to.is_announced, to.unsent, to.due = True, None, self._age + repeat_seconds
 
     @transaction.atomic
-    def _resolve(self, event: AlertEvent) -> None:
+    def _resolve(self, event: AlertEvent, announced: Sequence[str]) -> None:
         """Add the alert to the history, and queue its resolution as for any other."""
         fired_at = datetime.fromtimestamp(event.fired_at, UTC)
         now = max(timezone.now(), fired_at)
-        announced = [each.channel.pk for each in self._recipients if each.is_announced]
         _alert, is_new = Alert.objects.get_or_create(
             pk=event.alert_id,
             defaults={
@@ -176,7 +202,7 @@ class DatabaseAlert:
                 incident_key=event.alert_id,
             )
             for channel in channels
-            if channel.pk in announced
+            if str(channel.pk) in announced
         )
         ended = replace(event, kind=EventKind.RESOLVED, resolved_at=now.timestamp())
         enqueue_notifications([ended])

@@ -8,9 +8,11 @@ from django.utils import timezone
 from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.outages import check_workers
 from clusters.core.alerts.panel_outages import CHECK_SECONDS, CONFIRM_SECONDS
+from clusters.core.notifications.message import SendResult
 from clusters.models import Alert, AlertEvaluation, Installation, Outage
 from clusters.queries.outages import current_outages
 from etcdpanel.worker_watch import WorkerWatch
+from tests.stored_channels import store_channel
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
@@ -44,8 +46,8 @@ def test_workers_get_time_to_start_after_the_panel_was_stopped(admin_client):
 
 
 @pytest.mark.parametrize(("seconds", "alerts"), [(-CHECK_SECONDS, 0), (0, 1)])
-def test_only_a_lasting_database_outage_enters_the_history(seconds, alerts):
-    alert = DatabaseAlert("m1", send=pytest.fail)
+def test_only_a_lasting_database_outage_enters_the_history(seconds, alerts, tmp_path):
+    alert = DatabaseAlert("m1", send=pytest.fail, folder=tmp_path)
     alert.check()
     alert.tick()
 
@@ -57,3 +59,23 @@ def test_only_a_lasting_database_outage_enters_the_history(seconds, alerts):
     assert (
         Alert.objects.filter(rule="database_down", state="resolved").count() == alerts
     )
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_an_announced_database_outage_is_resolved(restarts, tmp_path_factory):
+    channel, folder = store_channel(), tmp_path_factory.mktemp("run")
+    alert = DatabaseAlert("m1", lambda _: SendResult(), folder)
+    alert.check()
+    for _ in range(int(CONFIRM_SECONDS / CHECK_SECONDS) + 1):
+        alert.tick()
+    if restarts:
+        alert = DatabaseAlert("m1", pytest.fail, folder)
+    alert.tick()
+    assert not Alert.objects.exists()
+
+    alert.check()
+    alert.tick()
+
+    queued = channel.alerts.get()
+    assert (queued.event["kind"], queued.is_announced) == ("resolved", True)
+    assert list(folder.iterdir()) == []
