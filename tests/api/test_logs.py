@@ -19,11 +19,13 @@ from clusters.actions.logs.reader import LogReader
 from clusters.api import log_stream
 from clusters.core.errors import NotFoundError
 from clusters.core.logs.request import MAX_NEW_LINES, MAX_SCANNED_LINES, MAX_TAIL
+from clusters.core.observed import HostFacts
+from clusters.core.text import say
 from clusters.drivers.process import log_reader
 from clusters.engine import routing, wiring
 from clusters.engine.logs import keeping
 from clusters.limits import request_scope
-from clusters.models import ApiToken, Member, MemberLog, Restriction
+from clusters.models import ApiToken, Member, MemberLog, Observation, Restriction
 from clusters.models.operation import Via
 from tests import builders
 from tests.api.conftest import ApiClient
@@ -449,3 +451,17 @@ def test_a_start_in_the_future_is_pointed_out(worker, since):
     code, out, err = command("shop", "--since", since)
     assert (code, out) == (0, "")
     assert err.count("starts in the future") == 1
+
+
+def test_earlier_logs_are_shown_while_the_host_is_unreachable(worker, shop, api):
+    shop.recreate("etcd1", json_line(6, "six"))
+    down = HostFacts(usable=False, code="host_unreachable", reason=say("No answer."))
+    Observation.keep("unusable", down.as_json(), host=Member.objects.first().host)
+
+    body = api.found(f"{PATH}?member=etcd1")
+
+    assert messages(body) == ["one", "four"]
+    assert [one["code"] for one in body["failures"]] == ["host_unreachable"]
+    Observation.objects.exclude(host=None).delete()
+    later = api.found(f"{PATH}?member=etcd1&cursor={body['cursor']}")
+    assert (messages(later), later["failures"]) == (["six"], [])

@@ -27,6 +27,7 @@ from clusters.core.logs.request import (
     LogResult,
 )
 from clusters.core.spec import HostKind
+from clusters.core.text import Text
 from clusters.live_reads import errors
 from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader, Read
 from clusters.models import Cluster, Installation
@@ -124,6 +125,7 @@ class LogReader:
             "cluster": str(self._cluster.pk),
             "member": member,
             "cursor": cursor,
+            "or_kept": cursor is None,
             "tail": self._query.tail,
             # New lines are shown even if the host's clock is behind.
             "filter": asdict(wanted if cursor is None else replace(wanted, since=0)),
@@ -183,7 +185,13 @@ class LogReader:
             read = self._reads.pop(name)
             if read.error is None:
                 self._errors.pop(name, None)
-                results[name] = LogResult(**read.result)
+                found = dict(read.result)
+                if failure := found.pop("failure", None):
+                    text, advice = map(Text.from_json, failure[1:])
+                    self._errors[name] = PanelError(
+                        text, code=failure[0], advice=advice
+                    )
+                results[name] = LogResult(**found)
             else:
                 self._errors[name] = read.error
         return results

@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 from clusters.core.errors import NotFoundError, Unavailable
@@ -22,18 +23,24 @@ _parsing = threading.Lock()
 
 
 def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
-    """Return the call that reads from `cursor`, or the last `tail` entries if None."""
+    """Return the call that reads from `cursor`, or the last `tail` entries if None.
+
+    With `or_kept`, an unreachable host gives the kept entries, and its `failure`.
+    """
     members = Member.objects.select_related("cluster", "host__observation")
     member = members.filter(cluster=params["cluster"], name=params["member"]).first()
     if member is None:
         text = say("{member} was removed.", member=params["member"])
         raise NotFoundError(text, code="no_such_member")
-    _require_reachable(member.host)
-    driver = wiring.driver_for(member.host)
     wanted = LogFilter(**params["filter"])
     tail = params["tail"] if params["cursor"] is None else None
     is_search = tail is None or (tail > 0 and replace(wanted, since=0) != LogFilter())
     history = LogHistory(member, params["cursor"], params["tail"])
+    if error := _find_outage(member.host):
+        if not params.get("or_kept") or not member.logs.exists():
+            raise error
+        return partial(_read_kept, history, wanted, error)
+    driver = wiring.driver_for(member.host)
     request = LogRequest(
         name=member.cluster.to_spec([member]).instance(member.to_spec()),
         installation=member.cluster.owner_label,
@@ -49,10 +56,22 @@ def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
     return read
 
 
-def _require_reachable(host: Host) -> None:
-    """Fail at once, instead of after a timeout, if the host's last check failed."""
+def _read_kept(
+    history: LogHistory, wanted: LogFilter, error: Unavailable
+) -> dict[str, Any]:
+    with _parsing:
+        result = replace(history.select(None, wanted), exists=True)
+    if not result.records:  # the reader still needs the tail of the current log
+        raise error
+    failure = (error.code, error.text.as_json(), error.advice.as_json())
+    return asdict(result) | {"failure": failure}
+
+
+def _find_outage(host: Host) -> Unavailable | None:
+    """Spare the wait for a timeout if the host's last check failed."""
     if not hasattr(host, "observation"):
-        return
+        return None
     facts = HostFacts.from_json(host.observation.facts)
     if facts.code in UNREACHABLE_CODES:
-        raise Unavailable(facts.reason, code=facts.code, advice=facts.cure)
+        return Unavailable(facts.reason, code=facts.code, advice=facts.cure)
+    return None
