@@ -77,6 +77,11 @@ class SpaceFacts(SpaceState):
         return self.has_alarm or is_full(self.size, self.quota or math.inf)
 
     @property
+    def lacks_compaction(self) -> bool:
+        """False if anything compacts regularly, or might in an external cluster."""
+        return self.is_managed and self.history_seconds == math.inf
+
+    @property
     def history_seconds(self) -> float:
         """The age of the oldest revision just before a compaction, or else infinite."""
         growth = self.growth

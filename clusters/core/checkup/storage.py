@@ -11,7 +11,13 @@ from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_remedies import defragment, limit_history
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
-from clusters.core.checkup.results import NO_ANSWER, ItemCode, Results, Unchecked
+from clusters.core.checkup.results import (
+    NO_ANSWER,
+    ItemCode,
+    Passed,
+    Results,
+    Unchecked,
+)
 from clusters.core.clock import DAY, format_date
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.etcd.auto_compaction import auto_compacts
@@ -38,6 +44,10 @@ def check_compaction(facts: ClusterFacts) -> Results:
         yield Unchecked(say("The panel has not read the compact revision yet."))
         return
     if history.revision - history.oldest < MIN_REVISIONS:
+        if facts.space.lacks_compaction:
+            yield Passed(
+                (say("Auto-compaction is off, but there are few old revisions."),)
+            )
         return
     is_watched = history.read_at - history.since >= STALLED_AFTER
     has_grown = history.revision - history.revision_since >= MIN_REVISIONS

@@ -88,8 +88,7 @@ def _judged(cluster: Cluster, space: DatabaseSpace) -> DatabaseSpace:
 
 
 def _compaction_note(facts: SpaceFacts) -> str:
-    """Return "" if anything compacts regularly, or might in an external cluster."""
-    if not facts.is_managed or facts.history_seconds < math.inf:
+    if not facts.lacks_compaction:
         return ""
     text = say(
         "Auto-compaction is off: old revisions fill the database unless a client such "

@@ -111,7 +111,7 @@ def history(*readings):
 def test_a_sound_cluster_passes_every_rule():
     skipped = {ItemCode.PEER_CERTIFICATE, ItemCode.RECOVERY_DRILL}
     managed = tuple(code for code in ItemCode if code not in skipped)
-    assert checkup(placement=PlacementFacts()) == ({}, {}, managed, {})
+    assert checkup(placement=PlacementFacts(), compacts=True) == ({}, {}, managed, {})
     assert set(RULES) == set(ItemCode)
 
 
@@ -405,3 +405,9 @@ def test_v2_keys_need_evidence_only_from_an_external_cluster():
     assert "v2_keys" in checkup({"v2": None}, is_managed=False).unchecked
     assert "v2_keys" in checkup({"v2": None}).passed
     assert "v2_keys" not in checkup(is_store=True).passed
+
+
+def test_a_new_cluster_passes_with_the_note_that_auto_compaction_is_off():
+    (note,) = checkup().evidence[ItemCode.NO_COMPACTION]
+    assert str(note).startswith("Auto-compaction is off")
+    assert not checkup(is_managed=False).evidence
