@@ -11,6 +11,7 @@ from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import say
 from clusters.engine.job import Job
+from clusters.engine.migration.comparison import read_leases_and_users
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.migration_target import WATCH_SECONDS
 from clusters.engine.steps.restore import await_download, try_snapshot
@@ -54,7 +55,7 @@ class EstimatePause(StepHandler):
             revision=taken.revision,
             size=taken.size,
             keys=taken.keys,
-            pause_seconds=round(_predict_seconds(job), 1),
+            pause_seconds=round(_predict_seconds(job, taken), 1),
             largest_value=get_step_result(job, StepKind.HASH_SOURCE).get("largest", 0),
         )
         hosts = [member.host for member in job.spec.voters]
@@ -64,7 +65,7 @@ class EstimatePause(StepHandler):
         return Done(message=text, result={**asdict(found), **settings, "hosts": hosts})
 
 
-def _predict_seconds(job: Job) -> float:
+def _predict_seconds(job: Job, taken: Manifest) -> float:
     def find_longest(kinds: Collection[StepKind]) -> float:
         return max(
             (
@@ -83,6 +84,9 @@ def _predict_seconds(job: Job) -> float:
     hashing = find_longest([StepKind.HASH_SOURCE])
     # One member starts to save the target's own data, and then all on the new data.
     switch = max(_SWITCH_SECONDS, 2 * find_start_seconds(job.spec.name))
+    path = job.backends.catalog.folder.data(taken.key)
+    if taken.etcd_version.startswith("3.4.") and read_leases_and_users(path).auth.users:
+        switch += find_longest([StepKind.COPY_SOURCE])  # to check the passwords
     return copy + max(restore, hashing) + switch + hashing
 
 
