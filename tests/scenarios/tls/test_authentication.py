@@ -140,7 +140,8 @@ def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     status, answer = embedded.ask("POST", f"/snapshots/{snapshot}/restore/", body)
     assert status == 202, answer
     embedded.succeeded(answer["operation"])
-    assert "warnings" not in answer  # the user that returns has no permissions
+    # The user that returns has no permissions, so there is no `users_return`.
+    assert [warning["code"] for warning in answer["warnings"]] == ["restart_clients"]
     assert embedded.get(f"{users}/team/app/")["roles"] == ["team/app"]
     assert embedded.ask("DELETE", f"{users}/team/app/")[0] == 204
     assert succeeds(run(ROOT_LOGIN, "user", "list")).split() == ["etcdpanel", "root"]
@@ -195,6 +196,7 @@ def check_restore_warnings(panel, name, snapshot):
     _, plan = panel.ask("POST", path, {"in_place": True, "confirm": name})
     listed = {w["code"]: w["message"].rpartition(": ")[2] for w in plan["warnings"]}
     assert plan["errors"] == {}
+    assert listed.pop("restart_clients")
     assert listed == {
         "certificates_refused": "new.",
         "users_lose_access": "patroni.",
