@@ -4,14 +4,16 @@ The same findings fill a Check's lines and decide the first steps of a create.
 """
 
 from collections.abc import Iterator, Sequence
+from itertools import starmap
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.hosts.name_conflicts import name_conflict_advice
+from clusters.core.names import instance_name
 from clusters.core.observed import HostFacts, ObservedHost, ObservedObject
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, quote, say, with_details
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine.hosts.inspection import inspect_host
 from clusters.engine.job import Backends
@@ -24,6 +26,7 @@ from clusters.engine.preflight.host_state import (
 )
 from clusters.engine.preflight.ports import check_member_addresses, check_ports
 from clusters.engine.preflight.versions import check_version
+from clusters.models import Member
 
 
 def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Finding]:
@@ -203,7 +206,7 @@ def _check_network_names(
                     "peers would connect to the wrong container.",
                     network=spec.network,
                     name=member.name,
-                    owner=owner,
+                    owner=_name_container(owner, spec, host),
                 ),
                 say("Choose other member names, or another network."),
             )
@@ -218,7 +221,7 @@ def _check_network_names(
                         "sometimes to the other.",
                         network=spec.network,
                         name=alias,
-                        owner=taken[alias],
+                        owner=_name_container(taken[alias], spec, host),
                     ),
                     say(
                         "Remove that container if the cluster replaces it, or do not "
@@ -226,6 +229,14 @@ def _check_network_names(
                         name=alias,
                     ),
                 )
+
+
+def _name_container(name: str, spec: ClusterSpec, host: str) -> Text:
+    """Hide the container of another cluster from tokens that are limited."""
+    others = Member.objects.filter(host__name=host).exclude(cluster__name=spec.name)
+    if name in starmap(instance_name, others.values_list("cluster__name", "name")):
+        return with_details(say("a member of another cluster"), quote(name))
+    return quote(name)
 
 
 def _alias_conflict(host: str, text: Text, advice: Text) -> Finding:

@@ -4,6 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.models import Cluster, PortLease
+from clusters.queries.texts import showing_details
 from tests.engine.conftest import ACTOR
 
 NOTHING = {"instances": [], "volumes": [], "networks": []}
@@ -87,6 +88,19 @@ def test_an_alias_taken_on_an_existing_network_is_refused(create, finish, world)
     progress = finish(create(network="shared"))
     assert (progress.state, progress.code) == ("rejected", "alias_taken")
     assert "other-etcd2" in progress.explanation
+
+
+def test_a_limited_token_does_not_learn_which_cluster_has_the_alias(
+    create, finish, world
+):
+    world.add_network("shared")
+    finish(create(name="payroll", network="shared"))
+    progress = finish(create(network="shared"))
+    assert progress.code == "alias_taken"
+    assert "a member of another cluster" in progress.explanation
+    assert "payroll" not in repr(progress)
+    with showing_details():
+        assert "payroll-etcd1" in finish(create(network="shared")).explanation
 
 
 def test_extra_alias_of_a_foreign_container_is_rejected(create, finish, world):
