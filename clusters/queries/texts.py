@@ -17,6 +17,7 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext
 
 from clusters.core.command_lookup import to_current_line
+from clusters.core.hosts.secret_flags import redact_log_line
 from clusters.core.text import DETAILS, Text, Value
 from clusters.queries import codes
 from clusters.queries.message_times import mark_times
@@ -84,8 +85,11 @@ def translate_stored(text: Mapping[str, Any] | None) -> str:
 
 
 def translate_evidence(lines: list[Any]) -> tuple[str, ...]:
-    """Translate stored messages and pass external output through unchanged."""
-    return tuple(translate_stored(x) if isinstance(x, Mapping) else x for x in lines)
+    """Translate stored messages, and hide passwords in stored log lines."""
+    return tuple(
+        translate_stored(x) if isinstance(x, Mapping) else redact_log_line(x)
+        for x in lines
+    )
 
 
 def _value(name: str, value: Value) -> str | int | float:

@@ -19,6 +19,7 @@ from clusters.core.hosts.container import (
     ContainerLimits,
 )
 from clusters.core.hosts.container_settings import memory_bytes
+from clusters.core.hosts.secret_flags import public_flags, secret_variables
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import quote, say
 from clusters.drivers.base import (
@@ -49,7 +50,10 @@ _NETWORK_MODES = frozenset({"host", "none", "bridge", "default"})
 def build_member_body(launch: LaunchSpec) -> dict[str, Any]:
     """Return the create request body for a member's container."""
     _check_names(launch)
-    return create_body(_describe_container(launch), launch.labels)
+    body = create_body(_describe_container(launch), launch.labels)
+    if secrets := secret_variables(launch.flags):
+        body["Env"] = [f"{name}={value}" for name, value in secrets.items()]
+    return body
 
 
 def create_body(description: Container, labels: Mapping[str, str]) -> dict[str, Any]:
@@ -90,7 +94,7 @@ def _describe_container(launch: LaunchSpec) -> Container:
     return Container(
         name=launch.name,
         image=launch.image,
-        command=(ETCD, *launch.flags),
+        command=(ETCD, *public_flags(launch.flags)),
         volume=launch.volume,
         hostname=launch.hostname or launch.member,
         network=launch.network,

@@ -8,6 +8,7 @@ import docker.errors
 from clusters.core.etcd.images import split_reference
 from clusters.core.hosts.container import DATA_DIR, FILES_DIR
 from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.hosts.secret_flags import redact_log_line
 from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.names import LABEL
 from clusters.core.observed import (
@@ -190,7 +191,9 @@ class DockerInspector:
                 log_lines += architecture.describe_mismatch(client, name, log_lines)
             except docker.errors.NotFound:
                 return ()
-        return tuple(line[:_MAX_LINE_LENGTH] for line in log_lines[-lines:])
+        return tuple(
+            redact_log_line(line[:_MAX_LINE_LENGTH]) for line in log_lines[-lines:]
+        )
 
     def read_log(self, request: LogRequest) -> LogChunk | None:
         with self._engine.use_client() as client:

@@ -20,6 +20,7 @@ from clusters.core.etcd.releases import Version
 from clusters.core.health.diagnosis import LINES_TO_READ
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.hosts.secret_flags import public_flags, secret_variables
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -358,10 +359,11 @@ class ProcessDriver:
         folder = self._instances.path(name)
         check_original_stopped(self._instances, name, self._root)
         flags = relocate_flags(metadata["flags"], self._root)
-        argv = [str(binary.path), *flags, *log_flags(binary.version, folder)]
+        logging = log_flags(binary.version, folder)
+        argv = [str(binary.path), *public_flags(flags), *logging]
         with translate_os_errors(self._root):
             rotate_output(folder)
-            control.start(folder, argv, _environment())
+            control.start(folder, argv, _environment() | secret_variables(flags))
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         return parse_instance_config(self._get_instance(instance_id)[1])

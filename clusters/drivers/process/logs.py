@@ -10,6 +10,7 @@ import os
 from pathlib import Path
 
 from clusters.core.etcd.releases import Version
+from clusters.core.hosts.secret_flags import redact_log_line
 
 OUTPUT_LOG = "output.log"
 ETCD_LOG = "etcd.log"
@@ -49,7 +50,7 @@ def last_lines(folder: Path, count: int) -> tuple[str, ...]:
     ]
     files.sort(key=lambda path: path.stat().st_mtime_ns)
     lines = [line for path in files for line in _read_tail(path)]
-    return tuple(lines[-count:]) if count > 0 else ()
+    return tuple(map(redact_log_line, lines[-count:])) if count > 0 else ()
 
 
 def _read_tail(path: Path) -> list[str]:

@@ -4,6 +4,7 @@ from base64 import b64decode, b64encode
 from typing import Any
 
 from clusters.core.errors import BackendError
+from clusters.core.hosts.secret_flags import redact_log_line
 from clusters.core.hosts.systemd_layout import (
     FILES_FOLDER,
     data_dir,
@@ -337,7 +338,7 @@ def read_record(shell: RemoteShell, instance_id: str) -> dict[str, Any]:
 
 def log_tail(shell: RemoteShell, name: str, lines: int) -> tuple[str, ...]:
     values: Values = {"unit": unit_name(names.check_name(name)), "lines": max(lines, 0)}
-    return tuple(shell.run(_LOG_TAIL, values).all("log"))
+    return tuple(map(redact_log_line, shell.run(_LOG_TAIL, values).all("log")))
 
 
 def _run(

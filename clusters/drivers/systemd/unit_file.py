@@ -12,6 +12,7 @@ from clusters.core.errors import BackendError
 from clusters.core.exports.systemd import format_exec_line
 from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.container import OPEN_FILES
+from clusters.core.hosts.secret_flags import public_flags, secret_variables
 from clusters.core.text import quote, say
 from clusters.drivers.base import STOP_SECONDS, LaunchSpec
 
@@ -39,8 +40,6 @@ HARDENING = (
     "SystemCallFilter=@system-service",
     "SystemCallErrorNumber=EPERM",
 )
-# Flags that etcd gets from its environment instead.
-_SECRET_FLAGS = {"--discovery-password": "ETCD_DISCOVERY_PASSWORD"}
 
 # `on-failure` leaves a member down that was removed from its cluster: etcd then exits
 # with 0. It would also leave one down that `kill` has ended, unlike a container.
@@ -61,7 +60,7 @@ def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> 
     """Return the unit. `Type=notify` would block until the member has a quorum."""
     for flag in launch.flags:
         _check_flag(flag)
-    flags = [f for f in launch.flags if f.partition("=")[0] not in _SECRET_FLAGS]
+    flags = public_flags(launch.flags)
     record = {
         "id": instance_id,
         "labels": dict(launch.labels),
@@ -101,11 +100,9 @@ def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> 
 
 def format_secrets(launch: LaunchSpec) -> str:
     """Return the member's EnvironmentFile, or "" if it has no secrets."""
-    flags = (flag.partition("=")[::2] for flag in launch.flags)
     return "".join(
-        '{}="{}"\n'.format(_SECRET_FLAGS[name], re.sub(r'(["\\`$])', r"\\\1", value))
-        for name, value in flags
-        if name in _SECRET_FLAGS
+        '{}="{}"\n'.format(name, re.sub(r'(["\\`$])', r"\\\1", value))
+        for name, value in secret_variables(launch.flags).items()
     )
 
 

@@ -16,6 +16,7 @@ from typing import NamedTuple
 from django.utils import timezone
 
 from clusters.core.errors import BackendError
+from clusters.core.hosts.secret_flags import redact_log_line
 from clusters.core.logs.request import (
     MAX_KEPT_BYTES,
     MAX_KEPT_LINES,
@@ -105,7 +106,9 @@ def unpack_lines(encrypted: str) -> KeptLines | None:
     if not fields:
         return None
     records = json.loads(zlib.decompress(base64.b64decode(fields["records"])))
-    return KeptLines([LogRecord(*record) for record in records], fields["is_complete"])
+    # Releases before 0.6.0 kept the lines unredacted.
+    redacted = [LogRecord(at, redact_log_line(raw), cut) for at, raw, cut in records]
+    return KeptLines(redacted, fields["is_complete"])
 
 
 def _find_member(job: Job) -> Member:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 from itertools import chain
 
+from clusters.core.hosts.secret_flags import redact_log_line
 from clusters.core.logs.entries import Entry, find_entries, matches, parse_entry
 from clusters.core.logs.request import (
     MAX_ENTRY_BYTES,
@@ -96,7 +97,7 @@ def _newest_first(stream: LogStream) -> Iterator[tuple[LogRecord, Entry]]:
         data = b"\n".join(lines[positions.start : positions.stop])
         # A power failure can leave NUL bytes in a file.
         raw = data.lstrip(b"\0")[:MAX_ENTRY_BYTES].decode(errors="replace").rstrip()
-        if raw:
+        if raw := redact_log_line(raw):
             entry = parse_entry(raw)
             time = _time_of(entry, stream.lines[positions.start].time) or time
             is_truncated = len(data.lstrip(b"\0")) > MAX_ENTRY_BYTES

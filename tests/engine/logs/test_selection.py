@@ -55,6 +55,20 @@ def test_text_format_uses_the_hosts_time_because_it_has_no_zone():
     assert (result.records[0].time, messages(result)) == (START, ["etcdserver: slow"])
 
 
+@pytest.mark.parametrize("separators", [(",", ":"), (", ", ": ")])
+def test_the_password_of_a_discovery_store_is_neither_shown_nor_found(separators):
+    def lines(password):
+        fields = (
+            {"args": ["etcd", f"--discovery-password={password}", "--name=a"]},
+            {"variable-name": "ETCD_DISCOVERY_PASSWORD", "variable-value": password},
+        )
+        return [json.dumps({"msg": "a"} | f, separators=separators) for f in fields]
+
+    log = stream(*(line.encode() for line in lines('s3cret "s3cret\\')))
+    assert [record.raw for record in select(log).records] == lines("[redacted]")
+    assert select(log, text="s3cret").records == []
+
+
 def test_panic_keeps_its_stack_trace_under_a_level_filter():
     log = stream(json_line(1, "before"), *PANIC, json_line(2, "after"))
     (record,) = select(log, level="error").records

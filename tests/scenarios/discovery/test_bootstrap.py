@@ -294,6 +294,11 @@ def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, na
         assert SECRET not in json.dumps(
             discovery_panel.driven.events(made[1]["operation"])
         )
+        logs = f"/clusters/{name}/logs/?grep=DISCOVERY_PASSWORD"
+        logged = json.dumps(discovery_panel.driven.get(logs))
+        assert "[redacted]" in logged
+        assert SECRET not in logged
+        assert SECRET not in str([one.info for one in psutil.process_iter(["cmdline"])])
         discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
         assert files_with(SECRET, discovery_panel.driven.panel.home.path) == []
         until(
