@@ -49,7 +49,7 @@ class CheckSpace(CheckChange):
         )
         for member in job.spec.about:
             own = replace(job, step=member_step(member, job.step.kind, job.step.cause))
-            if text := _describe_disk_shortage(own, Defragment().observe(own)):
+            if text := describe_disk_shortage(own, Defragment().observe(own)):
                 found.append(
                     Finding(
                         code="disk_full",
@@ -207,7 +207,7 @@ def _check_other_members(job: Job) -> Outcome | None:
     return Failed(code="member_down", why=reason, advice=repair_first(job.spec))
 
 
-def _describe_disk_shortage(job: Job, observed: DatabaseState) -> Text | None:
+def describe_disk_shortage(job: Job, observed: DatabaseState) -> Text | None:
     needed = int(observed.report.db_size_in_use * DISK_FACTOR)
     if observed.disk_free is None or observed.disk_free >= needed:
         return None
@@ -222,7 +222,7 @@ def _describe_disk_shortage(job: Job, observed: DatabaseState) -> Text | None:
 
 
 def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
-    if not (reason := _describe_disk_shortage(job, observed)):
+    if not (reason := describe_disk_shortage(job, observed)):
         return None
     if job.waited < SETTLE_SECONDS:
         return NotYet(why=reason, retry_in=0.2)

@@ -140,3 +140,20 @@ def test_a_filling_cluster_with_authentication_keeps_its_change_log(
         fix(driven, name, LASTING, written)
     # Changes during a restart are recorded, but may lack their times.
     assert {gap["reason"] for gap in await_recorded(written[-1])["gaps"]} <= {"untimed"}
+
+
+@pytest.mark.parametrize("line", LINES)
+def test_a_member_that_joins_after_a_shortage_leaves_no_alarm(driven, name, line):
+    addresses, path = create(driven, name, line, 3), f"/clusters/{name}/"
+    with hot_key(addresses):
+        until(lambda: driven.get(path)["verdict"]["code"] == "no_space")
+    submit_and_wait(driven, "POST", f"{path}fix-space/", {"keep_options": True})
+    call_member(addresses[0], None, lambda client: client.put("before", "1"))
+    accept = {"accept": ["member_not_lost"]}
+    submit_and_wait(driven, "POST", f"{path}members/etcd2/replace/", accept)
+
+    def write(client):
+        client.put("after", "1")
+        return client.maintenancestub.Status(etcdrpc.StatusRequest(), 30).dbSize
+
+    assert call_member(addresses[1], None, write) < QUOTA / 2

@@ -1,0 +1,81 @@
+"""Reclaim the space that a new member used up by replaying the Raft log.
+
+Defragmentation is not in the log. A member that joins soon after a space shortage
+therefore grows to the old size, and raises NOSPACE for the whole cluster.
+"""
+
+import threading
+from contextlib import suppress
+
+from clusters.core.errors import BackendError
+from clusters.core.health.space import NEARLY_FULL, get_quota
+from clusters.core.health.write_blockers import NOSPACE, Alarm, obsolete_alarms
+from clusters.core.observed import MemberReport
+from clusters.core.outcome import Done, Outcome
+from clusters.core.plan import StepKind
+from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
+from clusters.engine.steps.health import AwaitMember, ProbeResults
+from clusters.engine.steps.space import (
+    PROBE_SECONDS,
+    SETTLE_SECONDS,
+    Defragment,
+    describe_disk_shortage,
+)
+from clusters.models import StepRecord
+
+_TRIED = "reclaimed"
+# The member may still be applying the compaction during the first attempts.
+_PAUSES = (0.0, SETTLE_SECONDS, SETTLE_SECONDS)
+# Members with the same history differ by less than this factor.
+_SIMILAR_SIZE = 1.1
+
+
+class AwaitMemberWithSpace(AwaitMember):
+    """Also defragment a member that has just been promoted; a learner refuses that."""
+
+    def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
+        outcome = super().evaluate(job, observed)
+        if not isinstance(outcome, Done) or _TRIED in job.scratch:
+            return outcome
+        report = observed.reports[job.member.name]
+        is_short = NOSPACE in report.alarms or _is_nearly_full(job, report)
+        return None if is_short and _was_promoted(job) else outcome
+
+    def apply(self, job: Job, observed: ProbeResults) -> None:
+        # The member has joined either way, and the health check reports a shortage.
+        with suppress(BackendError):
+            _defragment(job)
+            _disarm(job, observed.reports[job.member.name].member_id)
+        job.scratch[_TRIED] = "yes"
+
+
+def _was_promoted(job: Job) -> bool:
+    steps = StepRecord.objects.filter(operation__pk=job.operation)
+    return steps.filter(kind=StepKind.PROMOTE_MEMBER, target=job.member.name).exists()
+
+
+def _is_nearly_full(job: Job, report: MemberReport) -> bool:
+    return report.db_size >= NEARLY_FULL * get_quota(job.spec, report)
+
+
+def _defragment(job: Job) -> None:
+    for pause in _PAUSES:
+        reports = probe_members(job.spec, job.backends, PROBE_SECONDS)
+        own = reports[job.member.name]
+        least = min((r.db_size for r in reports.values() if r.serves), default=0)
+        if not _is_nearly_full(job, own) or own.db_size <= _SIMILAR_SIZE * least:
+            return
+        threading.Event().wait(pause)
+        if not describe_disk_shortage(job, Defragment().observe(job)):
+            job.guard()
+            job.etcd.maintenance(job.member.name).defragment()
+
+
+def _disarm(job: Job, member_id: int) -> None:
+    probed = probe_members(job.spec, job.backends, PROBE_SECONDS)
+    reports = {name: report for name, report in probed.items() if report.reachable}
+    calls, own = job.etcd.maintenance(job.member.name), Alarm(NOSPACE, member_id)
+    if own in obsolete_alarms(job.spec, reports, calls.alarms(), hashes_match=False):
+        job.guard()
+        calls.disarm(own)
