@@ -11,10 +11,14 @@ from clusters.etcd.trust import trust_for
 
 
 class MetricsPage(NamedTuple):
-    """A member's Prometheus metrics, or why there are none."""
+    """A member's Prometheus metrics, or why there are none.
+
+    `owner` is the ID of the other member to which a metrics URL leads.
+    """
 
     text: str = ""
     problem: ScrapeProblem | None = None
+    owner: int = 0
 
 
 def read_metrics(access: MemberAccess, seconds: float, member_id: int) -> MetricsPage:
@@ -31,7 +35,7 @@ def read_metrics(access: MemberAccess, seconds: float, member_id: int) -> Metric
     if not found:
         return MetricsPage(problem=ScrapeProblem.URL_NOT_A_MEMBER)
     if found != member_id:
-        return MetricsPage(problem=ScrapeProblem.URL_OTHER_MEMBER)
+        return MetricsPage(problem=ScrapeProblem.URL_OTHER_MEMBER, owner=found)
     return page
 
 

@@ -44,7 +44,9 @@ def test_one_anonymous_request_yields_only_the_members_page(response, problem, c
     credentials = Credentials(login=EtcdLogin(user="root", password="pw"))
     access = MemberAccess(client=client, metrics=metrics, credentials=credentials)
     with serving(metrics.port, Handler):
-        assert read_metrics(access, 30, 0xA1) == ("" if problem else PAGE, problem)
+        page = read_metrics(access, 30, 0xA1)
+    owner = 0xB2 if problem == ScrapeProblem.URL_OTHER_MEMBER else 0
+    assert page == ("" if problem else PAGE, problem, owner)
     assert received[0] == "GET /metrics HTTP/1.1"
     assert sorted(received[1:]) == ["Accept-Encoding", "Host", "User-Agent"]
     assert "planted" not in caplog.text

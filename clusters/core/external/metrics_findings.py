@@ -2,18 +2,26 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
+from typing import NamedTuple
 
 from clusters.core.errors import Problem
 from clusters.core.external.examination import Examination, ExaminedEndpoint
 from clusters.core.external.metrics_urls import FIELD
 from clusters.core.external.survey import Route
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.metrics.problems import METRICS_URL_ADVICE, ScrapeProblem
+from clusters.core.metrics.problems import METRICS_URL_ADVICE
 from clusters.core.text import Text, say
 
 
+class MetricsFailure(NamedTuple):
+    """Why a member's metrics could not be read."""
+
+    code: str
+    text: Text
+
+
 def with_metrics_findings(
-    found: Examination, urls: Mapping[str, str], problems: Mapping[str, ScrapeProblem]
+    found: Examination, urls: Mapping[str, str], problems: Mapping[str, MetricsFailure]
 ) -> Examination:
     """Add the results of reading the metrics; both mappings are by endpoint."""
     endpoints = tuple(
@@ -52,7 +60,7 @@ def metrics_url_problems(
 
 
 def _judge(
-    endpoint: ExaminedEndpoint, url: str, problem: ScrapeProblem | None
+    endpoint: ExaminedEndpoint, url: str, problem: MetricsFailure | None
 ) -> Finding | None:
     text = say(
         "{url} does not work as the metrics URL of {endpoint}.",

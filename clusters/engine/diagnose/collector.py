@@ -26,7 +26,7 @@ from clusters.engine.diagnose.endpoints import survey_endpoints
 from clusters.engine.diagnose.leases import with_leases
 from clusters.engine.endpoint_access import endpoint_access
 from clusters.engine.health.external_metrics import parse_quota
-from clusters.etcd.external.metrics_check import read_verified_metrics
+from clusters.etcd.external.metrics_check import describe_failure, read_verified_metrics
 from clusters.etcd.keyspace.session import open_session
 
 # A member that has just started has no connections yet.
@@ -104,7 +104,8 @@ def _with_metrics(seen: Observation, seconds: float) -> Observation:
             peers[member.id] = active
         else:
             topic = say("Metrics of {name}", name=member.name)
-            reason = page.problem.text if page.problem else NO_ANSWER
+            failure = describe_failure(page, reports[member.id])
+            reason = failure.text if failure else NO_ANSWER
             seen = _with_gap(seen, "metrics", topic, reason)
 
     def count(series: Series) -> int | None:

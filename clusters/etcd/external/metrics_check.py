@@ -4,11 +4,13 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from clusters.core.etcd.access import Endpoint, MemberAccess
+from clusters.core.external.metrics_findings import MetricsFailure
 from clusters.core.external.survey import EndpointAnswer, Route
 from clusters.core.metrics.parsing import parse_page
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.series import Series
 from clusters.core.observed import MemberReport
+from clusters.core.text import say
 from clusters.etcd.certificates import read_served_certificate
 from clusters.etcd.external.diagnosis import connection_problem
 from clusters.etcd.external.exchange import http_request, try_exchange
@@ -22,19 +24,33 @@ def check_metrics(
     accesses: Mapping[str, MemberAccess],
     answers: Sequence[EndpointAnswer],
     seconds: float,
-) -> dict[str, ScrapeProblem]:
+) -> dict[str, MetricsFailure]:
     """Return the problems of the endpoints at which exactly one member answered."""
 
-    def check(answer: EndpointAnswer) -> ScrapeProblem | None:
+    def check(answer: EndpointAnswer) -> MetricsFailure | None:
         if answer.problem or answer.route != Route.MEMBER:
             return None
-        return read_verified_metrics(
-            accesses[answer.url], seconds, answer.report
-        ).problem
+        page = read_verified_metrics(accesses[answer.url], seconds, answer.report)
+        return describe_failure(page, answer.report)
 
     with ThreadPoolExecutor(max_workers=len(answers)) as threads:
         found = zip(answers, threads.map(check, answers), strict=True)
         return {answer.url: problem for answer, problem in found if problem}
+
+
+def describe_failure(page: MetricsPage, report: MemberReport) -> MetricsFailure | None:
+    """Name the member to which a wrong URL leads, if the cluster lists it."""
+    if page.problem is None:
+        return None
+    text = page.problem.text
+    for member in report.members:
+        if member.id == page.owner != 0 and member.name and member.name.isprintable():
+            text = say(
+                "The metrics URL belongs to the member {name}. Give each endpoint its "
+                "own member's URL, as ENDPOINT=URL.",
+                name=member.name,
+            )
+    return MetricsFailure(page.problem.code, text)
 
 
 def read_verified_metrics(

@@ -69,6 +69,7 @@ def test_a_url_is_checked_when_it_is_set_and_at_every_read(api, tmp_path, monkey
         swapped = dict(zip(urls, reversed(urls.values()), strict=True))
         failed = connect(api, etcd, metrics_urls=swapped)
         assert failed["code"] == "metrics_url_other_member"
+        assert "belongs to the member node-2" in str(failed)
         assert notes(api.post(DRY_RUN, {"name": "prod", **etcd.body})) == ["no_metrics"]
         connect(api, etcd)
         await_state("prod", "healthy")
