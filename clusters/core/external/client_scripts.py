@@ -28,7 +28,7 @@ PROMOTE = (
 )
 _READ = 'ETCDCTL_ENDPOINTS="$url" etcdctl get health --keys-only -w fields'
 # etcd rejects a user only when it has a quorum. Members without data form an empty
-# cluster with the same ID, which only its revision gives away. etcdctl 3.4 names a TLS
+# cluster with the same ID, which a lower revision gives away. etcdctl 3.4 names a TLS
 # error only in its debug output, which also has the password and is never shown.
 _HAS_QUORUM = rf"""has_quorum() {{
   if read=$({_READ} 2>&1); then
@@ -50,6 +50,26 @@ _HAS_QUORUM = rf"""has_quorum() {{
     *) fail "Cannot check $url: $read" ;;
   esac
 }}""".splitlines()
+
+# A key that the cluster created up to revision $has must be in the database $db, where
+# its name is followed by that revision as a protobuf varint. This holds whatever was
+# written or compacted since. Names that etcdctl escapes are left out of the sample.
+REFUSE_OTHER_HISTORY = r"""absent=$(
+  etcdctl get '' --prefix --limit=1000 --keys-only -w fields | awk -v has="${has:-0}" '
+    /^"Key" : / { key = substr($0, 10, length($0) - 10) }
+    /^"CreateRevision" : / && $3 > 0 && $3 <= has + 0 && key !~ /\\/ && n++ < 10 {
+      printf "%s\\0020", key
+      for (r = $3; r > 127; r = int(r / 128)) printf "\\0%o", r % 128 + 128
+      printf "\\0%o\\0030\n", r
+    }' | while IFS= read -r entry; do
+    LC_ALL=C grep -qzF -e "$(printf %b "$entry")" "$db" || [ $? != 1 ] || echo yes
+  done)
+[ -z "$absent" ] || [ "${GIVE_UP_REVISION:-}" = "$has" ] ||
+  fail "The cluster has another history than $db, which may be the only copy.
+If the cluster has lost your keys, stop etcd on the members that serve and keep it off.
+Then get the steps again, and choose this member (--member) to restore its data.
+If the cluster has your keys, export GIVE_UP_REVISION=$has."
+""".rstrip()
 
 
 def client_lines(installer: Installer, urls: Sequence[str]) -> list[str]:
@@ -116,6 +136,8 @@ def quorum_script(client: Sequence[str]) -> str:
         "end=$(($(date +%s) + 30))",
         'while [ "$(date +%s)" -lt "$end" ]; do for url in $urls; do',
         "  if has_quorum; then",
+        '    export ETCDCTL_ENDPOINTS="$url"',
+        REFUSE_OTHER_HISTORY,
         '    echo "The quorum is back. Restore nothing."; exit 0',
         "  fi",
         '  echo "No quorum at $url"',

@@ -7,6 +7,7 @@ ahead of a linearizable read in its own cluster, so a higher revision reveals th
 from collections.abc import Sequence
 from shlex import join
 
+from clusters.core.external.client_scripts import REFUSE_OTHER_HISTORY
 from clusters.core.external.machine_scripts import Machine
 from clusters.core.external.restore_scripts import subshell
 
@@ -28,8 +29,13 @@ To give it up instead, export GIVE_UP_REVISION=$has.\""""
 REFUSE_ONLY_COPY = (_NUMBER, *_READ_DATABASE, _REFUSE_NEWER)
 
 
-def check_script(machine: Machine, connect: Sequence[str], own: Sequence[str]) -> str:
-    """Fail if the member is ahead. One that runs is asked at its `own` URLs."""
+def check_script(
+    machine: Machine, connect: Sequence[str], own: Sequence[str], *, is_unfit: bool
+) -> str:
+    """Fail if the member is ahead, or has another history that is not known as unfit.
+
+    One that runs is asked at its `own` URLs.
+    """
     return subshell(
         *machine.locate(),
         *machine.confirm(),
@@ -44,6 +50,8 @@ def check_script(machine: Machine, connect: Sequence[str], own: Sequence[str]) -
         "    number Revision)}",
         "done",
         _REFUSE_NEWER,
+        # A running member commits its database every 100 ms.
+        *([] if is_unfit else ["sleep 0.5", REFUSE_OTHER_HISTORY]),
         'echo "Revision of the cluster: $at. Of $data: ${has:-missing or unreadable}."',
     )
 

@@ -69,9 +69,9 @@ class MemberRepair:
             ),
             machines.each([name], look_script),
         )
-        if self._others:
-            yield self._check()
         wrong = {*self._source.damaged, *self._source.given_up}
+        if self._others:
+            yield self._check(is_unfit=member.id in wrong)
         good = [one for one in self._others if machines.members[one].id not in wrong]
         if member.id in wrong and good:
             yield ManualStep(
@@ -95,7 +95,7 @@ class MemberRepair:
         title = say("Otherwise, remove {name} from the cluster", name=name)
         yield from self._replace(title)
 
-    def _check(self) -> ManualStep:
+    def _check(self, *, is_unfit: bool) -> ManualStep:
         connect, own = self._connect(self._others), self._machines.urls([self._name])
         return ManualStep(
             "check",
@@ -105,7 +105,9 @@ class MemberRepair:
                 "ID. The script fails if this member's revision is higher than the "
                 "cluster's. Skip it only if the machine is gone."
             ),
-            self._machines.each([self._name], lambda m: check_script(m, connect, own)),
+            self._machines.each(
+                [self._name], lambda m: check_script(m, connect, own, is_unfit=is_unfit)
+            ),
         )
 
     def _replace(self, title: Text) -> Iterator[ManualStep]:

@@ -301,6 +301,9 @@ class QuorumRepair:
         version = Version.parse(source.version) or FIRST_WITH_BUMP
         if version < manual_steps.FIRST_WITHOUT_V2 and not self._is_kubernetes:
             texts.append(manual_steps.V2_NOTE)
+        guard = self._guard()
+        if not source.cluster_id:
+            guard += survivor_scripts.CONFIRM_RESTORED
         return ManualStep(
             "restore",
             say("Restore the most advanced data"),
@@ -308,7 +311,7 @@ class QuorumRepair:
             machines.each(
                 self._chosen,
                 lambda m: survivor_scripts.restore_script(
-                    m, self._prefix, initial_cluster, self._guard(), bump
+                    m, self._prefix, initial_cluster, guard, bump
                 ),
             ),
         )

@@ -6,6 +6,7 @@
 from collections.abc import Mapping, Sequence
 from shlex import quote
 
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.external.client_scripts import indent
 from clusters.core.external.machine_scripts import (
     READ_CLUSTER_ID,
@@ -30,6 +31,13 @@ REQUIRE_NEWEST = (
     '  echo "A survivor or backup has revision $least." >&2',
     '  fail "Use that, or set MIN_REVISION=$revision to give up the later writes."',
     "}",
+)
+# Without a cluster ID, only the operator can tell an abandoned restore from a kept one.
+CONFIRM_RESTORED = (
+    f'[ "$revision" -le {MARGIN} ] || [ -n "${{RESTORE_FILE:-}}" ] ||',
+    """  fail "No member has confirmed the cluster ID of $file,
+and its revision may come from a restore that was abandoned. If the other survivors
+print the same ID, or there are none, export RESTORE_FILE=$file.\"""",
 )
 # A copied database may lack writes that its WAL has. etcd applies them to a
 # second copy, where only root can reach it.
@@ -112,14 +120,18 @@ def save_script(
 
 
 def least_revision_lines(prefix: str, known: int) -> list[str]:
-    """Set $least to a revision that the cluster had: the known or the saved one."""
+    """Set $least to a revision that the cluster had: the known or the saved one.
+
+    $db is the saved database, and $has its revision.
+    """
     return [
         'command -v etcdutl >/dev/null || fail "Install etcdutl first."',
-        f"least={known}; saved={prefix}.saved",
+        f"least={known}; saved={prefix}.saved; has=",
         'for copy in "$saved/snapshot.db" "$saved/member/snap/db"; do',
         '  [ -f "$copy" ] && [ ! -f "$saved/unfit" ] || continue',
         '  at=$(etcdutl snapshot status "$copy" -w simple | cut -d, -f2)',
-        '  [ "$((${at:-0}))" -le "$least" ] || least=$(($at))',
+        '  db="$copy"; has=$((${at:-0}))',
+        '  [ "$has" -le "$least" ] || least=$has',
         "done",
     ]
 

@@ -1,5 +1,6 @@
 """The guards of the scripts that replace one member, run against real members."""
 
+import base64
 import re
 import shutil
 from dataclasses import replace
@@ -10,6 +11,7 @@ import requests
 from clusters.core.external.conflict_steps import conflict_steps
 from clusters.core.external.incidents import IncidentKind
 from clusters.core.external.member_repair import MemberRepair
+from clusters.core.external.quorum_repair import QuorumRepair
 from clusters.core.external.restore_targets import RestoreTarget
 from tests.engine.external.test_repair_scripts import Operator, kill
 from tests.external_etcd import running_etcd
@@ -66,6 +68,46 @@ def test_member_with_the_only_copy_keeps_it(etcd, tmp_path):
     assert "missing or unreadable" in operator.run("check")
     assert "--initial-cluster=" in operator.run("add-1")
     assert "missing or unreadable" in operator.run("check")
+
+
+def put_all(etcd, keys):
+    for key in keys:
+        body = {"key": base64.b64encode(key.encode()).decode()}
+        url = f"{etcd.urls[0]}/v3/kv/put"
+        requests.post(url, json=body, timeout=30).raise_for_status()
+
+
+def test_emptied_cluster_is_noticed_after_it_has_passed_the_revision(etcd, tmp_path):
+    operator, (survivor, *wiped) = Operator(etcd, tmp_path), etcd.members
+    keys = ["key"] * 130 + [" -a %s $(b) ", 'c"\\n\n', "键", "the-last-key"]
+    put_all(etcd, keys)
+    database = survivor.folder / "data/member/snap/db"
+    until(lambda: b"the-last-key" in database.read_bytes())
+    source, others = survey(etcd), replace(etcd, members=wiped)
+    operator.follow(QuorumRepair(source, operator.target))
+    operator.run("save")
+    for step in MemberRepair(source, operator.target, survivor.name).steps():
+        operator.steps[step.name] = step
+    survivor.process.terminate()
+    survivor.process.wait()
+    others.wait_healthy()
+    others.etcdctl("del", "key")
+    put_all(others, ["key", "new", "键"])
+    others.etcdctl("compact", "142")
+    urls = {"MEMBER_URLS": wiped[0].url}
+    operator.run("check")
+    assert "The quorum is back" in operator.run("quorum", **urls)
+
+    kill(*wiped)
+    for member in wiped:
+        shutil.rmtree(member.folder / "data/member")
+        member.start()
+    others.wait_healthy()
+    put_all(others, keys + ["key"] * 10)
+    others.etcdctl("compact", "145")
+    operator.run("check", "another history")
+    operator.run("quorum", "another history", **urls)
+    operator.run("check", GIVE_UP_REVISION="138")
 
 
 def test_alarm_stays_until_its_member_is_gone(etcd, tmp_path):

@@ -58,6 +58,7 @@ def test_abandoned_restore_is_neither_a_quorum_nor_a_survivor(etcd, operator):
     assert printed.count(f"of cluster {source.cluster_id}:") == 2
     steps = operator.steps
     save_and_compare(operator, replace(source, cluster_id=""), abandoned)
+    operator.run("restore", "may come from a restore that was abandoned")
     gather_files(etcd, abandoned)
     operator.run("restore", "different clusters")
     operator.steps = steps
