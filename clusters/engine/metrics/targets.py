@@ -146,7 +146,8 @@ def _external_targets(due: DueCluster) -> Iterator[Target]:
             is_answering=facts.get("status") == MemberStatus.STARTED,
             sizes=_sizes(age, facts, facts.get("quota")),
             obstacle=None if member.external_url else ScrapeProblem.NO_ENDPOINT,
-            is_restored=True,  # unknown, so the revision alone decides
+            # Each revision takes a Raft entry, and a restore starts a new log.
+            is_restored=facts.get("revision", 0) >= facts.get("raft_index", 0),
         )
         if member.etcd_id == PROXY_ID:  # each answer may be another member's
             target = target._replace(sizes={}, obstacle=ScrapeProblem.NOT_A_MEMBER)
