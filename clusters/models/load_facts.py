@@ -48,4 +48,5 @@ def _build(members: Sequence[Mapping[str, Any]], *, is_kubernetes: bool) -> Load
         watchers=count(Series.WATCHERS),
         slow_watchers=count(Series.SLOW_WATCHERS),
         is_kubernetes=is_kubernetes,
+        scraped_members=sum(m.get(Series.WATCHERS) is not None for m in members),
     )

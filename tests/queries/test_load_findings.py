@@ -66,3 +66,12 @@ def test_kubernetes_may_gain_more_leases(db, found):
         cluster=cluster, values=values, generation=1, started_at=now, due_at=now
     )
     assert len(queries.cluster_page("a").warnings) == (0 if found else 1)
+
+
+def test_watchers_pass_only_with_the_metrics_of_all_members(db):
+    cluster = checked_cluster()
+    for count, name in enumerate(("etcd1", "etcd2", "etcd3"), 1):
+        store_recent(cluster, name, leases=1, watchers=1, slow_watchers=0)
+        unchecked = {rule.code for rule in checkup_report("a").unchecked}
+        found = unchecked & {"many_leases", "many_watchers", "slow_watchers"}
+        assert found == ({"many_watchers", "slow_watchers"} if count < 3 else set())

@@ -52,7 +52,8 @@ class LoadFacts:
     """A cluster's counts; None is unknown. `stored` is from an analysis.
 
     While the leases grow steadily, they have gained `lease_gain`, at `lease_rate` per
-    second. `watcher_limit` is the threshold of an alert.
+    second. `watcher_limit` is the threshold of an alert. The watchers are those of
+    `scraped_members` members.
     """
 
     leases: int | None = None
@@ -64,6 +65,7 @@ class LoadFacts:
     slow_watchers: int | None = None
     watcher_limit: float | None = None
     is_kubernetes: bool = False
+    scraped_members: int | None = None
 
 
 def judge_load(facts: LoadFacts) -> dict[str, Finding]:

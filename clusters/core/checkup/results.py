@@ -46,6 +46,12 @@ class Unchecked:
     reason: Text
 
 
+def partly_reported(count: int, size: int) -> Unchecked:
+    return Unchecked(
+        say("Only {count} of {size} members reported this.", count=count, size=size)
+    )
+
+
 @dataclass(frozen=True, slots=True)
 class Passed:
     """What a rule that has passed reports about it."""

@@ -6,7 +6,13 @@ from typing import NamedTuple
 from clusters.core.advice.load import judge_load
 from clusters.core.checkup import backups, certificates, exposure, membership, storage
 from clusters.core.checkup.facts import ClusterFacts
-from clusters.core.checkup.results import ItemCode, Passed, Results, Unchecked
+from clusters.core.checkup.results import (
+    ItemCode,
+    Passed,
+    Results,
+    Unchecked,
+    partly_reported,
+)
 from clusters.core.cluster_finding import Finding
 from clusters.core.text import Text, say
 
@@ -28,7 +34,15 @@ class Checkup(NamedTuple):
 
 
 def _load_rule(topic: Text, code: ItemCode) -> Rule:
-    return Rule(topic, lambda facts: filter(None, [judge_load(facts.load).get(code)]))
+    def check(facts: ClusterFacts) -> Results:
+        count, size = facts.load.scraped_members, len(facts.members)
+        if finding := judge_load(facts.load).get(code):
+            yield finding
+        # Each member has all leases, but only its own watchers.
+        elif code != ItemCode.MANY_LEASES and count is not None and count < size:
+            yield partly_reported(count, size)
+
+    return Rule(topic, check)
 
 
 RULES = {
