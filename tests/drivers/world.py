@@ -127,9 +127,9 @@ class World:
         """Make the database file `size` bytes larger than the space in use."""
         self._send_control("fill", instance, size)
 
-    def differ(self, instance: str) -> None:
+    def differ(self, instance: str, hash_kv: int = 7) -> None:
         """Make a member's data silently diverge from the others'."""
-        self._send_control("differ", instance)
+        self._send_control("differ", instance, hash_kv)
 
     def set_users(self, instance: str, users: dict[str, str]) -> None:
         """Set passwords by user. Any user enables authentication on the cluster."""

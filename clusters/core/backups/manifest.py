@@ -118,6 +118,7 @@ class Manifest:
     data, and its `members` are those of the snapshot from which it was written.
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
     `compaction_mark` is the file's own, if it is later than that of the hash.
+    `no_majority` means that no hash was that of most of the compared members.
     """
 
     cluster: str
@@ -152,6 +153,7 @@ class Manifest:
     change_log: str = ""
     compaction_mark: int = 0
     branch: BranchPosition = BranchPosition()
+    no_majority: bool = False
     format: int = 1
 
     @property
@@ -192,7 +194,14 @@ class Manifest:
     def as_json(self) -> dict[str, Any]:
         values = asdict(self) | {"reason": str(self.reason)}
         values["branch"] = self.branch.as_json()
-        optional = ("external", "rewind", "change_log", "compaction_mark", "branch")
+        optional = (
+            "external",
+            "rewind",
+            "change_log",
+            "compaction_mark",
+            "branch",
+            "no_majority",
+        )
         return {name: v for name, v in values.items() if v or name not in optional}
 
     @classmethod
@@ -263,6 +272,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
+    "no_majority": lambda v: v is None or isinstance(v, bool),
     "change_log": lambda v: v is None or isinstance(v, str),
     "branch": lambda v: v is None or (isinstance(v, dict) and _is_valid_branch(v)),
     "rewind": lambda v: (
@@ -393,8 +403,8 @@ def _not_compared(manifest: Manifest) -> Text:
 
 
 def get_divergent_members(manifest: Manifest) -> tuple[str, ...]:
-    """Return the members whose data differs from the majority's; none on a tie."""
-    return find_minority(manifest.members)
+    """Return the members whose data differs from the majority's, if there is one."""
+    return () if manifest.no_majority else find_minority(manifest.members)
 
 
 def find_minority(results: Mapping[str, str]) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.health import SEE_STEPS
 from clusters.core.diagnose.observation import Comparison, Observation
 from clusters.core.diagnose.report import NotChecked
-from clusters.core.health.detection import find_divergence_issues
+from clusters.core.health.detection import Divergence, find_divergence_issues
 from clusters.core.health.issue import IssueCode
 from clusters.core.text import say
 
@@ -44,7 +44,7 @@ def _difference(found: Comparison) -> Finding:
         "run diagnose with --member for the steps that rebuild a wrong one."
     )
     remedies = [Remedy(text=do)]
-    for issue in find_divergence_issues(found.divergent):
+    for issue in find_divergence_issues(Divergence(found.divergent)):
         text, remedies = issue.what, [Remedy(text=issue.do), SEE_STEPS]
     evidence = say(
         "At revision {revision}, the hash of {names} is not that of {others}.",

@@ -1,6 +1,7 @@
 """Detection of health issues from the members' reports."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.alarms import find_alarm_issues
@@ -11,6 +12,15 @@ from clusters.core.observed import MemberReport, PortHolder
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say, say_count
 
+
+class Divergence(NamedTuple):
+    """The members that differ from the majority, or that the data has `no_majority`."""
+
+    members: Sequence[str] = ()
+    no_majority: bool = False
+
+
+NO_DIVERGENCE = Divergence()
 _NO_WATERMARK = RevisionWatermark()
 
 
@@ -20,17 +30,17 @@ def find_health_issues(
     known_id: int,
     emptied: Sequence[str] = (),
     watermark: RevisionWatermark = _NO_WATERMARK,
-    divergent: Sequence[str] = (),
+    divergence: Divergence = NO_DIVERGENCE,
 ) -> tuple[HealthIssue, ...]:
     """Return all issues other than members being down, most severe first.
 
-    `emptied` members still run although their data was deleted. `divergent` members
-    held different data from the rest at the last comparison.
+    `emptied` members still run although their data was deleted. `divergence` is the
+    result of the last comparison.
     """
     serving = {n: r for n, r in checked.reports.items() if r.serves}
     found = [
         *find_alarm_issues(spec, serving),
-        *find_divergence_issues(divergent),
+        *find_divergence_issues(divergence),
         *_data_removed_issues(emptied),
         *find_data_reset_issues(watermark),
         *_cluster_id_issues(checked, known_id),
@@ -43,8 +53,21 @@ def most_severe_first(issues: Iterable[HealthIssue]) -> tuple[HealthIssue, ...]:
     return tuple(sorted(issues, key=lambda one: list(IssueCode).index(one.code)))
 
 
-def find_divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
-    if names:
+def find_divergence_issues(found: Divergence) -> Iterator[HealthIssue]:
+    if found.no_majority:
+        yield HealthIssue(
+            code=IssueCode.DIFFERS,
+            what=say(
+                "The members' data differ, and no majority shows which copy is correct."
+            ),
+            do=say(
+                "Stop the clients that write, and compare the keys with etcdctl get "
+                "--consistency=s, one endpoint at a time. Make the correct member the "
+                "leader and replace the others, or restore an earlier snapshot. Then "
+                "take a snapshot, which compares them again."
+            ),
+        )
+    elif names := found.members:
         yield HealthIssue(
             code=IssueCode.DIFFERS,
             what=say_count(

@@ -96,6 +96,7 @@ class ClusterHealthFacts(TypedDict, total=False):
     broken_links: list[list[str]]
     confirmed_broken_links: list[list[str]]
     odd: Sequence[str]  # members whose data diverges
+    no_majority: bool  # the data diverges, and no copy has a majority
     corrupt: Sequence[str]
     # Only for managed clusters.
     drift: list[Serialized]

@@ -55,6 +55,13 @@ def compare_hashes(
     return states
 
 
+def has_majority(by_member: Mapping[str, KeyspaceHash], source: str) -> bool:
+    """Return whether most of the hashes that compare with the source's are equal."""
+    compacted = by_member[source].compact_revision
+    hashes = [h.hash_kv for h in by_member.values() if h.compact_revision == compacted]
+    return 2 * max(map(hashes.count, hashes)) > len(hashes)
+
+
 def _fetch_hash(etcd: Connection, name: str, revision: int) -> KeyspaceHash | None:
     try:
         return etcd.snapshots(name).hashed(revision)

@@ -8,6 +8,7 @@ from django.db.models import QuerySet
 from clusters.core.backups.manifest import Manifest, get_divergent_members
 from clusters.core.external.members import member_specs
 from clusters.core.external.snapshots import recorded_members
+from clusters.core.health.detection import NO_DIVERGENCE, Divergence
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import OperationKind, OperationState
@@ -24,31 +25,39 @@ _REPLACES_DATA = (
 
 
 def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
-    """Return the members whose hash differed in the newest snapshot.
+    return tuple(find_divergence(cluster).members)
+
+
+def find_divergence(cluster: Cluster) -> Divergence:
+    """Return how the members' hashes differed in the newest snapshot.
 
     Every snapshot compares the members: hourly with the default schedule.
     """
     manifest, taken_at = next(iter(_newest(cluster.pk)), (None, None))
-    divergent = get_divergent_members(Manifest.from_json(manifest)) if manifest else ()
-    if not divergent:
-        return ()
+    found = _read(Manifest.from_json(manifest)) if manifest else NO_DIVERGENCE
+    if found == NO_DIVERGENCE:
+        return found
     since = Operation.objects.filter(
         cluster=cluster,
         kind__in=_REPLACES_DATA,
         state=OperationState.SUCCEEDED,
         finished_at__gt=taken_at,
     )
-    return () if since.exists() else divergent
+    return NO_DIVERGENCE if since.exists() else found
 
 
-def find_divergent_ids(cluster: Cluster) -> set[str]:
+def find_divergent_ids(cluster: Cluster) -> Divergence:
     """Return the same for an external cluster, by ID: a rebuilt member has another."""
     for stored, _ in _newest(cluster.pk):
         manifest = Manifest.from_json(stored)
-        names = get_divergent_members(manifest)
+        names, no_majority = _read(manifest)
         members = member_specs(recorded_members(manifest.external))
-        return {member.etcd_id for member in members if member.name in names}
-    return set()
+        return Divergence([m.etcd_id for m in members if m.name in names], no_majority)
+    return NO_DIVERGENCE
+
+
+def _read(manifest: Manifest) -> Divergence:
+    return Divergence(get_divergent_members(manifest), manifest.no_majority)
 
 
 @compiled_once

@@ -115,9 +115,10 @@ def _evaluate(
     revision = max((report.revision for report in serving), default=0)
     reached = RevisionWatermark.from_facts(start.previous).advance(revision, now)
     divergent = find_divergent_ids(cluster)
-    odd = [member.name for member in found.members if member.id in divergent]
+    odd = [member.name for member in found.members if member.id in divergent.members]
+    differences = find_divergence_issues(divergent._replace(members=odd))
     issues = most_severe_first(
-        [*_find_issues(spec, settings, found, reached), *find_divergence_issues(odd)]
+        [*_find_issues(spec, settings, found, reached), *differences]
     )
     summary = summarize_external(found, issues)
     space = get_space_usage(spec, {k: r for k, r in found.reports.items() if r.version})

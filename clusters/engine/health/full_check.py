@@ -15,7 +15,7 @@ from clusters.core.health.alarms import corrupt_members
 from clusters.core.health.authentication import find_auth_issues
 from clusters.core.health.brief import build_health_brief
 from clusters.core.health.cluster_id_check import CheckedReports
-from clusters.core.health.detection import find_health_issues
+from clusters.core.health.detection import NO_DIVERGENCE, find_health_issues
 from clusters.core.health.drift import (
     MembershipDrift,
     describe_drift,
@@ -68,7 +68,7 @@ from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.compaction import is_compacted
-from clusters.engine.health.divergence import find_divergent_members
+from clusters.engine.health.divergence import find_divergence
 from clusters.engine.health.external_check import observe_external
 from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
 from clusters.engine.health.member_diagnosis import (
@@ -460,14 +460,14 @@ def _build_result(
     known = get_expected_cluster_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.advance(_revision(verified), timezone.now().isoformat())
-    divergent = () if check.start.is_quick else find_divergent_members(cluster)
+    divergence = NO_DIVERGENCE if check.start.is_quick else find_divergence(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
     login = find_auth_issues(
         verified.reports, has_login=has_login, is_undecryptable=is_lost
     )
     found = (
-        *find_health_issues(spec, verified, known, emptied, reached, divergent),
+        *find_health_issues(spec, verified, known, emptied, reached, divergence),
         *find_partition_issues(
             spec, links, check.start.previous.get("broken_links", ())
         ),
@@ -505,7 +505,8 @@ def _build_result(
         "found_id": as_hex(verified.found_id) if verified.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "no_restart": [m.name for m in find_members_without_restart(spec, observed)],
-        "odd": divergent,
+        "odd": divergence.members,
+        "no_majority": divergence.no_majority,
         **link_facts(links, check.start.previous),
         "host_warnings": [
             warning.as_json()

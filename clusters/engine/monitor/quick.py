@@ -47,7 +47,7 @@ from clusters.models.credentials import LoginLostError
 MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
 # Stored facts that a quick check cannot confirm.
-_NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
+_NEED_FULL_CHECKS = ("drift", "odd", "no_majority", "outdated", "broken_links")
 # With this share of its room in each check, a database needs over half a day to fill.
 _NEGLIGIBLE_SHARE = 1e-4
 _COUNTERS = ("raft_index", "revision")

@@ -29,7 +29,11 @@ from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.engine.auth.errors import UNANSWERED, get_auth_error
-from clusters.engine.backups.member_hashes import compare_hashes, fetch_hashes
+from clusters.engine.backups.member_hashes import (
+    compare_hashes,
+    fetch_hashes,
+    has_majority,
+)
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.steps import external_snapshots as external
@@ -251,6 +255,7 @@ def _with_hashes(
         compact_revision=max(source_hash.compact_revision, 0),
         hash_kv=source_hash.hash_kv,
         members=compare_hashes(job.spec.voters, by_member, manifest.member),
+        no_majority=not has_majority(by_member, manifest.member),
     )
     return (
         external.mark_uncompared(job.spec, compared) if manifest.external else compared

@@ -70,9 +70,10 @@ class Control:
             volume = self.engine.instances[name].volume
             self.engine.volumes[volume].data.db_size = size
 
-    def differ(self, name: str) -> None:
+    def differ(self, name: str, hash_kv: int) -> None:
         with self.pretence.lock:
-            self.engine.volumes[self.engine.instances[name].volume].data.other_hash = 7
+            volume = self.engine.instances[name].volume
+            self.engine.volumes[volume].data.other_hash = hash_kv
 
     def set_users(self, name: str, users: dict[str, str]) -> None:
         with self.pretence.lock:

@@ -183,6 +183,19 @@ def test_divergent_member_is_flagged_until_replaced(take, world, finish):
     assert queries.cluster_page("a").verdict.state == "healthy"
 
 
+def test_no_member_is_blamed_if_all_hashes_differ(take, world, change):
+    world.differ("a-etcd2", 7)
+    world.differ("a-etcd3", 8)
+    take()
+    sweep.check_clusters()
+    page = queries.cluster_page("a")
+    assert page.verdict.code == "differs"
+    assert "no majority shows" in str(page.verdict)
+    assert "replace" not in getattr(page.next_act, "offer", "")
+    assert change("lead", "etcd1").state == "succeeded"
+    assert actions.replace_member(ACTOR, "a", "etcd3", accept=["member_not_lost"])
+
+
 def test_authentication_is_read_from_the_file_if_the_probe_missed_it(take, monkeypatch):
     monkeypatch.setattr(external_snapshots, "read_is_auth_enabled", lambda _file: True)
     take()

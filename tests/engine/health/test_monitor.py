@@ -15,6 +15,7 @@ from django.utils import timezone
 from clusters import queries, tasks
 from clusters.actions.health import refresh
 from clusters.core.errors import Unavailable
+from clusters.core.health.detection import Divergence
 from clusters.core.health.issue import IssueCode
 from clusters.core.observed import NO_ANSWER, NO_LEADER, MemberReport
 from clusters.core.text import say
@@ -476,7 +477,7 @@ def test_a_quick_check_keeps_what_a_concurrent_full_check_finds(
         return probe(*arguments)
 
     monkeypatch.setattr(full_check, "probe_etcd", overtaken)
-    monkeypatch.setattr(full_check, "find_divergent_members", lambda _: ("etcd2",))
+    monkeypatch.setattr(full_check, "find_divergence", lambda _: Divergence(["etcd2"]))
     full = calls_of(monkeypatch, full_check, "observe_cluster")
     full_check.observe_cluster(cluster)
     assert (len(full), stored().facts["odd"]) == (1, ["etcd2"])
