@@ -5,6 +5,8 @@ from collections.abc import Iterator, Sequence
 from django.db import transaction
 
 from clusters.actions.audit import record
+from clusters.actions.audit.context import get_running_name
+from clusters.actions.audit.entries import build_entry
 from clusters.actions.enqueue import enqueue_credentials_test
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -51,16 +53,14 @@ def set_login(
         )
         raise SpecError([warning])
     encrypted = encrypt_login(EtcdLogin(user=user, password=password))
-    problem = _test_credentials(cluster, encrypted)
-    if problem is not None and unaccepted_problems([problem], accept):
+    problem = _test_credentials(actor, cluster, encrypted)
+    if problem is None:
+        return
+    if unaccepted_problems([problem], accept):
         raise SpecError([problem])
-    is_tested = problem is None
     with transaction.atomic():
-        if not is_tested:
-            Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
-        # A name that etcd has not accepted may be a password in the wrong field.
-        new = {"tested": is_tested, **({"user": user} if is_tested else {})}
-        record(actor, cluster=cluster, new=new)
+        Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
+        record(actor, cluster=cluster, new={"tested": False})
 
 
 @action("cluster.remove_credentials", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
@@ -102,9 +102,11 @@ def _validate_credentials(user: str, password: str) -> Iterator[Problem]:
             yield Problem(field=field, code="too_long", text=text)
 
 
-def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
-    """Have a worker test the credentials; return None if it stored them."""
+def _test_credentials(actor: Actor, cluster: Cluster, encrypted: str) -> Problem | None:
+    """Have a worker test the credentials; None if it stored and audited them."""
     attempt = LoginTrial(cluster=cluster, sealed_login=encrypted)
+    entry = build_entry(actor, get_running_name(), target="", cluster=cluster)
+    attempt.attach_audit_entry(entry)
     found = ask_worker(attempt, enqueue_credentials_test, MAX_WAIT_SECONDS)
     return None if found.state == CredentialTestState.KEPT else _build_problem(found)
 

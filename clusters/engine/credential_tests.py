@@ -91,7 +91,7 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
         _survey(request)
     elif request.cluster is None:
         _test_settings(request)
-    elif not request.change:
+    elif "kind" not in request.change:
         _test_credentials(request)
     elif request.change["kind"] == ChangeKind.READ:
         _answer(request)
@@ -120,6 +120,8 @@ def _test_credentials(attempt: LoginTrial) -> None:
     except BackendError as error:
         attempt.end(CredentialTestState.REFUSED, error_to_json(error))
         return
+    # Only now: a name that etcd has not accepted may be a password in the wrong field.
+    attempt.add_audit_details(tested=True, user=attempt.login.user)
     with transaction.atomic():
         if attempt.end(CredentialTestState.KEPT):
             clusters = Cluster.objects.filter(pk=attempt.target.pk)

@@ -1,7 +1,7 @@
 """Record Django's `createsuperuser` and `changepassword` in the audit log."""
 
 from django.contrib.auth.models import User
-from django.db.models.signals import post_save
+from django.db.models.signals import pre_save
 
 from clusters.actions import Actor
 from clusters.actions.audit import record
@@ -11,12 +11,13 @@ from clusters.models.operation import Via
 
 def record_saved_users() -> None:
     """Record every user that this process saves. Only for those two commands."""
-    post_save.connect(_on_user_saved, sender=User)
+    # Before the save, because Django has no transaction that could hold both.
+    pre_save.connect(_on_user_save, sender=User)
 
 
-def _on_user_saved(instance: User, *, created: bool, **_: object) -> None:
+def _on_user_save(instance: User, **_: object) -> None:
     actor, name = Actor(user=None, via=Via.COMMAND), instance.username
-    if created:
+    if instance.pk is None:
         record(actor, "user.create", target=name, new=describe_user(instance).settings)
     else:
         record(actor, "user.set_password", target=name)

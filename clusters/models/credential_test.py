@@ -1,4 +1,4 @@
-"""Requests about etcd's authentication, held until a worker has answered them."""
+"""Requests about etcd's authentication, and writes, held until they are answered."""
 
 import uuid
 from dataclasses import asdict
@@ -10,9 +10,11 @@ from django.forms.models import model_to_dict
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.audit.redaction import redact_settings
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.settings import ConnectionSettings
+from clusters.core.keyspace.errors import WRITE_UNCONFIRMED
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.auth import unconfirmed_error
 from clusters.models.cluster import Cluster
@@ -38,12 +40,13 @@ class CredentialTestState(models.TextChoices):
 class LoginTrial(models.Model):
     """One request to a worker, deleted once the requester has read its result.
 
-    Without `change`, it is a test of the credentials in `sealed_login`. Otherwise that
+    Without a `kind` in `change`, it tests the login in `sealed_login`. Otherwise that
     holds the password of the `core.auth.change.AuthChange`, and `result` is the
     AuthState after it. `problem` says why it failed.
 
     A change carries its audit entry, because its requester may die. `end` writes the
     entry of a success. A failure is recorded by the requester, or else by `expire`.
+    The request for a write of keys or files has only that entry, and never a value.
 
     Without `cluster`, it is a test of an external cluster's connection settings, which
     are in `sealed_login`. `change` then has the cluster ID that they must lead to
@@ -108,6 +111,14 @@ class LoginTrial(models.Model):
     def of_takeover(cls, name: str, panel: str) -> Self:
         return cls(change={"takeover": name, "panel": panel})
 
+    @classmethod
+    def of_write(cls, entry: AuditEntry) -> Self:
+        """Return a request that no worker takes, and that outlives its cluster."""
+        problem = {"code": WRITE_UNCONFIRMED}
+        request = cls(state=CredentialTestState.RUNNING, problem=problem)
+        request.attach_audit_entry(entry)
+        return request
+
     def to_settings(self) -> ConnectionSettings:
         """Return the settings to test; DecryptionError if the secret key differs."""
         stored = decrypt_fields(self.sealed_login)
@@ -116,7 +127,13 @@ class LoginTrial(models.Model):
     def attach_audit_entry(self, entry: AuditEntry) -> None:
         """Add the unsaved entry of a change, before the request is stored."""
         fields = model_to_dict(entry, exclude=("id", "at"))
-        self.change[_AUDIT_ENTRY] = fields | {"cluster_id": str(entry.cluster_id)}
+        cluster_id = str(entry.cluster_id) if entry.cluster_id else None
+        self.change[_AUDIT_ENTRY] = fields | {"cluster_id": cluster_id}
+
+    def add_audit_details(self, **new: object) -> None:
+        """Add to the entry that `end` writes."""
+        if _AUDIT_ENTRY in self.change:
+            self.change[_AUDIT_ENTRY]["new"] |= redact_settings(new)
 
     def begin(self) -> bool:
         """Claim a change; False if it is taken or its cluster has a running one."""

@@ -17,11 +17,12 @@ from clusters.actions.audit import refusals
 from clusters.api import key_stream
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS, MAX_VALUE_BODY_BYTES
 from clusters.etcd.keyspace import writes
-from clusters.models import ApiToken, Cluster, ExternalCluster, Restriction
+from clusters.models import ApiToken, Cluster, ExternalCluster, LoginTrial, Restriction
 from clusters.models.audit import AuditEntry
 from tests import builders
 from tests.api.conftest import ApiClient
 from tests.api.servers import Broker, Stream, WebServer
+from tests.engine.auth.test_audit_entries import expire_requests
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_tunnel import gateways  # noqa: F401 (a fixture)
 from tests.external_etcd import running_etcd
@@ -183,6 +184,55 @@ def test_an_applied_write_succeeds_and_is_logged_if_the_database_fails(
     keys.put("a", CANARY)
     assert "key.put shop a succeeded" in caplog.text
     assert CANARY not in caplog.text
+
+
+@pytest.mark.parametrize("action", ["key.put", "key.delete"])
+def test_a_write_is_audited_if_its_web_process_is_killed(
+    keys, broker, token, monkeypatch, action
+):
+    revision, method = keys.put("a", "old"), action.removeprefix("key.")
+    earlier = list(AuditEntry.objects.values_list("pk", flat=True))
+    caller, write = WebServer(broker.url).start(), getattr(writes, f"{method}_key")
+
+    def kill_and_write(*arguments, **options):
+        caller.process.kill()
+        caller.process.wait()
+        return write(*arguments, **options)
+
+    monkeypatch.setattr(writes, f"{method}_key", kill_and_write)
+    query = {"mod_revision": revision} if method == "delete" else {}
+    try:
+        with closing(HTTPConnection("127.0.0.1", caller.port)) as client:
+            client.request(
+                method.upper(),
+                "/api/v1" + path("value/", key="a", **query),
+                None if query else json.dumps(new_value(CANARY, revision)),
+                {
+                    "Authorization": f"Bearer {token}",
+                    "Content-Type": "application/json",
+                },
+            )
+            with pytest.raises(ConnectionError):
+                client.getresponse()
+    finally:
+        caller.stop()
+    until(lambda: keys.get("count/")["revision"] > revision)
+    stored = str(LoginTrial.objects.values().get())
+    assert CANARY not in stored
+    assert base64.b64encode(CANARY.encode()).decode() not in stored
+
+    expire_requests()
+
+    entry = AuditEntry.objects.exclude(pk__in=earlier).get()
+    assert (entry.action, entry.target, entry.code) == (
+        action,
+        "a",
+        "write_unconfirmed",
+    )
+    assert (entry.user_id, entry.old) == (
+        ApiToken.objects.get().user_id,
+        {"revision": revision},
+    )
 
 
 def test_all_keys_are_deleted_only_with_a_confirmation(keys):

@@ -3,7 +3,7 @@
 `@action` (see `actions.policy`) records an action's refusals. Call `record` in the
 transaction of its change, or before it returns values or a credential. `@atomic_action`
 does that for an action that only changes rows, and `start_operation` records the
-request of every operation.
+request of every operation. Make a change outside the database in `pending_change`.
 
 Never pass secrets or the values of keys.
 """

@@ -28,6 +28,7 @@ from clusters.core.errors import (
     PanelError,
     SpecError,
 )
+from clusters.core.keyspace.errors import WRITE_UNCONFIRMED
 from clusters.core.names import is_dns_label
 from clusters.core.takeover.records import changes_cluster
 from clusters.live_reads import errors as live_read_errors
@@ -197,6 +198,8 @@ def resolve_argument(arguments: Arguments, path: str) -> str:
 def _record_error(
     arguments: Arguments, action: str, subject: Subject, error: PanelError
 ) -> None:
+    if error.code == WRITE_UNCONFIRMED:  # `pending_change` has recorded it
+        return
     record_refusal(
         arguments["actor"],
         action,

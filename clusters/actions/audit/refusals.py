@@ -15,7 +15,6 @@ from clusters.actions.audit.entries import (
     build_entry,
     save_if_possible,
 )
-from clusters.core.keyspace.errors import WRITE_UNCONFIRMED
 from clusters.models.audit import AuditEntry, Outcome
 
 log = logging.getLogger(__name__)
@@ -87,9 +86,6 @@ def record_anonymous(actor: Requester, action: str, *, target: str) -> None:
 
 
 def _store(entry: AuditEntry) -> None:
-    if entry.code == WRITE_UNCONFIRMED:  # it may have changed keys, so no limit applies
-        save_if_possible(entry)
-        return
     try:
         # Counted before the transaction, so that a flood takes no write lock.
         remaining = _count_remaining(entry)

@@ -6,10 +6,11 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path, PurePath
 
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
-from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
-from clusters.actions.audit import record, record_refusal, subjects
+from clusters.actions.audit import record_refusal
+from clusters.actions.audit.entries import ClusterReference, build_entry
+from clusters.actions.audit.pending import pending_change
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.backups.bbolt import DamagedDatabaseError
@@ -86,18 +87,17 @@ class Upload:
         require_accepted(self._actor, self._incoming.warnings, accept)
         cluster_name = name or self._name or _name_from_filename(file)
         manifest = build_manifest(cluster_name, found, self._incoming)
-        self._folder.store_upload(manifest, self._incoming.path)
-        # A worker may already have indexed the file.
         row = Snapshot.of(manifest.key, manifest)
-        with transaction.atomic():
-            Snapshot.objects.bulk_create([row], ignore_conflicts=True)
-            record(
-                self._actor,
-                "snapshot.upload",
-                target=str(row.pk),
-                cluster=subjects.describe_snapshot(row.pk).cluster,
-                new={"size": manifest.size, "sha256": manifest.sha256},
-            )
+        cluster = ClusterReference(row.cluster_name, None)  # it never existed here
+        entry = build_entry(
+            self._actor, "snapshot.upload", target=str(row.pk), cluster=cluster
+        )
+        entry.new = {"size": manifest.size, "sha256": manifest.sha256}
+        with pending_change(entry) as change:
+            self._folder.store_upload(manifest, self._incoming.path)
+            change.confirm()
+        # A worker may already have indexed the file.
+        Snapshot.objects.bulk_create([row], ignore_conflicts=True)
         return Snapshot.objects.get(pk=row.pk)
 
 

@@ -8,7 +8,8 @@ from django.views.decorators.debug import sensitive_variables
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
-from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.audit.entries import build_entry
+from clusters.actions.audit.pending import pending_change
 from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -28,7 +29,7 @@ from clusters.core.keyspace.parameters import (
 from clusters.core.keyspace.results import KeyValue, WriteResult
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
-from clusters.models import Cluster, ExternalCluster
+from clusters.models import AuditEntry, Cluster, ExternalCluster
 from clusters.models.key_rules import require_keys_writable
 
 INVALID_SYNTAX = "invalid_syntax"
@@ -62,23 +63,17 @@ def put_key(
         actor, _syntax_warnings(cluster, parsed, value, mod_revision), accept
     )
     lease = {"ttl": ttl} if ttl else {}
-    result = request_once(
+    entry = _describe(actor, cluster, parsed, mod_revision)
+    entry.new = {"size": len(value), **lease}
+    return _write(
         cluster,
         KeyRequest.PUT,
-        WriteResult,
+        [entry],
         key=parsed,
         value=value,
         mod_revision=mod_revision,
         **lease,
     )
-    _record_write(
-        actor,
-        cluster,
-        parsed,
-        old={"revision": mod_revision} if mod_revision else {},
-        new={"revision": result.revision, "size": len(value), **lease},
-    )
-    return result
 
 
 @action("key.delete", Policy.CHANGE_CLUSTER, cluster="name", target="key")
@@ -86,21 +81,11 @@ def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> Write
     """Delete a key if it still has `mod_revision`."""
     cluster = _find_writable(name)
     parsed = parse_key(key)
-    result = request_once(
-        cluster,
-        KeyRequest.DELETE,
-        WriteResult,
-        key=parsed,
-        mod_revision=check_number(mod_revision, "mod_revision", low=1),
+    check_number(mod_revision, "mod_revision", low=1)
+    entry = _describe(actor, cluster, parsed, mod_revision)
+    return _write(
+        cluster, KeyRequest.DELETE, [entry], key=parsed, mod_revision=mod_revision
     )
-    _record_write(
-        actor,
-        cluster,
-        parsed,
-        old={"revision": mod_revision},
-        new={"revision": result.revision},
-    )
-    return result
 
 
 @action("key.delete", Policy.CHANGE_CLUSTER, cluster="name")
@@ -109,13 +94,8 @@ def delete_selected(actor: Actor, name: str, keys: Mapping[str, int]) -> WriteRe
     cluster = _find_writable(name)
     parsed = parse_selection(keys)
     selected = {key_to_text(key): revision for key, revision in parsed.items()}
-    result = request_once(
-        cluster, KeyRequest.DELETE_SELECTED, WriteResult, keys=selected
-    )
-    for key, revision in parsed.items():
-        new = {"revision": result.revision}
-        _record_write(actor, cluster, key, old={"revision": revision}, new=new)
-    return result
+    entries = [_describe(actor, cluster, *each) for each in parsed.items()]
+    return _write(cluster, KeyRequest.DELETE_SELECTED, entries, keys=selected)
 
 
 @action("key.delete_prefix", Policy.CHANGE_CLUSTER, cluster="name", target="prefix")
@@ -147,22 +127,14 @@ def delete_prefix(
             count=MAX_DELETED_KEYS,
         )
         raise field_error("count", "too_many_keys", text)
-    result = request_once(
+    return _write(
         cluster,
         KeyRequest.DELETE_PREFIX,
-        WriteResult,
+        [_describe(actor, cluster, parsed)],
         prefix=parsed,
         count=check_number(count, "count", high=MAX_DELETED_KEYS),
         revision=check_number(revision, "revision", low=1),
     )
-    _record_write(
-        actor,
-        cluster,
-        parsed,
-        old={},
-        new={"revision": result.revision, "deleted": result.count},
-    )
-    return result
 
 
 @action("cluster.allow_key_writes", Policy.CHANGE_CLUSTER, cluster="name")
@@ -219,17 +191,25 @@ def _syntax_warnings(
         )
 
 
-def _record_write(
-    actor: Actor,
-    cluster: Cluster,
-    key: bytes,
-    *,
-    old: dict[str, int],
-    new: dict[str, int],
-) -> None:
-    """etcd has applied the write, so a database error must not report a failure."""
+def _describe(
+    actor: Actor, cluster: Cluster, key: bytes, mod_revision: int = 0
+) -> AuditEntry:
     entry = build_entry(
         actor, get_running_name(), target=key_to_text(key), cluster=cluster
     )
-    entry.old, entry.new = old, new
-    save_if_possible(entry)
+    entry.old = {"revision": mod_revision} if mod_revision else {}
+    return entry
+
+
+def _write(
+    cluster: Cluster,
+    kind: KeyRequest,
+    entries: list[AuditEntry],
+    /,
+    **arguments: object,
+) -> WriteResult:
+    with pending_change(*entries) as change:
+        result = request_once(cluster, kind, WriteResult, **arguments)
+        count = {"deleted": result.count} if kind == KeyRequest.DELETE_PREFIX else {}
+        change.confirm(revision=result.revision, **count)
+    return result

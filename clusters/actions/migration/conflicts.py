@@ -5,7 +5,8 @@ from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
-from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.audit.entries import build_entry
+from clusters.actions.audit.pending import pending_change
 from clusters.actions.external.migrated_source import check_source
 from clusters.actions.key_requests import request_once
 from clusters.actions.migration.requests import read_migration
@@ -76,17 +77,18 @@ def overwrite_target(actor: Actor, name: str, key: str, *, fingerprint: str) -> 
             code="transaction_incomplete",
             advice=say("Copy the keys with `etcdpanel key copy`, then choose Keep."),
         )
-    handled = request_once(
-        target,
-        KeyRequest.OVERWRITE,
-        tuple[HandledWrite, ...],
-        writes=writes,
-        fingerprint=fingerprint,
-    )
-    settle_writes(row, handled)
     entry = build_entry(actor, get_running_name(), target=key, cluster=target)
     entry.new = {"count": len(writes), "revision": shown.revision}
-    save_if_possible(entry)  # etcd has applied it
+    with pending_change(entry) as change:
+        handled = request_once(
+            target,
+            KeyRequest.OVERWRITE,
+            tuple[HandledWrite, ...],
+            writes=writes,
+            fingerprint=fingerprint,
+        )
+        change.confirm()
+    settle_writes(row, handled)
     return len(writes)
 
 

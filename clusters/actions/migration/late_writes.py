@@ -4,7 +4,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from clusters.actions.audit.context import get_running_name
-from clusters.actions.audit.entries import build_entry, save_if_possible
+from clusters.actions.audit.entries import build_entry
+from clusters.actions.audit.pending import pending_change
 from clusters.actions.external.migrated_source import check_source
 from clusters.actions.key_requests import request_once
 from clusters.actions.policy import Policy, action
@@ -50,15 +51,16 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     row = _prepare_copy(name)
     check_number(revision, "revision", low=1, high=get_checked_revision(row))
     keys: list[HandledWrite] = []
-    try:
-        keys.extend(_copy(row, KeyRequest.COPY, revision))
-    finally:
-        if keys:  # etcd has applied these, even if the rest failed
-            entry = build_entry(
-                actor, get_running_name(), target=row.source_name, cluster=target
-            )
-            entry.new = {"revision": revision, **Counter(str(k.outcome) for k in keys)}
-            save_if_possible(entry)
+    entry = build_entry(
+        actor, get_running_name(), target=row.source_name, cluster=target
+    )
+    entry.new = {"revision": revision}
+    with pending_change(entry) as change:
+        try:
+            keys.extend(_copy(row, KeyRequest.COPY, revision))
+        finally:
+            if keys:  # etcd has applied these, even if the rest failed
+                change.confirm(**Counter(str(key.outcome) for key in keys))
     return _report(row, revision, keys)
 
 

@@ -16,7 +16,7 @@ from django.contrib.auth.signals import (
     user_login_failed,
 )
 from django.db import Error as DatabaseError
-from django.db.models.signals import post_save
+from django.db.models.signals import pre_save
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponseBase
 
@@ -133,11 +133,14 @@ def _on_failed_login(credentials: Mapping[str, Any], **_: object) -> None:
         )
 
 
-@receiver(post_save, sender=User)
-def _on_user_saved(instance: User, *, created: bool, **_: object) -> None:
-    """Record a new password, whichever form set it; a link acts as its user."""
+@receiver(pre_save, sender=User)
+def _on_user_save(instance: User, **_: object) -> None:
+    """Record a new password, whichever form set it; a link acts as its user.
+
+    The entry comes first, because Django's views have no transaction for both.
+    """
     # Django keeps the raw password until the save ends, but not for a hash upgrade.
     is_new_password = getattr(instance, "_password", None) is not None
-    if is_new_password and not created and (request := _request.get()):
+    if is_new_password and instance.pk and (request := _request.get()):
         by = request.user if request.user.is_authenticated else instance
         record(_get_actor(request, by), "user.set_password", target=instance.username)

@@ -13,7 +13,7 @@ from clusters.core.errors import NotFoundError, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.engine import credential_tests, sweep
 from clusters.engine.backups import scheduler
-from clusters.models import Cluster, LoginTrial, Operation, Snapshot
+from clusters.models import AuditEntry, Cluster, LoginTrial, Operation, Snapshot
 from clusters.models.credentials import encrypt_login
 from clusters.tasks import reconcile
 from tests.engine.conftest import ACTOR
@@ -212,3 +212,15 @@ def test_the_password_is_nowhere_in_the_database(locked, finish, capsys):
     finish(actions.take_snapshot(ACTOR, "a"))
     call_command("dumpdata", "clusters")
     assert "hunter2" not in capsys.readouterr().out
+
+
+def test_stored_credentials_are_audited_if_the_caller_dies(locked, monkeypatch):
+    def die(_request_id):
+        raise SystemExit
+
+    monkeypatch.setattr(credential_actions, "enqueue_credentials_test", die)
+    with pytest.raises(SystemExit):
+        set_login()
+    credential_tests.run_credential_test(LoginTrial.objects.get().pk)
+    entry = AuditEntry.objects.get(action="cluster.set_credentials")
+    assert (entry.outcome, entry.new) == ("succeeded", {"tested": True, "user": "root"})

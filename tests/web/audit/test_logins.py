@@ -1,9 +1,13 @@
 """Entries for what never reaches an action: logins, passwords and refused requests."""
 
+from contextlib import suppress
+from unittest.mock import Mock
+
 import pytest
 from django.contrib.auth.models import User
 from django.core.management import call_command
-from django.db.models.signals import post_save
+from django.db import OperationalError
+from django.db.models.signals import pre_save
 from django.test import Client
 
 from clusters import actions
@@ -92,7 +96,7 @@ def test_createsuperuser_is_recorded(db):
     try:
         call_command(command, interactive=False, username="eve", email="e@example.com")
     finally:
-        post_save.disconnect(user_commands._on_user_saved, sender=User)
+        pre_save.disconnect(user_commands._on_user_save, sender=User)
     entry = AuditEntry.objects.get()
     assert (entry.action, entry.target, entry.new["role"]) == (
         "user.create",
@@ -106,3 +110,13 @@ def test_a_password_link_acts_as_its_user(ann, client):
     form = client.get(f"/accounts/set-password/{uid}/{token}/")["Location"]
     client.post(form, dict.fromkeys(("new_password1", "new_password2"), PASSWORD))
     assert ("user.set_password", "ann") in entries("action", "user_name")
+
+
+def test_no_password_changes_without_its_entry(root, client, monkeypatch):
+    log_in(client)
+    monkeypatch.setattr(AuditEntry, "save", Mock(side_effect=OperationalError))
+    new = dict.fromkeys(("new_password1", "new_password2"), "another long phrase")
+    with suppress(OperationalError):
+        client.post("/accounts/password/", {"old_password": PASSWORD, **new})
+    AuditEntry.save.assert_called_once()
+    assert User.objects.get().check_password(PASSWORD)
