@@ -1,8 +1,10 @@
 """The worker's pool has one process, and more only while tasks would wait."""
 
+import logging
 import os
 import signal
 import time
+from contextlib import suppress
 from typing import Any
 
 from celery.signals import worker_process_init, worker_process_shutdown
@@ -10,6 +12,8 @@ from celery.worker.autoscale import Autoscaler
 
 from clusters.core.jobs import POOL, jobs_of
 from etcdpanel.pooled_sqlite3.base import close_idle_connections, keep_connections
+
+log = logging.getLogger(__name__)
 
 # Not a multiple of a job's interval, so that the pool is seldom busy when it ends.
 QUIET_SECONDS = 17.0
@@ -29,14 +33,28 @@ class OnDemandAutoscaler(Autoscaler):
         super().__init__(*args, **kwargs)
         self.keepalive = QUIET_SECONDS
         self._busy_at: float | None = None
+        self._awaited: set[tuple[int, object]] = set()
 
     def maybe_scale(self, req: Any = None) -> None:
         """Celery calls this for each task that arrives, and every `keepalive`."""
         if req is not None:
             wait = PERIODIC_WAIT_SECONDS if req.name in _PERIODIC_TASKS else 0
             self.worker.hub.call_later(wait, self._grow_if_busy)
-        elif self._busy_at is not None and not self.qty:
+            return
+        self._kill_frozen()
+        if self._busy_at is not None and not self.qty:
             self._renew_if_quiet(time.monotonic() - self._busy_at)
+
+    def _kill_frozen(self) -> None:
+        """Kill what has not reacted since the last call; the pool replaces it.
+
+        Celery's time limits begin only when a process has accepted its task.
+        """
+        earlier, self._awaited = self._awaited, _find_awaited(self.pool)
+        for pid in {pid for pid, _ in earlier & self._awaited}:
+            log.error("The pool process %d is not responding; killing it.", pid)
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
 
     def _grow_if_busy(self) -> None:
         if self.qty:
@@ -53,6 +71,17 @@ class OnDemandAutoscaler(Autoscaler):
             pool: Any = self.pool
             pool.shrink(self.processes)
             pool.grow(self.min_concurrency)  # it starts when the others have exited
+
+
+def _find_awaited(task_pool: Any) -> set[tuple[int, object]]:
+    """Return each idle process's PID with the job to accept, or with None to exit."""
+    pool = task_pool._pool  # noqa: SLF001 (billiard has no public view of these)
+    jobs, processes = dict(pool._cache), pool._pool  # noqa: SLF001
+    busy = {pid for job in jobs.values() for pid in job.worker_pids()}
+    idle = [process for process in processes if process.pid not in busy]
+    sent = [(job._write_to, key) for key, job in jobs.items()]  # noqa: SLF001
+    ending = [(each, None) for each in idle if each._controlled_termination]  # noqa: SLF001
+    return {(process.pid, key) for process, key in sent + ending if process in idle}
 
 
 @worker_process_shutdown.connect(weak=False)

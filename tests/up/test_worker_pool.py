@@ -21,6 +21,7 @@ class FakeWorker:
     def __init__(self):
         self.hub, self.now, self.timers, self.tasks = self, 0.0, [], []
         self.num_processes, self.stopped = 1, 0
+        self._pool = SimpleNamespace(_cache={}, _pool=[])
         self.maintain_pool = Mock()
         self.scaler = worker_pool.OnDemandAutoscaler(self, 2, 1, worker=self)
 
@@ -99,3 +100,26 @@ def test_after_a_reconnect_the_worker_takes_tasks_for_its_largest_pool(largest, 
     consumer.controller = SimpleNamespace(max_concurrency=largest)
     consumer.pool, consumer.prefetch_multiplier = SimpleNamespace(num_processes=1), 1
     assert consumer.max_prefetch_count == count
+
+
+def test_only_a_process_that_ignores_its_task_or_its_end_is_killed(worker, monkeypatch):
+    killed = set()
+    system = SimpleNamespace(kill=lambda pid, _: killed.add(pid))
+    monkeypatch.setattr(worker_pool, "os", system)
+    processes = {
+        name: SimpleNamespace(pid=pid, _controlled_termination=name == "ending")
+        for pid, name in enumerate(("frozen", "ending", "idle", "busy", "quick"))
+    }
+
+    def job(name, *accepted_by):
+        return SimpleNamespace(
+            _write_to=processes[name], worker_pids=lambda: accepted_by
+        )
+
+    pool = vars(vars(worker)["_pool"])
+    pool["_pool"] = list(processes.values())
+    lasting = {1: job("frozen"), 2: job("busy", 3), 3: job("busy")}
+    for key, expected in ((4, set()), (5, {0, 1})):
+        pool["_cache"] = lasting | {key: job("quick")}
+        worker.advance(QUIET_SECONDS)
+        assert killed == expected

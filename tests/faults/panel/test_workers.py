@@ -224,3 +224,15 @@ def assert_no_warnings(panel, operation):
     """Check that no "already exists" warning was logged."""
     levels = {event["level"] for event in panel.events(operation)}
     assert levels == {"info"}
+
+
+def test_a_worker_replaces_its_frozen_idle_pool_processes(embedded):
+    panel, name = embedded, unique("f")
+    worker, log = panel.panel.pids()["worker"], panel.panel.home.logs / "worker.log"
+    until(lambda: all(p.status() == "sleeping" for p in panel.pool()), TIMEOUT)
+    pool = [process.pid for process in until(panel.pool, TIMEOUT)]
+    with frozen_without_locks(panel, *pool):
+        until(lambda: not any(map(alive, pool)), 2 * TIMEOUT, log.read_text)
+    panel.succeeded(panel.begin(name))
+    assert panel.panel.pids()["worker"] == worker
+    panel.remove(name)
