@@ -21,3 +21,8 @@ switchTheme();
 issueCertificates();
 submitOnce();
 pollForUpdates();
+// The server does not know the anchor to return to after a switch of the language.
+document.addEventListener("submit", ({ target, submitter }) => {
+  const next = submitter?.name === "language" && target.elements.next;
+  if (next) next.value = next.value.split("#")[0] + location.hash;
+});
