@@ -81,6 +81,9 @@ class Connection:
         except (OSError, HTTPException) as error:
             connection.close()
             raise self.lost_error() from error
+        except KeyboardInterrupt:
+            connection.close()
+            raise
         if response.status >= HTTPStatus.MULTIPLE_CHOICES:
             with response:
                 refusal = self._response_error(response)

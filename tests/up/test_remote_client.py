@@ -332,3 +332,25 @@ def test_interrupted_download_keeps_the_earlier_file(server, tmp_path):
     assert run(server, "save-snapshot shop a.db", START, *events) == 1
 
     assert [path.read_text() for path in tmp_path.iterdir()] == ["earlier"]
+
+
+def test_a_second_ctrl_c_does_not_wait_for_a_frozen_panel(server, monkeypatch):
+    thawed, respond = threading.Event(), ScriptedPanel.do_POST
+
+    def freeze_at_the_input(handler):
+        if not server.received:
+            return respond(handler)
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+        return thawed.wait()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(ScriptedPanel, "do_POST", freeze_at_the_input)
+        patch.setattr("etcdpanel.remote.connection.TIMEOUT_SECONDS", None)
+        patch.setattr(sys.stdout, "flush", partial(signal.raise_signal, signal.SIGINT))
+        try:
+            assert (
+                run(server, "list-clusters", START, {"event": "stdout", "text": ""})
+                == 130
+            )
+        finally:
+            thawed.set()
