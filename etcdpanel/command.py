@@ -84,7 +84,7 @@ def get_help_or_version(name: str, args: list[str]) -> str:
 
         return render_help(name, args)
     # `manage.py --version` prints Django's version, as usual.
-    if args == ["--version"] and name == "etcdpanel":
+    if args in (["--version"], ["version"]) and name == "etcdpanel":
         from importlib.metadata import version
 
         python = platform.python_version()

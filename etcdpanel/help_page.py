@@ -14,7 +14,7 @@ from clusters.core.command_lookup import normalize_word
 from clusters.core.command_names import NOUNS, TOP_LEVEL
 from etcdpanel import __version__
 from etcdpanel.home import from_environment
-from etcdpanel.installation import ROOT
+from etcdpanel.installation import MANUAL, ROOT
 
 CLUSTERS_DIR = ROOT / "clusters"
 
@@ -166,6 +166,8 @@ def _topic(
         lines.append(
             translate(_("Django's own commands: %s")) % f"{program} help --all"
         )
+    if "panel" in nouns:  # /help/ is gone when the panel has to be restored
+        lines.append(translate(_("The manual, as Markdown: %s")) % MANUAL)
     return lines
 
 

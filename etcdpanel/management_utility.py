@@ -8,6 +8,7 @@ from django.apps import apps
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
+from django.db.backends.signals import connection_created
 
 from clusters.core.command_lookup import get_module
 from clusters.core.command_names import TOP_LEVEL, VERBS
@@ -15,6 +16,7 @@ from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel.help_page import USER_COMMANDS
 from etcdpanel.suggestions import report_unknown_command
 from etcdpanel.up.console import print_error
+from etcdpanel.up.schema_check import check_schema
 
 
 class PanelManagementUtility(ManagementUtility):
@@ -63,11 +65,19 @@ class PanelManagementUtility(ManagementUtility):
 def execute(argv: list[str]) -> int:
     """Run a command; report an invalid setting in one line, without a traceback."""
     gc.disable()  # until the command is loaded, which creates no garbage
+    connection_created.connect(_check_first_connection)
     try:
         PanelManagementUtility(argv).execute()
     except ImproperlyConfigured as error:
         print_error(str(error))
         return 1
     finally:
+        connection_created.disconnect(_check_first_connection)
         gc.enable()
     return 0
+
+
+def _check_first_connection(connection: object, **_: object) -> None:
+    """Check only on connecting, because some commands need no database."""
+    check_schema(connection)
+    connection_created.disconnect(_check_first_connection)

@@ -1,7 +1,9 @@
 """The commands for a server on which systemd or Docker supervises each process."""
 
 import os
+import warnings
 from argparse import Namespace
+from contextlib import closing, suppress
 from pathlib import Path
 
 from etcdpanel.deploy_files import write_deploy_files
@@ -10,6 +12,7 @@ from etcdpanel.standalone_parsers import build_server_parser
 from etcdpanel.up.__main__ import apply_address_options
 from etcdpanel.up.prepare import check_settings
 from etcdpanel.up.process_specs import UVICORN_ARGUMENTS
+from etcdpanel.up.schema_check import check_schema
 
 
 def main(command: str, arguments: list[str]) -> int:
@@ -24,6 +27,8 @@ def _run_process(command: str, options: Namespace) -> int:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     apply_address_options(options)
     check_settings()
+    if command in {"web", "worker"}:
+        _check_database()
     match command:
         case "prepare":
             from etcdpanel.up import prepare
@@ -40,6 +45,19 @@ def _run_process(command: str, options: Namespace) -> int:
 
             return worker.main()
     return 0
+
+
+def _check_database() -> None:
+    """Refuse a newer database. A process may start while its database is down."""
+    from django.db import OperationalError, connection
+
+    with (
+        suppress(OperationalError),
+        closing(connection),
+        # Django warns of queries before its setup, which each process does itself.
+        warnings.catch_warnings(action="ignore", category=RuntimeWarning),
+    ):
+        check_schema(connection)
 
 
 def _serve() -> None:

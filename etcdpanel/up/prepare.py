@@ -21,6 +21,12 @@ from etcdpanel import home as panel_home
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.up.console import EXIT_BAD_SETTING, print_error, say
+from etcdpanel.up.schema_check import (
+    APPLIED_MIGRATIONS,
+    check_schema,
+    exit_if_newer,
+    list_migrations,
+)
 
 ADMIN = "admin"
 
@@ -78,19 +84,17 @@ def database_is_ready(home: Home) -> bool:
     """Return whether SQLite is already prepared; ten times faster than migrating."""
     if env.secret("ETCDPANEL_DATABASE_URL") or not home.database.exists():
         return False
-    expected = {path.stem for path in ROOT.glob("clusters/migrations/0*.py")}
     read_only_uri = f"{home.database.as_uri()}?mode=ro"
     try:
         with closing(sqlite3.connect(read_only_uri, uri=True)) as db:
             ((version,),) = db.execute("PRAGMA user_version")
             ((has_users,),) = db.execute("SELECT EXISTS (SELECT 1 FROM auth_user)")
-            # Migrations may have been reverted for a downgrade to an older release.
-            applied = db.execute(
-                "SELECT name FROM django_migrations WHERE app = 'clusters'"
-            )
-            is_migrated = expected <= {name for (name,) in applied}
+            applied = {name for (name,) in db.execute(APPLIED_MIGRATIONS)}
     except sqlite3.Error:
         return False
+    exit_if_newer(applied)
+    # Migrations may have been reverted for a downgrade to an older release.
+    is_migrated = list_migrations() <= applied
     return version == packages_version() and is_migrated and bool(has_users)
 
 
@@ -104,9 +108,11 @@ def record_packages_version() -> None:
 
 def migrate() -> None:
     from django.core.management import call_command
+    from django.db import connection
 
     from clusters.models import Host
 
+    check_schema(connection)
     call_command("migrate", interactive=False, verbosity=0)
     Host.make_first()
 

@@ -2,8 +2,10 @@
 
 import os
 import re
+import sqlite3
 import subprocess
 import sys
+from contextlib import closing
 
 import django
 import pytest
@@ -12,9 +14,10 @@ from packaging.version import Version
 
 from clusters.core.command_names import NOUNS, TOP_LEVEL, VERBS
 from etcdpanel import __version__, help_page, suggestions
-from etcdpanel.home import ROOT
+from etcdpanel.home import ROOT, Home
 from etcdpanel.suggestions import suggest_commands
 from tests.offline import OFFLINE
+from tests.ports import free_port
 from tests.promises.stored import recordings
 
 CURRENT = {*VERBS, *TOP_LEVEL, *help_page.OWN_COMMANDS}
@@ -172,8 +175,9 @@ def test_invalid_setting_prints_one_line(etcdpanel):
     assert done.stderr == "ETCDPANEL_HTTPS must be True or False, not 'yes'\n"
 
 
-def test_version_is_the_package_version(etcdpanel):
-    assert etcdpanel("--version").stdout.startswith(f"etcdpanel {__version__} (Django ")
+@pytest.mark.parametrize("word", ["--version", "version"])
+def test_version_is_the_package_version(etcdpanel, word):
+    assert etcdpanel(word).stdout.startswith(f"etcdpanel {__version__} (Django ")
 
 
 def test_manage_py_prints_the_django_version(etcdpanel):
@@ -203,3 +207,26 @@ def test_version_is_the_newest_release_or_a_development_version_after_it():
 
 def test_a_topic_of_help_may_be_singular(etcdpanel):
     assert etcdpanel("help", "Backup").stdout == etcdpanel("help", "backups").stdout
+
+
+@pytest.mark.parametrize("topic", ["all", "backup", "panel"])
+def test_help_says_where_the_manual_is(topic):
+    assert help_page.render_help("etcdpanel", ["help", topic]).endswith(
+        f"{ROOT}/docs\n"
+    )
+
+
+@pytest.mark.parametrize(
+    "line", ["prepare", "web", "worker", "migrate", "cluster list"]
+)
+def test_a_newer_database_is_refused_and_left_unchanged(etcdpanel, tmp_path, line):
+    (tmp_path / "home").mkdir(mode=0o700)
+    with closing(sqlite3.connect(Home(tmp_path / "home").database)) as database:
+        database.execute(
+            "CREATE TABLE django_migrations AS SELECT 'clusters' app, '0999_later' name"
+        )
+        done = etcdpanel(*line.split(), ETCDPANEL_PORT=str(free_port()))
+        assert len(database.execute("SELECT * FROM sqlite_master").fetchall()) == 1
+    (message,) = done.stderr.splitlines()
+    assert done.returncode == 2
+    assert "has migrated this database (to 0999_later)" in message

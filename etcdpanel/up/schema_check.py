@@ -1,0 +1,35 @@
+"""Refuse a database that a newer version of the panel has migrated."""
+
+import sys
+from collections.abc import Iterable
+from typing import Any
+
+from etcdpanel import __version__
+from etcdpanel.home import ROOT
+from etcdpanel.up.console import EXIT_BAD_SETTING, print_error
+
+APPLIED_MIGRATIONS = "SELECT name FROM django_migrations WHERE app = 'clusters'"
+
+
+def list_migrations() -> set[str]:
+    return {path.stem for path in ROOT.glob("clusters/migrations/0*.py")}
+
+
+def exit_if_newer(applied: Iterable[str]) -> None:
+    """Compare the last names only, because some earlier migrations were renamed."""
+    if (last := max(applied, default="")) > max(list_migrations()):
+        print_error(
+            f"A newer version of the panel has migrated this database (to {last}), so "
+            f"etcdpanel {__version__} cannot use it. Install that version again, or "
+            "restore a backup from before the upgrade into an empty database with "
+            "`etcdpanel panel restore FILE`."
+        )
+        sys.exit(EXIT_BAD_SETTING)
+
+
+def check_schema(connection: Any) -> None:
+    """Check one of Django's connections. An empty database passes."""
+    with connection.cursor() as cursor:
+        if "django_migrations" in connection.introspection.table_names(cursor):
+            cursor.execute(APPLIED_MIGRATIONS)
+            exit_if_newer(name for (name,) in cursor.fetchall())
