@@ -24,11 +24,11 @@ from django.db import transaction  # noqa: E402
 from django.db.models.functions import Now  # noqa: E402
 
 from clusters.core.text import Text  # noqa: E402
-from clusters.engine.lease.owner import current_owner  # noqa: E402
 from clusters.engine.operations import transitions  # noqa: E402
 from clusters.engine.operations.journal import Journal  # noqa: E402
 from clusters.models import Operation  # noqa: E402
 from clusters.models.event import LogLine  # noqa: E402
+from clusters.models.lease_owner import current_owner  # noqa: E402
 from clusters.models.operation import OperationKind, OperationState, Via  # noqa: E402
 from etcdpanel.up.console import say as print_line  # noqa: E402
 

@@ -39,7 +39,7 @@ from clusters.models import (
     StateTransition,
 )
 from clusters.models.compiled import compiled_once
-from clusters.models.lease import new_owner
+from clusters.models.lease_owner import find_dead_owners, new_process_owner
 from clusters.models.operation import OperationState, Via
 from clusters.models.panel_state import get_panel_state
 from clusters.models.rollout import OPEN_STATES, RolloutState
@@ -89,9 +89,11 @@ def _running_rollouts() -> QuerySet[Rollout, uuid.UUID]:
 
 
 def _take_step(pk: uuid.UUID) -> bool:
-    row, owner = Rollout.objects.filter(pk=pk), new_owner()
+    row, owner = Rollout.objects.filter(pk=pk), new_process_owner()
     running, state = row.filter(state=RolloutState.RUNNING), get_panel_state()
-    if not state.may_make_changes or not Rollout.acquire(running, owner, LEASE):
+    if not state.may_make_changes:
+        return False
+    if not Rollout.acquire(running, owner, LEASE, find_dead_owners(running)):
         return False
     try:
         if (rollout := row.filter(owner=owner).first()) is None:

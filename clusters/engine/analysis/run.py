@@ -26,9 +26,9 @@ from clusters.engine.analysis.history import read_history
 from clusters.engine.analysis.kubernetes import refresh_kubernetes
 from clusters.engine.analysis.slow_requests import find_slow_requests
 from clusters.engine.analysis.writes import measure_writes
-from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.models import Analysis, CheckupEvidence, Observation, Snapshot
 from clusters.models.analysis import NONE, AnalysisState
+from clusters.models.lease_owner import current_owner, find_dead_owners
 from clusters.models.load_facts import read_load_facts
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.space_facts import build_space_facts

@@ -37,9 +37,9 @@ from clusters.engine.backups.segment_copies import (
     pending_segment_downloads,
 )
 from clusters.engine.error_isolation import ignore_errors_if_deleted
-from clusters.engine.lease.owner import current_owner, find_dead_owners
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
+from clusters.models.lease_owner import current_owner, find_dead_owners
 from clusters.models.panel_state import get_panel_state, may_make_changes
 
 log = logging.getLogger(__name__)

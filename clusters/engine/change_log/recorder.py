@@ -21,9 +21,9 @@ from clusters.engine.change_log.leases import claim_clusters
 from clusters.engine.change_log.recording import Recording
 from clusters.engine.change_log.upkeep import LogUpkeep
 from clusters.engine.health.threads import logged_errors
-from clusters.engine.lease.owner import current_owner
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import ChangeRecorder, ChangeSegment, Place
+from clusters.models.lease_owner import current_owner
 from clusters.models.panel_state import may_make_changes
 
 UPKEEP_SECONDS = 20.0

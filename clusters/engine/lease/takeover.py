@@ -11,9 +11,9 @@ from clusters.engine.lease.liveness import (
     database_restarted_since_renewal,
     is_lock_released,
 )
-from clusters.engine.lease.owner import is_alive, is_dead
 from clusters.models import Operation
 from clusters.models.compiled import compiled_once
+from clusters.models.lease_owner import is_alive, is_dead
 from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)

@@ -15,7 +15,6 @@ from clusters.engine.health.outdated_definition import DefinitionGuard, Outdated
 from clusters.engine.hosts import ownership
 from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.liveness import LivenessLock
-from clusters.engine.lease.owner import current_owner, is_alive
 from clusters.engine.lease.takeover import release_if_abandoned
 from clusters.engine.operations import transitions
 from clusters.engine.operations.epoch_guard import require_current_epoch
@@ -24,6 +23,7 @@ from clusters.engine.operations.migration_records import requeue_source_check
 from clusters.engine.operations.planning import freeze_plan
 from clusters.engine.operations.step_runner import StepRunner
 from clusters.models import Operation
+from clusters.models.lease_owner import current_owner, is_alive
 from clusters.models.operation import ACTIVE_STATES, OperationState
 
 log = logging.getLogger(__name__)

@@ -12,11 +12,11 @@ from clusters.core.text import NOTHING, say
 from clusters.engine import routing, wiring
 from clusters.engine.hosts import ownership
 from clusters.engine.job import Backends
-from clusters.engine.lease.owner import current_owner
 from clusters.engine.preflight import check_host
 from clusters.engine.preflight.discovery import check_discovery
 from clusters.models import Check
 from clusters.models.check import CheckState
+from clusters.models.lease_owner import current_owner
 
 
 def run_check(check_id: uuid.UUID) -> bool:

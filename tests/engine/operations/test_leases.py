@@ -19,11 +19,11 @@ from clusters.engine.health import full_check
 from clusters.engine.lease import Lease, LeaseLostError
 from clusters.engine.lease import liveness as presences
 from clusters.engine.lease.liveness import LivenessLock, is_lock_released
-from clusters.engine.lease.owner import current_owner, is_dead
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.journal import Journal
 from clusters.models import Cluster, DiscoveryToken, Host, Observation, Operation
 from clusters.models.event import LogLine
+from clusters.models.lease_owner import current_owner, is_dead
 from tests.up.panels import until
 
 LEASE = timedelta(seconds=30)

@@ -1,5 +1,6 @@
 """Two workers that advance rollouts, or start automatic defragmentation."""
 
+import subprocess
 from datetime import timedelta
 
 from django.utils import timezone
@@ -8,7 +9,7 @@ from clusters.actions.automatic_maintenance import start_due_defragmentation
 from clusters.actions.health import refresh
 from clusters.actions.rollouts import requests, runner
 from clusters.engine.health import full_check
-from clusters.models import Cluster, Observation, Operation, Rollout
+from clusters.models import Cluster, Observation, Operation, Rollout, lease_owner
 from tests.engine.conftest import ACTOR
 from tests.engine.frozen_workers import freeze_at
 
@@ -64,3 +65,26 @@ def test_two_workers_start_one_automatic_defragmentation(
     first.finish()
 
     assert Operation.objects.filter(kind="defragment").count() == 1
+
+
+def test_a_rollout_continues_as_soon_as_its_monitor_is_dead(form, monkeypatch):
+    request_rollout(form)
+    started = Operation.objects.filter(finished_at=None)
+    with subprocess.Popen(["/bin/cat"], stdin=subprocess.PIPE) as monitor:
+        with monkeypatch.context() as patch:
+            process = lease_owner.owner_of(monitor.pid)
+            patch.setattr(lease_owner, "current_owner", lambda: process)
+            owner = lease_owner.new_process_owner()
+        Rollout.acquire(Rollout.objects.all(), owner, runner.LEASE)
+        runner.advance_rollouts()
+        assert not started.exists()
+        monitor.kill()
+    runner.advance_rollouts()
+    assert started.exists()
+
+
+def test_an_owner_fits_its_column_on_a_machine_with_a_long_name(monkeypatch):
+    uncached = vars(lease_owner)["_get_machine_id"].__wrapped__
+    monkeypatch.setattr(lease_owner, "_get_machine_id", uncached)
+    monkeypatch.setattr(lease_owner.platform, "node", lambda: "n" * 63)
+    assert len(lease_owner.new_process_owner()) <= Rollout.owner.field.max_length

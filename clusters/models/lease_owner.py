@@ -17,13 +17,17 @@ from django.db.models import QuerySet
 _PROC = Path("/proc")
 _BOOT_ID = _PROC / "sys/kernel/random/boot_id"
 _STARTTIME = 19  # after the name, which may hold blanks
+_MAX_NAME_LENGTH = 24  # so that an owner fits columns of 100 characters
 
 _DEAD = {psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD}
 
 
 @functools.lru_cache(maxsize=1)
 def _get_machine_id() -> str:
-    return f"{platform.node()[:40]}-{uuid.getnode():x}"
+    name = platform.node()
+    if len(name) > _MAX_NAME_LENGTH:
+        name = uuid.uuid5(uuid.NAMESPACE_DNS, name).hex[:_MAX_NAME_LENGTH]
+    return f"{name}-{uuid.getnode():x}"
 
 
 def current_owner() -> str:
@@ -31,15 +35,20 @@ def current_owner() -> str:
     return owner_of(os.getpid())
 
 
+def new_process_owner() -> str:
+    """Return an owner for one claim, which also tells when this process is dead."""
+    return f"{current_owner()}|{uuid.uuid4().hex[:8]}"
+
+
 def is_dead(owner: str) -> bool:
     """Return whether an owner is certainly dead; False on other machines."""
-    parts = owner.split("|")
+    parts = owner.split("|")[:4]
     if len(parts) != 4 or parts[0] != _get_machine_id():  # noqa: PLR2004 (as in _name)
         return False
     if parts[1] != _get_boot_id():
         return True
     pid = int(parts[2])
-    return owner_of(pid) != owner or _is_zombie(pid)
+    return owner_of(pid) != "|".join(parts) or _is_zombie(pid)
 
 
 def find_dead_owners(rows: QuerySet) -> list[str]:
