@@ -17,7 +17,7 @@ def record_saved_users() -> None:
 
 def _on_user_save(instance: User, **_: object) -> None:
     actor, name = Actor(user=None, via=Via.COMMAND), instance.username
-    if instance.pk is None:
+    if not instance.pk:
         record(actor, "user.create", target=name, new=describe_user(instance).settings)
     else:
         record(actor, "user.set_password", target=name)
