@@ -102,19 +102,31 @@ def find_data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue
     if watermark.went_back:
         yield HealthIssue(
             code=IssueCode.DATA_RESET,
-            what=say(
-                "The data went back from revision {before} ({when} UTC) to {after} "
-                "({then} UTC): it was reset or restored outside the panel.",
-                before=watermark.revision,
-                when=_minute(watermark.seen_at),
-                after=watermark.fell_to,
-                then=_minute(watermark.fell_at),
-            ),
+            what=_describe_reset(watermark),
             do=say(
                 "If this was intended, accept the new data. Otherwise stop all "
                 "clients that write to it and restore a backup."
             ),
         )
+
+
+def _describe_reset(watermark: RevisionWatermark) -> Text:
+    if watermark.has_new_log:
+        return say(
+            "The Raft index went back from {before} to {after} ({then} UTC): the data "
+            "was reset or restored outside the panel.",
+            before=watermark.index,
+            after=watermark.low_index,
+            then=_minute(watermark.fell_at),
+        )
+    return say(
+        "The data went back from revision {before} ({when} UTC) to {after} "
+        "({then} UTC): it was reset or restored outside the panel.",
+        before=watermark.revision,
+        when=_minute(watermark.seen_at),
+        after=watermark.fell_to,
+        then=_minute(watermark.fell_at),
+    )
 
 
 def _minute(moment: str) -> str:

@@ -113,7 +113,8 @@ def _evaluate(
     spec, now = cluster.to_spec(), timezone.now().isoformat()
     serving = [report for report in found.reports.values() if report.serves]
     revision = max((report.revision for report in serving), default=0)
-    reached = RevisionWatermark.from_facts(start.previous).advance(revision, now)
+    before = RevisionWatermark.from_facts(start.previous)
+    reached = before.advance(revision, now, serving)
     divergent = find_divergent_ids(cluster)
     odd = [member.name for member in found.members if member.id in divergent.members]
     differences = find_divergence_issues(divergent._replace(members=odd))

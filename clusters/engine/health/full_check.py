@@ -459,7 +459,8 @@ def _build_result(
     before = RevisionWatermark.from_facts(check.start.previous)
     known = get_expected_cluster_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
-    reached = before.advance(_revision(verified), timezone.now().isoformat())
+    now = timezone.now().isoformat()
+    reached = before.advance(_revision(verified), now, verified.reports.values())
     divergence = NO_DIVERGENCE if check.start.is_quick else find_divergence(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost

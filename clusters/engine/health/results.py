@@ -202,6 +202,9 @@ class _Batch:
 
     def _time_revision(self, result: CheckResult, stored: ClusterHealthFacts) -> None:
         revision, known = result.revision, stored.get("timed_revision", 0)
+        reached = RevisionWatermark.from_facts(result.observation.cluster_facts)
+        if reached.low_index and not reached.fell_to:
+            revision = 0  # only the next check tells whether it is of the same data
         if (
             revision
             and result.start.previous.get("timed_revision", 0) <= revision < known
@@ -209,8 +212,13 @@ class _Batch:
             revision = known  # no reset: a check that began later was stored first
         result.observation.cluster_facts["timed_revision"] = revision
         if revision != known:
+            was_new = RevisionWatermark.from_facts(stored).has_new_log
             self._revisions[result.cluster.pk] = revision_times.RevisionChange(
-                result.cluster.etcd_id, revision, result.start.time, stored
+                result.cluster.etcd_id,
+                revision,
+                result.start.time,
+                stored,
+                is_reset=reached.has_new_log and not was_new,
             )
 
     def _extend_trend(self, result: CheckResult, stored: ClusterHealthFacts) -> None:

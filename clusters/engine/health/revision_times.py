@@ -25,6 +25,7 @@ class RevisionChange(NamedTuple):
     revision: int
     began_at: float
     stored: ClusterHealthFacts
+    is_reset: bool = False  # even if the revision is higher
 
 
 def store(changes: Mapping[uuid.UUID, RevisionChange], now: float) -> None:
@@ -33,12 +34,12 @@ def store(changes: Mapping[uuid.UUID, RevisionChange], now: float) -> None:
         return
     latest = {row.cluster_id: row for row in _latest(frozenset(changes))}
     updated, added = [], []
-    for cluster_id, (etcd_id, revision, began_at, stored) in changes.items():
+    for cluster_id, (etcd_id, revision, began_at, stored, is_reset) in changes.items():
         lineage, is_new = now, bool(revision)
         if row := latest.get(cluster_id):
             was_seen = stored.get("timed_revision") == row.revision
             last = row.to_sighting(stored["probed_at"] if was_seen else 0)
-            is_continued = last.is_continued_by(etcd_id, revision)
+            is_continued = not is_reset and last.is_continued_by(etcd_id, revision)
             lineage = last.lineage if is_continued else now
             is_new &= not (is_continued and revision == last.revision)
             expiry = last.get_expiry(now, ends_lineage=not is_continued)

@@ -220,7 +220,7 @@ def _repeat(
         return None
     revision = max(report.revision for report in reports.values())
     before = RevisionWatermark.from_facts(stored)
-    reached = before.advance(revision, timezone.now().isoformat())
+    reached = before.advance(revision, timezone.now().isoformat(), reports.values())
     if reached.went_back:
         return None
     names = {member.pk: member.name for member in due.members}

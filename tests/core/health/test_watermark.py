@@ -3,6 +3,7 @@
 import pytest
 
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.observed import MemberReport
 
 pytestmark = pytest.mark.quick
 
@@ -67,3 +68,39 @@ def test_concurrent_checks_do_not_undo_each_other(mine, latest, kept):
 def test_watermark_is_stored_in_facts_and_optional():
     assert RevisionWatermark.from_facts(FELL.as_facts()) == FELL
     assert RevisionWatermark.from_facts({"serving": 1}) == RevisionWatermark()
+
+
+def follow(mark, *indexes, cluster_id=1):
+    """Store checks with these Raft indexes, at a rising revision."""
+    for index in indexes:
+        report = MemberReport(
+            endpoint="a:1",
+            reachable=True,
+            linearizable=True,
+            leader_id=1,
+            cluster_id=cluster_id,
+            raft_index=index,
+        )
+        mark = mark.advance(mark.revision + 1, "14:04", [report]).merge(mark, mark)
+    return mark
+
+
+@pytest.mark.parametrize(
+    ("indexes", "went_back"),
+    [
+        ((900, 8, 9), True),
+        ((900, 0, 8, 9, 2000), True),
+        ((900, 8, 901, 8), False),  # a member replays its log, twice
+        ((900, 850, 870), False),  # followers behind a load balancer
+        ((900, 0, 0), False),  # not reported
+    ],
+)
+def test_a_new_raft_log_is_a_reset_although_the_revision_rises(indexes, went_back):
+    mark = follow(BEFORE, *indexes)
+
+    assert (mark.went_back, mark.revision) == (went_back, 4711 + len(indexes))
+    assert not follow(mark.accepted(), 10, 11, 12).went_back
+
+
+def test_the_raft_index_of_another_cluster_id_is_not_compared():
+    assert not follow(follow(BEFORE, 900), 8, 9, cluster_id=2).went_back

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import subprocess
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -233,3 +234,33 @@ def test_the_state_is_unknown_while_the_ssh_host_is_away(gateways, tmp_path) -> 
         page = await_state("prod", "unknown")
         assert page.verdict.code == "host_unreachable"
         assert [member.status for member in page.members] == ["unknown"]
+
+
+@pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
+def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, line) -> None:
+    with running_etcd(tmp_path, line=line) as etcd:
+        (member,), file = etcd.members, str(tmp_path / "snapshot.db")
+        etcd.etcdctl("snapshot", "save", file)
+        for _ in range(12):
+            etcd.etcdctl("put", "key", "value")
+        store_external("prod", etcd.settings)
+        await_state("prod", "healthy")
+        member.kill()
+        member.start()
+        for _ in range(3):  # a restart keeps the Raft log
+            assert not await_state("prod", "healthy").went_back
+
+        member.kill()
+        shutil.rmtree(member.folder / "data")
+        same = [f for f in member.flags if f.startswith(("--name", "--data", "--init"))]
+        restore = [member.binary.with_name("etcdutl"), "snapshot", "restore", file]
+        bump = ["--bump-revision=1000", "--mark-compacted"]
+        subprocess.run([*restore, *same, *bump], check=True)
+        member.start()
+
+        page = check_until("prod", lambda page: page.went_back)
+        assert (page.verdict.code, page.found_id) == ("data_anew", "")
+        assert "The Raft index went back" in page.verdict.what
+        actions.accept_cluster_id(ACTOR, "prod")
+        for _ in range(3):
+            assert not await_state("prod", "healthy").went_back

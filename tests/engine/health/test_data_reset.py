@@ -9,7 +9,7 @@ from clusters.core.errors import ConflictError
 from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
-from clusters.models import Cluster, Observation, Operation
+from clusters.models import Cluster, Observation, Operation, RevisionTime
 from tests.engine.conftest import ACTOR
 
 
@@ -106,3 +106,23 @@ def test_revision_of_an_unaccepted_cluster_id_is_ignored(written, monkeypatch):
     assert get_health(written).state == "healthy", "the right data are back"
     facts = Observation.objects.get(cluster=written).facts
     assert facts["reached"]["revision"] == 4
+
+
+def test_a_restore_with_a_bumped_revision_begins_a_lineage(
+    written, run_round, monkeypatch
+):
+    probe, numbers = FakeConnection.probe, {"raft_index": 900}
+    monkeypatch.setattr(
+        FakeConnection, "probe", lambda *a: replace(probe(*a), **numbers)
+    )
+    run_round()
+    for count in range(3):
+        numbers.update(raft_index=5 + count, revision=1000 + count)
+        run_round()
+
+    assert "from 900 to 5 " in queries.cluster_page("a").verdict.what
+    lineages = dict(RevisionTime.objects.values_list("revision", "lineage"))
+    assert lineages[4] < lineages[1001] == lineages[1002]
+    assert 1000 not in lineages
+    actions.accept_cluster_id(ACTOR, "a")
+    assert [get_health(written).state for _ in range(3)] == ["healthy"] * 3
