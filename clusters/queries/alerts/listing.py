@@ -54,8 +54,8 @@ class AlertRow:
     analysis_path: str = ""
 
     @property
-    def leads_to_analysis(self) -> bool:
-        return self.path.endswith(_ANALYSIS_PAGE)
+    def button_path(self) -> str:
+        return self.analysis_path if self.path.endswith(_ANALYSIS_PAGE) else self.path
 
     @property
     def silence_fields(self) -> dict[str, str]:
