@@ -147,10 +147,13 @@ class AlertChanges:
     def _update(self, key: AlertKey, alert: Alert) -> None:
         context, before = self._context, _values(alert)
         found = context.findings.get(key, alert.cluster_names)
+        silences = self._silences
         if isinstance(found, Condition):
             self._describe(alert, found)
+            if found.exceeds_host:  # a host's silence would not match `no_quorum`
+                silences = [one for one in silences if one.rule or not one.host_id]
         alert.is_silenced = is_silenced(
-            self._silences, alert.rule, alert.cluster_names, alert.host_id
+            silences, alert.rule, alert.cluster_names, alert.host_id
         )
         step = advance(
             Progress.from_json(alert.progress),

@@ -9,7 +9,15 @@ from clusters.core.alerts.clock import WARM_UP_SECONDS, Clock
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.summary import HealthSummary
 from clusters.core.text import say
-from clusters.models import Alert, Member, Observation, Operation, StepRecord
+from clusters.models import (
+    Alert,
+    Host,
+    Member,
+    Observation,
+    Operation,
+    Silence,
+    StepRecord,
+)
 from clusters.queries.alerts.conditions import next_steps, observed
 from tests.alert_evaluation import (
     ANSWERING,
@@ -398,3 +406,24 @@ def test_absent_worker_is_reported_as_its_host(alerts):
     assert alerts.after() + alerts.after(WARM_UP_SECONDS) == []
     assert alerts.after(60) == [("firing", "host_down", "docker")]
     assert str(alerts.events[0].cause).endswith("Not checked: a.")
+
+
+@pytest.mark.parametrize(
+    ("hosts", "rule", "is_notified"),
+    [
+        (("m1", "m1", "m2"), "", True),
+        (("m1", "m1", "m2"), "host_down", False),
+        (("m1", "m1", "m1"), "", False),
+        (SPREAD, "", False),
+    ],
+)
+def test_a_silenced_host_hides_no_lost_quorum_of_a_spread_cluster(
+    alerts, hosts, rule, is_notified
+):
+    cluster = checked_cluster(hosts=hosts)
+    period = {"starts_at": ago(hours=1), "ends_at": ago(hours=-1)}
+    Silence.objects.create(host=Host.objects.get(name="m1"), rule=rule, **period)
+    other = SERVING if hosts == SPREAD else ANSWERING
+    check(cluster, *(CUT_OFF if host == "m1" else other for host in hosts))
+    assert alerts.lasting(60) == [("firing", "host_down", "m1")] * is_notified
+    assert active_alerts() == [("host_down", "firing")]

@@ -177,6 +177,12 @@ class HostOutages:
                 *map(fallback_command, clusters[:_MAX_COMMANDS]),
             ),
             path=f"/hosts/{host.name}/",
+            exceeds_host=any(
+                one.state == ClusterState.NO_QUORUM
+                and self.accounts_for_cluster(one)
+                and len({voter.host_id for voter in one.voters}) > 1
+                for one in clusters
+            ),
             observed_at=seen_at.timestamp()
             if self._context.is_fresh(seen_at)
             else None,
