@@ -1,7 +1,7 @@
 """The exact time of a mass delete, and whether a restore has undone it."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from uuid import UUID
 
 from clusters.backups.change_log import ChangeLogFolder
-from clusters.core.backups.change_log import PERIOD_SECONDS, Segment
+from clusters.core.backups.change_log import BUCKET_SECONDS, PERIOD_SECONDS, Segment
 from clusters.core.backups.key_restore import KeyOutcome, KeySelection
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.encoding import key_from_text
@@ -59,26 +59,40 @@ def refine_mass_delete(cluster_uuid: str, found: MassDelete) -> MassDelete:
     if deletes < _BURST_SHARE * counts.total():
         deletes = counts.total()
     prefix = _common_prefix([one.prefix for one in burst])
-    is_undone = _count_restored(cluster_uuid, start, prefix) >= deletes or _is_rewound(
+    restored = _count_restored(cluster_uuid, start, until, prefix)
+    is_undone = restored >= deletes or _is_rewound(
         cluster_uuid, start, burst[0].revision
     )
     return replace(found, start=start, deletes=deletes, is_undone=is_undone)
 
 
-def _load(cluster_uuid: str, since: float, until: float) -> Iterator[_Second]:
+def _find_segments(
+    cluster_uuid: str, since: float, until: float
+) -> list[ChangeSegment]:
+    """Return the segments that may have changes in this period."""
     near = ChangeSegment.usable(cluster_uuid).filter(
         until__range=(since, until + PERIOD_SECONDS)
     )
+    return [
+        row
+        for row in near
+        if any(since - BUCKET_SECONDS < at < until for at, _, _ in row.activity or ())
+    ]
+
+
+def _is_quick(rows: Collection[ChangeSegment]) -> bool:
+    changes = sum(p + d for row in rows for _, p, d in row.activity or ())
+    size = sum(row.size for row in rows)
+    return len(rows) <= _MAX_FILES and size <= _MAX_BYTES and changes <= _MAX_CHANGES
+
+
+def _load(cluster_uuid: str, since: float, until: float) -> Iterator[_Second]:
     activity = {
         row: row.activity
-        for row in near
+        for row in _find_segments(cluster_uuid, since, until)
         if row.activity and any(n and since <= at < until for at, _, n in row.activity)
     }
-    is_quick = (
-        len(activity) <= _MAX_FILES
-        and sum(row.size for row in activity) <= _MAX_BYTES
-        and sum(p + d for each in activity.values() for _, p, d in each) <= _MAX_CHANGES
-    )
+    is_quick = _is_quick(activity)
     for row, counts in activity.items():
         exact: tuple[_Second, ...] = ()
         if is_quick and row.is_here:
@@ -102,22 +116,55 @@ def _common_prefix(keys: list[bytes]) -> bytes:
     return commonprefix(keys) or b""  # noqa: RUF071 (keys)
 
 
-def _count_restored(cluster_uuid: str, since: datetime, prefix: bytes) -> int:
-    """Count the keys of later restores whose selection overlaps `prefix`."""
+def _count_restored(
+    cluster_uuid: str, since: datetime, until: float, prefix: bytes
+) -> int:
+    """Count the keys of later restores that were deleted in this period.
+
+    If the log cannot tell, all keys count whose restore overlaps `prefix`.
+    """
     steps = StepRecord.objects.filter(
         operation__cluster=UUID(cluster_uuid),
         operation__created_at__gte=since,
         kind=StepKind.RESTORE_KEYS,
         state=StepState.SUCCEEDED,
     )
-    count = 0
-    for request, result in steps.values_list("operation__request", "result"):
+    count, periods = 0, [(since.timestamp(), until)]
+    columns = ("operation__request", "result", "operation__created_at", "finished_at")
+    for request, result, began, ended in steps.values_list(*columns):
         selection = KeySelection.from_json(request["selection"])
         names = selection.keys or (selection.prefix,)
         chosen = _common_prefix([*map(key_from_text, names)])
         if chosen.startswith(prefix) or prefix.startswith(chosen):
             count += result.get(KeyOutcome.RESTORED, 0)
+            last = (ended or began).timestamp() + BUCKET_SECONDS
+            periods.append((began.timestamp(), last))
+    if not count:
+        return 0
+    rows = {row for one in periods for row in _find_segments(cluster_uuid, *one)}
+    if _is_quick(rows) and all(row.is_here for row in rows):
+        segments = sorted((row.segment for row in rows), key=lambda one: one.first)
+        with suppress(PanelError, OSError):
+            puts, returned = _count_puts(cluster_uuid, tuple(segments), *periods[0])
+            if puts >= count:  # otherwise the restores are not recorded yet
+                return min(count, returned)
     return count
+
+
+@lru_cache(maxsize=_MAX_FILES)
+def _count_puts(
+    cluster_uuid: str, segments: tuple[Segment, ...], since: float, until: float
+) -> tuple[int, int]:
+    """Count the puts after a period's first delete, and its keys that they put back."""
+    folder = ChangeLogFolder(get_snapshot_root(), cluster_uuid)
+    puts, deleted, returned = 0, set(), set()
+    for at, _, event in (e for one in segments for e in folder.read_events([one])):
+        if event.type and since <= at < until:
+            deleted.add(event.kv.key)
+        elif deleted and not event.type:
+            puts += 1
+            returned |= deleted & {event.kv.key}
+    return puts, len(returned)
 
 
 def _is_rewound(cluster_uuid: str, since: datetime, revision: int) -> bool:

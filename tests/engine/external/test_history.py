@@ -133,6 +133,29 @@ def test_deletes_are_undone_exactly_from_the_backups_tab(log, keys, admin_client
     assert keys.values() == before | {"compacted": b"1"}
 
 
+def test_a_mass_delete_is_undone_only_by_a_restore_of_its_own_keys(
+    log, keys, admin_client
+):
+    def is_undone_by(revision):
+        selection = KeySelection(prefix=keys.prefix, changed=True)
+        started = restore_past_keys(ACTOR, "prod", Moment(revision=revision), selection)
+        assert log.finish(started).state == "succeeded"
+        log.reach(logs.current(keys))
+        page = admin_client.get("/clusters/prod/").content.decode()
+        assert "30 deletes" in page
+        return ">undone<" in page
+
+    with log.recording():
+        log.take_base()
+        early = put(keys, **{f"other/{number}": "old" for number in range(30)})
+        put(keys, **{f"other/{number}": "new" for number in range(30)})
+        complete = put(keys, **{f"app/{number}": "1" for number in range(30)})
+        keys.client.delete_prefix(keys.key("app/"))
+        log.reach(logs.current(keys))
+        assert not is_undone_by(early)
+        assert is_undone_by(complete)
+
+
 def test_some_keys_are_taken_from_just_before_their_delete_without_a_change_log(
     keys, finish, admin_client, manage
 ):
