@@ -26,13 +26,15 @@ class KeyWriter:
     """Restores the selected keys among pairs. `guard` runs before each transaction.
 
     A key is written only if its `mod_revision` is still that of the comparison, so
-    repeating a write changes nothing.
+    repeating a write changes nothing. A rename sets `get_old_key`, so that it brings
+    back no key that a client has deleted since the export.
     """
 
     def __init__(
         self, live: RevisionKeys, selection: KeySelection, guard: Callable[[], None]
     ) -> None:
         self._live, self._selection, self._guard = live, selection, guard
+        self.get_old_key: Callable[[bytes], bytes] | None = None
 
     def restore(self, pairs: Iterable[KeyPair]) -> Outcomes:
         """Yield the outcome of each selected key."""
@@ -46,7 +48,8 @@ class KeyWriter:
                 puts.append(put)
             else:
                 yield pair.key, KeyOutcome.LEASE_EXPIRED
-        for batch in _split_into_batches(puts, MAX_BATCH_KEYS):
+        comparisons = 2 if self.get_old_key else 1
+        for batch in _split_into_batches(puts, MAX_BATCH_KEYS // comparisons):
             yield from self._write(batch)
 
     def _can_drop_lease(self, key: bytes) -> bool:
@@ -60,7 +63,8 @@ class KeyWriter:
                 return None
             lease = 0
         mod_revision = 0 if pair.live is None else pair.live.mod_revision
-        return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision)
+        old_key = self.get_old_key(pair.key) if self.get_old_key else b""
+        return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision, old_key)
 
     def _write(self, batch: Sequence[ConditionalPut]) -> Outcomes:
         self._guard()
@@ -81,8 +85,10 @@ class KeyWriter:
         if result == PutResult.TOO_LARGE:
             return KeyOutcome.TOO_LARGE
         # The other writer may be an earlier attempt at this restore.
-        is_restored = self._live.read_current_value(put.key) == put.value
-        return KeyOutcome.RESTORED if is_restored else KeyOutcome.WRITTEN_SINCE
+        if self._live.read_current_value(put.key) == put.value:
+            return KeyOutcome.RESTORED
+        is_gone = put.old_key and self._live.read_current_value(put.old_key) is None
+        return KeyOutcome.SOURCE_MISSING if is_gone else KeyOutcome.WRITTEN_SINCE
 
 
 def delete_sources(

@@ -19,12 +19,16 @@ _MAX_KNOWN_LEASES = 10_000
 
 
 class ConditionalPut(NamedTuple):
-    """A put that requires the key's `mod_revision`, which is 0 for an absent key."""
+    """A put that requires the key's `mod_revision`, which is 0 for an absent key.
+
+    With an `old_key`, as in a rename, that key must still exist.
+    """
 
     key: bytes
     value: bytes
     lease: int
     mod_revision: int
+    old_key: bytes = b""
 
 
 class ConditionalDelete(NamedTuple):
@@ -158,7 +162,11 @@ def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.TxnRequest()
-    for key, value, lease, mod_revision in puts:
+    for key, value, lease, mod_revision, old_key in puts:
+        if old_key:
+            request.compare.add(
+                key=old_key, target="MOD", result="GREATER", mod_revision=0
+            )
         _require_revision(request, key, mod_revision)
         put = request.success.add().request_put
         put.key, put.value, put.lease = key, value, lease

@@ -114,6 +114,7 @@ class ImportProgress(RestoreProgress):
     )
     reasons = SKIP_REASONS | {
         KeyOutcome.LEASE_EXPIRED: say("attached to a lease"),
+        KeyOutcome.SOURCE_MISSING: say("its old key was deleted meanwhile"),
         KeyOutcome.SOURCE_CHANGED: say("not deleted, because its copy is not the same"),
     }
 

@@ -58,6 +58,7 @@ class KeyOutcome(StrEnum):
     # Of the old key, after a rename
     SOURCE_DELETED = "source_deleted"
     SOURCE_CHANGED = "source_changed"
+    SOURCE_MISSING = "source_missing"
     SOURCE_REMAINS = "source_remains"
     # Of an imported key, besides RESTORED
     LEASE_DROPPED = "lease_dropped"

@@ -49,6 +49,7 @@ class _KeyImport(KeyRestore):
             self._keys.cluster_id, live.cluster_id
         )
         self._require_space(live, window)
+        writer.get_old_key = self._keys.get_old_key if self._options.rename else None
         written = set()
         leases = {x.key: x.stored.lease for x in window.pairs if x.stored is not None}
         for key, outcome in writer.restore(window.pairs):

@@ -310,6 +310,16 @@ def test_a_rename_does_not_revive_a_lock_and_names_keys_outside_its_folder(keys)
     assert set(keys.values()) == {"shop/a", "shople"}
 
 
+def test_a_rename_does_not_bring_back_a_key_that_was_deleted_meanwhile(keys):
+    keys.put({"old/kept": b"1", "old/gone": b"1"})
+    old, new = f"{keys.prefix}old/", f"{keys.prefix}new/"
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
+    keys.delete("old/gone")
+    done = run(keys, file_id, prefix=old, new_prefix=new, rename=True)
+    assert (done.condition, set(keys.values())) == ("succeeded", {"new/kept"})
+    assert "its old key was deleted meanwhile" in done.explanation
+
+
 def test_a_rename_that_makes_secrets_unreadable_warns_and_can_be_reversed(keys):
     old, new = f"/registry{keys.prefix}", keys.prefix
     keys.client.put(f"{old}secret", b"k8s:enc:kms:v2:name:\xff")
