@@ -22,7 +22,7 @@ def exit_if_newer(applied: Iterable[str]) -> None:
             f"A newer version of the panel has migrated this database (to {last}), so "
             f"etcdpanel {__version__} cannot use it. Install that version again, or "
             "restore a backup from before the upgrade into an empty database with "
-            "`etcdpanel panel restore FILE`."
+            "`etcdpanel panel restore ARCHIVE --passphrase-file FILE`."
         )
         sys.exit(EXIT_BAD_SETTING)
 
