@@ -27,7 +27,7 @@ _REWORDED = Path(__file__).with_name("reworded.json")
 
 # Message parameters that hold codes, with the function that translates each.
 _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
-    "kind": codes.translate_code,
+    "kind": codes.format_kind,
     "state": codes.translate_code,
     "step": format_step_key,
     "unit": codes.translate_unit,

@@ -76,3 +76,8 @@ def test_rewording_keeps_the_placeholders():
 def test_stored_command_line_uses_the_current_spelling(stored, shown):
     message = {"text": "Run: {command}", "params": {"command": stored}}
     assert texts.translate_stored(message) == f"Run: {shown}"
+
+
+def test_a_message_names_an_operation_as_the_lists_do():
+    text = say("{kind} of {cluster}", kind="prove", cluster="shop")
+    assert translate(text) == "verify of shop"
