@@ -156,20 +156,32 @@ def has_changes(
 
     etcd compacts only committed revisions, so one that is compacted counts as equal.
     """
+    expected = [(event.kv.key, None if event.type else event.kv) for event in events]
+    return read_changes(source, revision, pace) in (None, expected)
+
+
+def read_changes(
+    source: mmap.mmap, revision: int, pace: Callable[[], None], *, partly: bool = False
+) -> list[tuple[bytes, Any]] | None:
+    """Return a revision's keys, each with its KeyValue or with None for a delete.
+
+    Returns None if it is compacted. A compaction at exactly this revision can leave a
+    part of it, which `partly` accepts.
+    """
     from clusters.etcd.compat import etcdrpc
 
     try:
         history = _History(source, revision, pace, lambda _: ())
     except CompactedError:
-        return True
+        return None
+    if history.first == revision and not partly:
+        return None
     prefix = revision.to_bytes(8)
-    stored = [
+    return [
         (key, etcdrpc.KeyValue.FromString(data[start:end]) if is_put else None)
         for name, key, is_put, data, start, end in history.read()
         if name.startswith(prefix)
     ]
-    expected = [(event.kv.key, None if event.type else event.kv) for event in events]
-    return history.first == revision or stored == expected
 
 
 def compute_hash(

@@ -1,15 +1,17 @@
 """Decide whether a recovery continues from its survivor or from stored data."""
 
 from collections.abc import Callable
+from contextlib import suppress
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.folder import SnapshotFolder
-from clusters.backups.rewind import has_changes, read_auth_revision
+from clusters.backups.rewind import has_changes, read_auth_revision, read_changes
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.change_log import Segment, get_log
 from clusters.core.backups.choice import Choice, Wanted, list_newest
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError
 
 
 def find_stored_rival(history: History, survivor: Manifest) -> Choice | None:
@@ -55,9 +57,29 @@ def has_all_writes(
     with open_intact(folder, survivor) as data:
         if last and not has_changes(data, rival.revision, last, pace):
             return False
+    if not last and has_diverged(folder, survivor, rival):
+        return False
     # A change of users takes no revision.
     base = folder.manifest(rival.source.key) if rival.source else None
     return not (base and has_newer_users(folder, base, survivor))
+
+
+def has_diverged(folder: SnapshotFolder, survivor: Manifest, rival: Choice) -> bool:
+    """Return whether the survivor gave the snapshot's last revision to other writes.
+
+    A snapshot that cannot be read here must not prevent the recovery.
+    """
+    if (base := rival.source) is None or base.key == survivor.key:
+        return False
+    with suppress(BackendError):
+        with open_intact(folder, base) as data:
+            last = read_changes(data, base.revision, lambda: None, partly=True)
+        with open_intact(folder, survivor) as data:
+            own = read_changes(data, base.revision, lambda: None)
+        if last and own:
+            values = dict(own)
+            return any(k not in values or values[k] != v for k, v in dict(last).items())
+    return False
 
 
 def has_newer_users(folder: SnapshotFolder, one: Manifest, other: Manifest) -> bool:

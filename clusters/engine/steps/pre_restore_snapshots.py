@@ -20,7 +20,7 @@ from clusters.core.plan.restore import PRE_RESTORE_DATA, PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
-from clusters.engine.backups.survivors import find_stored_rival, is_behind
+from clusters.engine.backups.survivors import find_stored_rival, has_diverged, is_behind
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore_state import (
@@ -199,7 +199,8 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     if job.spec.compares_log or not (rival and rival.source):
         return None  # a later step compares them
     folder = job.backends.catalog.folder
-    return folder.manifest(rival.source.key) if is_behind(saved, rival) else None
+    lacks_writes = is_behind(saved, rival) or has_diverged(folder, saved, rival)
+    return folder.manifest(rival.source.key) if lacks_writes else None
 
 
 def _with_step_tag(job: Job) -> Job:
