@@ -52,7 +52,7 @@ def test_snapshots_of_a_deleted_cluster_are_listed(visitor, home):
         row.cluster_name, "delete", "succeeded", finished_at=row.taken_at
     )
     text = visitor.get("/snapshots/").text
-    assert "deleted" in text
+    assert "a deleted" in text
     assert "etcd2 had different data" in text
 
 
