@@ -80,4 +80,4 @@ def test_stored_command_line_uses_the_current_spelling(stored, shown):
 
 def test_a_message_names_an_operation_as_the_lists_do():
     text = say("{kind} of {cluster}", kind="prove", cluster="shop")
-    assert translate(text) == "verify of shop"
+    assert texts.translate(text) == "verify of shop"
