@@ -1,7 +1,7 @@
 """Reclaim the space that a new member used up by replaying the Raft log.
 
-Defragmentation is not in the log. A member that joins soon after a space shortage
-therefore grows to the old size, and raises NOSPACE for the whole cluster.
+Defragmentation is not in the log. Before etcd 3.6, a member that joins soon after a
+space shortage grows to the old size, and can raise NOSPACE for the whole cluster.
 """
 
 import threading

@@ -61,8 +61,8 @@ def name(driven):
     driven.ended(driven.delete(chosen))
 
 
-def create(driven, name, line, size):
-    wanted = {"version": version(line), "options": {"quota_backend_bytes": QUOTA}}
+def create(driven, name, line, size, quota=QUOTA):
+    wanted = {"version": version(line), "options": {"quota_backend_bytes": quota}}
     driven.succeeded(driven.create(name, "local", size=size, **ports(size), **wanted))
     return endpoints(driven, name)
 
@@ -142,13 +142,16 @@ def test_a_filling_cluster_with_authentication_keeps_its_change_log(
     assert {gap["reason"] for gap in await_recorded(written[-1])["gaps"]} <= {"untimed"}
 
 
-@pytest.mark.parametrize("line", LINES)
-def test_a_member_that_joins_after_a_shortage_leaves_no_alarm(driven, name, line):
-    addresses, path = create(driven, name, line, 3), f"/clusters/{name}/"
+@pytest.mark.parametrize("quota", [QUOTA, 2 * QUOTA], ids=["nearly full", "alarm"])
+def test_a_member_that_joins_after_a_shortage_leaves_no_alarm(driven, name, quota):
+    """From 3.6, a new member gets a snapshot instead of the Raft log."""
+    addresses, path = create(driven, name, "3.5", 3, quota), f"/clusters/{name}/"
     with hot_key(addresses):
         until(lambda: driven.get(path)["verdict"]["code"] == "no_space")
     submit_and_wait(driven, "POST", f"{path}fix-space/", {"keep_options": True})
     call_member(addresses[0], None, lambda client: client.put("before", "1"))
+    if quota != QUOTA:
+        driven.manage("option", "set", name, f"quota_backend_bytes={QUOTA}", "--wait")
     accept = {"accept": ["member_not_lost"]}
     submit_and_wait(driven, "POST", f"{path}members/etcd2/replace/", accept)
 
