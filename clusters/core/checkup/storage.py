@@ -17,6 +17,7 @@ from clusters.core.checkup.results import (
     Passed,
     Results,
     Unchecked,
+    partly_reported,
 )
 from clusters.core.clock import DAY, format_date
 from clusters.core.cluster_finding import Finding, Remedy, Severity
@@ -84,6 +85,8 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
             evidence=tuple(map(_describe_usage, found)),
             remedies=_remedies(facts, _defragment(facts, found)),
         )
+    elif len(measured) < len(facts.members):
+        yield partly_reported(len(measured), len(facts.members))
 
 
 def check_quota(facts: ClusterFacts) -> Results:

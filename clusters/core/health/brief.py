@@ -125,7 +125,8 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
         return HealthBrief()
     leads = summary.state == ClusterState.DEGRADED or first.code in _ALWAYS_FIRST
     cause, act = _THREATS[first.code]
-    return HealthBrief(first.brief or cause, act) if leads else HealthBrief()
+    brief = HealthBrief(first.brief or cause, first.brief_act or act)
+    return brief if leads else HealthBrief()
 
 
 def _down_member_briefs(

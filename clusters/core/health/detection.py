@@ -66,6 +66,8 @@ def find_divergence_issues(found: Divergence) -> Iterator[HealthIssue]:
                 "leader and replace the others, or restore an earlier snapshot. Then "
                 "take a snapshot, which compares them again."
             ),
+            brief=say("The members' data differ"),
+            brief_act=say("Compare the members' keys"),
         )
     elif names := found.members:
         yield HealthIssue(

@@ -32,8 +32,8 @@ class IssueCode(StrEnum):
 class HealthIssue:
     """An issue with its description (`what`), advice (`do`) and commands.
 
-    Only issues with `is_threat` make a cluster unhealthy. `brief` replaces its code's
-    usual words in the cluster list.
+    Only issues with `is_threat` make a cluster unhealthy. `brief` and `brief_act`
+    replace its code's usual cause and next step in the cluster list.
     """
 
     code: IssueCode
@@ -42,6 +42,7 @@ class HealthIssue:
     commands: tuple[str, ...] = ()
     is_threat: bool = True
     brief: Text = NOTHING
+    brief_act: Text = NOTHING
 
     def as_json(self) -> IssueFacts:
         return {

@@ -286,6 +286,12 @@ def test_a_release_that_defragments_unsafely_is_upgraded_first(versions, is_risk
         assert ("Upgrade first" in str(result.items[code].advice)) == is_risky
 
 
+def test_fragmentation_is_not_passed_while_a_member_does_not_answer():
+    first, *others = members("3.6.17", "3.6.17", "3.6.17")
+    result = checkup(members=(replace(first, db_size=0, db_size_in_use=0), *others))
+    assert "2 of 3" in str(result.unchecked["fragmentation"])
+
+
 def test_unread_certificates_are_not_passed():
     result = checkup(is_managed=False, endpoints=("https://10.0.0.1:2379",))
     assert {"server_certificate_expiring", "ca_expiring"} <= set(result.unchecked)

@@ -191,6 +191,8 @@ def test_no_member_is_blamed_if_all_hashes_differ(take, world, change):
     page = queries.cluster_page("a")
     assert page.verdict.code == "differs"
     assert "no majority shows" in str(page.verdict)
+    listed = Cluster.objects.get(name="a").observation.cluster_facts["brief"]
+    assert listed["act"]["text"] == "Compare the members' keys"
     assert "replace" not in getattr(page.next_act, "offer", "")
     assert change("lead", "etcd1").state == "succeeded"
     assert actions.replace_member(ACTOR, "a", "etcd3", accept=["member_not_lost"])
