@@ -54,15 +54,17 @@ _HAS_QUORUM = rf"""has_quorum() {{
 # A key that the cluster created up to revision $has must be in the database $db, where
 # its name is followed by that revision as a protobuf varint. This holds whatever was
 # written or compacted since. Names that etcdctl escapes are left out of the sample.
-REFUSE_OTHER_HISTORY = r"""absent=$(
-  etcdctl get '' --prefix --limit=1000 --keys-only -w fields | awk -v has="${has:-0}" '
+# grep splits a pattern at a newline, so the byte 10 becomes 255 on both sides.
+_COMPARE_SAMPLE = r"""absent=$(
+  printf '%s\n' "$sample" | awk -v has="${has:-0}" '
     /^"Key" : / { key = substr($0, 10, length($0) - 10) }
     /^"CreateRevision" : / && $3 > 0 && $3 <= has + 0 && key !~ /\\/ && n++ < 10 {
       printf "%s\\0020", key
       for (r = $3; r > 127; r = int(r / 128)) printf "\\0%o", r % 128 + 128
-      printf "\\0%o\\0030\n", r
+      printf "\\0%o\\0030\n", (r == 10 ? 255 : r)
     }' | while IFS= read -r entry; do
-    LC_ALL=C grep -qzF -e "$(printf %b "$entry")" "$db" || [ $? != 1 ] || echo yes
+    [ ! -r "$db" ] || LC_ALL=C tr '\n' '\377' <"$db" 2>/dev/null |
+      LC_ALL=C grep -qzF -e "$(printf %b "$entry")" || [ $? != 1 ] || echo yes
   done)
 [ -z "$absent" ] || [ "${GIVE_UP_REVISION:-}" = "$has" ] ||
   fail "The cluster has another history than $db, which may be the only copy.
@@ -70,6 +72,12 @@ If the cluster has lost your keys, stop etcd on the members that serve and keep 
 Then get the steps again, and choose this member (--member) to restore its data.
 If the cluster has your keys, export GIVE_UP_REVISION=$has."
 """.rstrip()
+_READ_SAMPLE = """sample=$(etcdctl get '' --prefix --limit=1000 --keys-only -w fields
+) || [ -z "${has:-}" ] || [ "${GIVE_UP_REVISION:-}" = "$has" ]"""
+_UNREAD = """Cannot list the cluster's keys, so $db may be the only copy of yours.
+Repeat this step as a user who may read all keys, or with ETCDCTL_COMMAND_TIMEOUT=60s.
+If the cluster has your keys, export GIVE_UP_REVISION=$has."""
+REFUSE_OTHER_HISTORY = f'{_READ_SAMPLE} ||\n  fail "{_UNREAD}"\n{_COMPARE_SAMPLE}'
 
 
 def client_lines(installer: Installer, urls: Sequence[str]) -> list[str]:
@@ -137,7 +145,8 @@ def quorum_script(client: Sequence[str]) -> str:
         'while [ "$(date +%s)" -lt "$end" ]; do for url in $urls; do',
         "  if has_quorum; then",
         '    export ETCDCTL_ENDPOINTS="$url"',
-        REFUSE_OTHER_HISTORY,
+        f'{_READ_SAMPLE} ||\n  echo "{_UNREAD}"',  # a rejected user proves a quorum too
+        _COMPARE_SAMPLE,
         '    echo "The quorum is back. Restore nothing."; exit 0',
         "  fi",
         '  echo "No quorum at $url"',

@@ -32,9 +32,10 @@ REFUSE_ONLY_COPY = (_NUMBER, *_READ_DATABASE, _REFUSE_NEWER)
 def check_script(
     machine: Machine, connect: Sequence[str], own: Sequence[str], *, is_unfit: bool
 ) -> str:
-    """Fail if the member is ahead, or has another history that is not known as unfit.
+    """Fail if the member is ahead of the cluster, or has another history.
 
-    One that runs is asked at its `own` URLs.
+    The histories are not compared if the member's data `is_unfit` for a restore anyway.
+    A member that runs is asked at its `own` URLs.
     """
     return subshell(
         *machine.locate(),
