@@ -112,8 +112,11 @@ class LoginTrial(models.Model):
         return cls(change={"takeover": name, "panel": panel})
 
     @classmethod
-    def of_write(cls, entry: AuditEntry) -> Self:
-        """Return a request that no worker takes, and that outlives its cluster."""
+    def for_pending_audit_entry(cls, entry: AuditEntry) -> Self:
+        """Return a row that only holds the entry, which `expire` writes as unconfirmed.
+
+        No worker takes it, and it outlives its cluster.
+        """
         problem = {"code": WRITE_UNCONFIRMED}
         request = cls(state=CredentialTestState.RUNNING, problem=problem)
         request.attach_audit_entry(entry)

@@ -18,10 +18,16 @@ log = logging.getLogger(__name__)
 
 @dataclass(slots=True)
 class PendingChange:
-    """The unsaved entries of a change that is being made."""
+    """The unsaved entries of a change that is being made, and rows with copies."""
 
     entries: Sequence[AuditEntry]
+    rows: Sequence[LoginTrial]
     is_confirmed: bool = False
+
+    def renew(self) -> None:
+        """Restart the time after which a worker assumes that this process has died."""
+        stored = LoginTrial.objects.filter(pk__in=[row.pk for row in self.rows])
+        stored.update(created_at=timezone.now())
 
     def confirm(self, **new: object) -> None:
         """Mark the change as made, and add its result to the entries."""
@@ -37,8 +43,9 @@ def pending_change(*entries: AuditEntry) -> Iterator[PendingChange]:
     If the outcome is unknown, they are written as `write_unconfirmed`: at once, or by a
     worker if this process dies. Use it outside a transaction.
     """
-    requests = LoginTrial.objects.bulk_create(map(LoginTrial.of_write, entries))
-    change, is_outcome_known = PendingChange(entries), False
+    rows = [LoginTrial.for_pending_audit_entry(entry) for entry in entries]
+    LoginTrial.objects.bulk_create(rows)
+    change, is_outcome_known = PendingChange(entries, rows), False
     try:
         yield change
         is_outcome_known = True
@@ -46,23 +53,21 @@ def pending_change(*entries: AuditEntry) -> Iterator[PendingChange]:
         is_outcome_known = error.code != WRITE_UNCONFIRMED
         raise
     finally:
-        _finish(change, requests, is_outcome_known=is_outcome_known)
+        _finish(change, is_outcome_known=is_outcome_known)
 
 
-def _finish(
-    change: PendingChange, requests: list[LoginTrial], *, is_outcome_known: bool
-) -> None:
-    """Only log a database error: the change may be made, and the requests remain."""
+def _finish(change: PendingChange, *, is_outcome_known: bool) -> None:
+    """Only log a database error: the change may be made, and its rows remain."""
     confirmed = change.entries if change.is_confirmed else ()
     try:
         with transaction.atomic():
             for entry in confirmed:
                 entry.save()
             if is_outcome_known:
-                LoginTrial.objects.filter(pk__in=[r.pk for r in requests]).delete()
+                LoginTrial.objects.filter(pk__in=[r.pk for r in change.rows]).delete()
             else:
-                for request in requests:
-                    request.expire()
+                for row in change.rows:
+                    row.expire()
     except DatabaseError as error:
         for entry in confirmed:
             log.warning("Not confirmed in the audit log: %s (%s)", entry, error)

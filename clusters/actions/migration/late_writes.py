@@ -1,7 +1,7 @@
 """Copy the writes that a source has received since its cut-over."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry
@@ -57,7 +57,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
     entry.new = {"revision": revision}
     with pending_change(entry) as change:
         try:
-            keys.extend(_copy(row, KeyRequest.COPY, revision))
+            keys.extend(_copy(row, KeyRequest.COPY, revision, change.renew))
         finally:
             if keys:  # etcd has applied these, even if the rest failed
                 change.confirm(**Counter(str(key.outcome) for key in keys))
@@ -86,7 +86,10 @@ def _prepare_copy(name: str) -> ClusterMigration:
 
 
 def _copy(
-    row: ClusterMigration, kind: KeyRequest, revision: int
+    row: ClusterMigration,
+    kind: KeyRequest,
+    revision: int,
+    before_part: Callable[[], None] = lambda: None,
 ) -> Iterator[HandledWrite]:
     """Have a worker handle the open writes, in as many parts as it needs."""
     transactions: dict[int, list[RecordedWrite]] = defaultdict(list)
@@ -100,6 +103,7 @@ def _copy(
         for write in group
     )
     while writes:
+        before_part()
         part = request_once(
             row.target, kind, tuple[HandledWrite, ...], writes=writes, revision=revision
         )
