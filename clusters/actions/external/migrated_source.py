@@ -5,13 +5,16 @@ from collections.abc import Collection
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.key_requests import request_once
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError, PanelError
+from clusters.core.errors import ConflictError, PanelError, Problem
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     SourceCheck,
     history_replaced_error,
 )
-from clusters.core.migration.rules import uncopied_users_warning
+from clusters.core.migration.rules import (
+    unchecked_users_warning,
+    uncopied_users_warning,
+)
 from clusters.core.plan import StepKind
 from clusters.core.text import say
 from clusters.models import Cluster, ClusterMigration
@@ -27,25 +30,27 @@ from clusters.queries.migration.views import get_migration, uncopied_write_warni
 
 def warn_of_uncopied_writes(actor: Actor, name: str, accept: Collection[str]) -> None:
     """Read the source for a last time, and warn of writes that the target lacks."""
-    row, is_unread, has_changed_users = get_migration(name), False, False
-    try:
-        if row.source and row.switched_at:
+    row, is_unread, of_users = get_migration(name), False, []
+    if row.source and row.switched_at:
+        try:
             check_source(name)
-            has_changed_users = _has_changed_users(row.source, row.target)
-    except PanelError:
-        is_unread = True
+        except PanelError:
+            is_unread = True
+        else:
+            of_users = _list_user_warnings(row.source, row.target)
     warnings = uncopied_write_warnings(name, is_unread=is_unread)
-    if has_changed_users:
-        warnings.append(uncopied_users_warning(row.source_name))
-    require_accepted(actor, warnings, accept)
+    require_accepted(actor, [*warnings, *of_users], accept)
 
 
-def _has_changed_users(source: Cluster, target: Cluster) -> bool:
-    """Releases before 0.6 stored no auth revision."""
+def _list_user_warnings(source: Cluster, target: Cluster) -> list[Problem]:
     known = read_cut_over_result(target, StepKind.RECHECK_SOURCE).get("auth_revision")
-    return known is not None and request_once(
-        source, KeyRequest.USERS_CHANGED, bool, revision=known
-    )
+    if known is None:  # releases before 0.6 stored none
+        return []
+    try:
+        is_later = request_once(source, KeyRequest.USERS_CHANGED, bool, revision=known)
+    except PanelError:
+        return [unchecked_users_warning(source.name)]
+    return [uncopied_users_warning(source.name)] if is_later else []
 
 
 def check_source(name: str) -> ClusterMigration:

@@ -145,6 +145,15 @@ def uncopied_users_warning(source: str) -> Problem:
     return advisory_problem("accept", USERS_UNCOPIED, text)
 
 
+def unchecked_users_warning(source: str) -> Problem:
+    text = say(
+        "The panel could not check whether users, roles or passwords of {name} have "
+        "changed since its cut-over. Repeat any such change on the migration's target.",
+        name=source,
+    )
+    return advisory_problem("accept", USERS_UNCOPIED, text)
+
+
 def finished_problem(name: str) -> Problem:
     text = say(
         "{name} already has the source's data. Another cut-over would replace what "

@@ -1,6 +1,9 @@
 """Compare the users, leases and keys in a source's snapshot with a running cluster."""
 
+import errno
 import math
+import os
+import shutil
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
@@ -16,6 +19,7 @@ from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.options import DEFAULT_ELECTION, DEFAULT_HEARTBEAT
 from clusters.core.keyspace.encoding import NUL
+from clusters.core.quantities import DISK_NEEDED
 from clusters.core.spec import ClusterSpec
 from clusters.disk import translate_os_errors
 from clusters.engine.auth.members import connect_to_serving_member
@@ -67,7 +71,8 @@ def has_later_auth_revision(
 ) -> bool:
     """Detect any change of users or roles, also of a password.
 
-    etcd 3.4 has no AuthStatus, so its database is read into a temporary file.
+    etcd 3.4 has no AuthStatus, so its database is read into a temporary file. Raises
+    `disk_full` if that does not fit.
     """
     from clusters.etcd.compat import etcdrpc
 
@@ -77,11 +82,35 @@ def has_later_auth_revision(
     except Unavailable:
         raise
     except BackendError:
-        with translate_os_errors(folder), tempfile.TemporaryFile(dir=folder) as file:
-            session.save_database(file, stop)
-            with translate_read_errors(), map_file(file) as data:
-                found = read_auth_revision(data)
+        if revision <= 1 and not _has_users_or_roles(session):
+            return False  # it had none at that revision either
+        found = _download_auth_revision(session, folder, stop)
     return bool(found > max(revision, 1))
+
+
+def _has_users_or_roles(session: "KeySession") -> bool:
+    from clusters.etcd.compat import etcdrpc
+
+    users, roles = etcdrpc.AuthUserListRequest(), etcdrpc.AuthRoleListRequest()
+    return bool(
+        session.call("Auth", "UserList", users, _CALL_SECONDS).users
+        or session.call("Auth", "RoleList", roles, _CALL_SECONDS).roles
+    )
+
+
+def _download_auth_revision(
+    session: "KeySession", folder: Path, stop: Callable[[], bool]
+) -> int:
+    from clusters.etcd.compat import etcdrpc
+
+    request = etcdrpc.StatusRequest()
+    size = session.call("Maintenance", "Status", request, _CALL_SECONDS).dbSize
+    with translate_os_errors(folder), tempfile.TemporaryFile(dir=folder) as file:
+        if shutil.disk_usage(folder).free < size + DISK_NEEDED:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        session.save_database(file, stop)
+        with translate_read_errors(), map_file(file) as data:
+            return read_auth_revision(data)
 
 
 def find_minimum_ttl(options: Mapping[str, Any]) -> int:

@@ -138,17 +138,36 @@ class RecheckSource(StepHandler):
                 if rules.LEASES_RENEWED not in job.accepted:
                     deadlines = get_step_result(job, StepKind.CHECK_SOURCE)["deadlines"]
                     source_checks.require_no_renewals(session, stored.leases, deadlines)
-                # Only a password can change without showing in the lists.
-                is_later = stored.auth.users and comparison.has_later_auth_revision(
-                    session, stored.auth_revision, folder.root, job.stop
-                )
+                is_later = _check_auth_revision(job, session, stored)
             if is_later or not comparison.has_same_users(source.to_spec(), stored.auth):
                 text = say("The source's users or roles changed during the copy.")
                 raise source_checks.changing_error(text)
             with _open(source) as session:  # last, and at the latest revision
                 source_checks.require_unchanged(session, copy["revision"])
         text = say("no writes since revision {revision}", revision=copy["revision"])
+        if is_later is None:
+            text = say(
+                "{result}; passwords were not compared, because the panel's disk has "
+                "no room for a second copy of the database",
+                result=text,
+            )
         return Done(message=text, result={"auth_revision": stored.auth_revision})
+
+
+def _check_auth_revision(
+    job: Job, session: "KeySession", stored: comparison.LeasesAndUsers
+) -> bool | None:
+    """Return whether it has risen, or None if there is no disk space to find out."""
+    if not stored.auth.users:  # only a password can change without showing in the lists
+        return False
+    try:
+        return comparison.has_later_auth_revision(
+            session, stored.auth_revision, job.backends.catalog.folder.root, job.stop
+        )
+    except BackendError as error:
+        if error.code != "disk_full":
+            raise
+        return None
 
 
 @contextmanager

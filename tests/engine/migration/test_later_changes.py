@@ -8,6 +8,7 @@ from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.migration.requests import rehearse_migration
 from clusters.engine import wiring
 from clusters.engine.health import full_check
+from clusters.engine.migration import comparison
 from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc
 from clusters.models import Operation
@@ -56,6 +57,21 @@ def test_a_changed_password_is_noticed_during_and_after_the_copy(move, broker, l
         assert list_last_warnings() == []
         change_password()
         assert list_last_warnings() == ["late_users_uncopied"]
+
+
+@pytest.mark.parametrize("has_user", [False, True])
+def test_etcd_3_4_is_migrated_without_room_for_a_second_copy(
+    move, broker, monkeypatch, has_user
+):
+    monkeypatch.setattr(comparison, "DISK_NEEDED", 2**62)
+    move.start_source(line="3.4")
+    if has_user:
+        move.etcd.etcdctl("user", "add", "app:secret")
+        move.etcd.enable_auth()
+    move.connect()
+    assert move.cut_over() == DONE
+    with running_worker(broker):
+        assert list_last_warnings() == ["late_users_uncopied"] * has_user
 
 
 def test_a_new_role_on_a_target_with_etcd_3_4_is_no_difference_of_the_copy(
