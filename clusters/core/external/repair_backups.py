@@ -30,14 +30,14 @@ class KnownData:
             yield say("{name} has revision {revision}.", name=name, revision=revision)
         yield from self._describe_backup()
         best = max((*known.values(), self.backup.revision if self.backup else 0))
-        if not (best and self.reached.revision):
+        if not (best and self.reached.highest_revision):
             return
-        if best < self.reached.revision:
+        if best < self.reached.highest_revision:
             yield say(
                 "The cluster had reached revision {seen}. Unless a member's data has "
                 "more, a restore lacks all writes after revision {revision}.",
                 revision=best,
-                seen=self.reached.revision,
+                seen=self.reached.highest_revision,
             )
         else:
             yield say(

@@ -113,7 +113,7 @@ def find_data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue
 
 
 def _describe_reset(watermark: RevisionWatermark) -> Text:
-    if watermark.has_new_log:
+    if watermark.has_new_raft_log:
         return say(
             "The Raft index went back from {before} to {after} ({then} UTC): the data "
             "was reset or restored outside the panel.",

@@ -5,7 +5,7 @@ names, the token and therefore all IDs are unchanged. A restore can hide that, a
 `--bump-revision`, but it also begins a new Raft log, so the Raft index falls.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import asdict, dataclass, replace
 from typing import Self
 
@@ -22,7 +22,9 @@ class RevisionWatermark:
     the old revision. Accepting it resets `revision` to 0.
 
     `index` is the highest Raft index of the cluster ID `etcd_id`, and `low_index` a
-    much lower one from the last check.
+    much lower one that followed. From then on, revisions go to `later_revision`, and
+    `revision` and `seen_at` still describe the old data. `fell_to` is the revision at
+    which a reset was detected; with a new Raft log, it can exceed `revision`.
     """
 
     revision: int = 0
@@ -32,7 +34,8 @@ class RevisionWatermark:
     etcd_id: str = ""
     index: int = 0
     low_index: int = 0
-    has_new_log: bool = False
+    later_revision: int = 0
+    has_new_raft_log: bool = False
 
     @classmethod
     def from_facts(cls, facts: ClusterHealthFacts) -> Self:
@@ -47,37 +50,54 @@ class RevisionWatermark:
         """Return whether the revision dropped and no user has accepted that yet."""
         return self.fell_to > 0 and self.revision > 0
 
+    @property
+    def highest_revision(self) -> int:
+        """Return the revision that a restore must exceed, whichever data had it."""
+        return max(self.revision, self.later_revision)
+
     def advance(
-        self, revision: int, now: str, reports: Iterable[MemberReport] = ()
+        self, revision: int, now: str, reports: Collection[MemberReport] = ()
     ) -> Self:
         """Return the watermark updated with a reported revision; 0 means none."""
         if self.went_back or not revision:
-            return self.with_bump(revision)
+            return self.with_later_revision(revision)
         if revision < self.revision:
             return replace(self, fell_to=revision, fell_at=now)
-        serving = ((r.raft_index, as_hex(r.cluster_id)) for r in reports if r.serves)
-        index, etcd_id = max(serving, default=(0, self.etcd_id))
-        highest = max(
-            index, self.index if self.revision and etcd_id == self.etcd_id else 0
-        )
-        # A member that lags or replays its log can report a low index, but only until
-        # it has served a read.
-        low = index if 2 * index < highest else 0
-        if low and self.low_index:
-            fallen = replace(self, fell_to=revision, fell_at=now, has_new_log=True)
-            return fallen.with_bump(revision)
+        if low := self.find_low_index(reports):
+            mark = replace(self, low_index=self.low_index or low)
+            if self.low_index:
+                mark = replace(
+                    mark, fell_to=revision, fell_at=now, has_new_raft_log=True
+                )
+            return mark.with_later_revision(revision)
+        index, etcd_id = self._find_index(reports)
         return type(self)(
             revision=revision,
             seen_at=now,
             etcd_id=etcd_id,
-            index=highest,
-            low_index=low,
+            index=max(index, self._get_known_index(etcd_id)),
         )
 
-    def with_bump(self, revision: int) -> Self:
-        """Follow the revisions of a new log, which the next restore must exceed."""
-        is_higher = self.has_new_log and revision > self.revision
-        return replace(self, revision=revision) if is_higher else self
+    def find_low_index(self, reports: Collection[MemberReport]) -> int:
+        """Return the serving members' Raft index if it suggests a new log, or else 0.
+
+        Confirm it with a second probe: a member that lags or replays its log can report
+        a low index, but only until it has served a read.
+        """
+        index, etcd_id = self._find_index(reports)
+        return index if 2 * index < self._get_known_index(etcd_id) else 0
+
+    def _find_index(self, reports: Collection[MemberReport]) -> tuple[int, str]:
+        serving = ((r.raft_index, as_hex(r.cluster_id)) for r in reports if r.serves)
+        return max(serving, default=(0, self.etcd_id))
+
+    def _get_known_index(self, etcd_id: str) -> int:
+        return self.index if self.revision and etcd_id == self.etcd_id else 0
+
+    def with_later_revision(self, revision: int) -> Self:
+        """Record a revision that was seen after the Raft index fell, if it did."""
+        is_higher = self.low_index and revision > self.later_revision
+        return replace(self, later_revision=revision) if is_higher else self
 
     def accepted(self) -> Self:
         """Return the watermark reset, so that the next health check starts afresh."""
@@ -91,5 +111,5 @@ class RevisionWatermark:
         if latest.revision < before.revision:
             return latest
         if latest.went_back:
-            return latest.with_bump(self.revision)
+            return latest.with_later_revision(self.highest_revision)
         return self if self.went_back or self.revision >= latest.revision else latest

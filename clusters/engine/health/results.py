@@ -212,13 +212,13 @@ class _Batch:
             revision = known  # no reset: a check that began later was stored first
         result.observation.cluster_facts["timed_revision"] = revision
         if revision != known:
-            was_new = RevisionWatermark.from_facts(stored).has_new_log
+            was_new = RevisionWatermark.from_facts(stored).has_new_raft_log
             self._revisions[result.cluster.pk] = revision_times.RevisionChange(
                 result.cluster.etcd_id,
                 revision,
                 result.start.time,
                 stored,
-                is_reset=reached.has_new_log and not was_new,
+                is_reset=reached.has_new_raft_log and not was_new,
             )
 
     def _extend_trend(self, result: CheckResult, stored: ClusterHealthFacts) -> None:

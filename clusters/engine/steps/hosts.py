@@ -29,7 +29,7 @@ class ForgetCluster(StepHandler):
         # Members left on an unreachable host are later compared with this revision.
         last = Observation.objects.filter(cluster__name=job.spec.name).first()
         reached = RevisionWatermark.from_facts(last.cluster_facts if last else {})
-        result: dict[str, object] = {"revision": reached.revision}
+        result: dict[str, object] = {"revision": reached.highest_revision}
         # The labels of adopted members name no operation of this panel.
         cluster = Cluster.objects.filter(name=job.spec.name).first()
         if cluster and (adopted := cluster.adopted.get("objects")):

@@ -116,7 +116,7 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
     return max(
         RevisionWatermark.from_facts(
             observed.cluster_facts if observed else {}
-        ).revision,
+        ).highest_revision,
         _highest_from_snapshots(snapshots, commits, is_foreign=is_foreign),
         *(report.revision for report in _reports(old).values()),
         *(int(step.result.get(HIGHEST_REVISION_KEY, 0)) for step in commits),

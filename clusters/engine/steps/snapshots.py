@@ -9,7 +9,7 @@ from itertools import chain
 from pathlib import Path
 
 from clusters.backups.contents import read_last_revision
-from clusters.core.backups.change_log import get_etcd_id
+from clusters.core.backups.change_log import GapReason, get_etcd_id, get_reason
 from clusters.core.backups.manifest import (
     BranchPosition,
     Manifest,
@@ -21,6 +21,7 @@ from clusters.core.backups.source import choose_snapshot_source
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.revision_times import Sighting
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
 from clusters.core.outcome import Done, Failed, Outcome
@@ -40,7 +41,13 @@ from clusters.engine.steps import external_snapshots as external
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots
-from clusters.models import ChangeRecorder, Cluster, Operation, RevisionTime
+from clusters.models import (
+    ChangeRecorder,
+    Cluster,
+    Observation,
+    Operation,
+    RevisionTime,
+)
 from clusters.models.operation import OperationKind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
@@ -67,6 +74,7 @@ class SnapshotState:
     capacity: int = 0
     recorder: ChangeRecorder | None = None
     seen: Sighting | None = None
+    has_new_raft_log: bool = False  # since `seen`
 
 
 class TakeSnapshot(StepHandler):
@@ -76,15 +84,15 @@ class TakeSnapshot(StepHandler):
         catalog = job.backends.catalog
         if manifest := catalog.find_by_operation(job.operation, job.spec.name):
             return SnapshotState(taken=manifest)
-        # Before the probe, so that no member of the same history is behind it.
+        # Before the probe, so that no member of the same history is behind them.
+        reached = _read_watermark(job.spec.name)
         seen = RevisionTime.find_latest(job.spec.name)
         recorders = ChangeRecorder.objects.filter(schedule__cluster__name=job.spec.name)
         recorder = recorders.exclude(log="").first()
-        reports: Mapping[str, MemberReport] = probe_with_retry(
-            job, lambda report: report.reachable
-        )
-        if job.spec.is_managed:  # an external connection admits only the accepted ID
-            reports = exclude_foreign_reports(job.spec, reports)
+        reports, has_new_raft_log = _probe(job), False
+        if not reached.went_back and reached.find_low_index(reports.values()):
+            reports = _probe(job)
+            has_new_raft_log = bool(reached.find_low_index(reports.values()))
         source = choose_snapshot_source(job.spec, reports, _get_failed_sources(job))
         size = reports[source.name].db_size if source else 0
         return SnapshotState(
@@ -95,6 +103,7 @@ class TakeSnapshot(StepHandler):
             capacity=catalog.available_bytes(job.spec.name, _reason(job)),
             recorder=recorder,
             seen=seen,
+            has_new_raft_log=has_new_raft_log,
         )
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
@@ -143,6 +152,18 @@ class TakeSafetySnapshot(TakeSnapshot):
     """Take the safety snapshot before a change; a failure blocks the change."""
 
 
+def _read_watermark(name: str) -> RevisionWatermark:
+    last = Observation.objects.filter(cluster__name=name).first()
+    return RevisionWatermark.from_facts(last.cluster_facts if last else {})
+
+
+def _probe(job: Job) -> Mapping[str, MemberReport]:
+    reports = probe_with_retry(job, lambda report: report.reachable)
+    if job.spec.is_managed:  # an external connection admits only the accepted ID
+        return exclude_foreign_reports(job.spec, reports)
+    return reports
+
+
 def _reason(job: Job) -> SnapshotReason:
     if job.step.kind == StepKind.SAVE_HISTORY:
         return SnapshotReason.BEFORE_REWIND
@@ -189,8 +210,8 @@ def _build_manifest(
         ports=[[member.client_port, member.peer_port] for member in spec.voters],
         reason=_reason(job),
         operation=job.operation,
-        change_log=_find_base_tag(observed.recorder, report),
-        branch=_describe_lineage(observed.seen, report),
+        change_log=_find_base_tag(observed, report),
+        branch=_describe_lineage(observed, report),
     )
 
 
@@ -198,18 +219,22 @@ def _format_now() -> str:
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def _describe_lineage(seen: Sighting | None, report: MemberReport) -> BranchPosition:
+def _describe_lineage(observed: SnapshotState, report: MemberReport) -> BranchPosition:
     """Relate the member's data to the last health check, which may precede a reset."""
+    seen = observed.seen
     if seen is None or seen.etcd_id != as_hex(report.cluster_id):
         return BranchPosition()
-    has_fallen = report.serves and report.revision < seen.revision
-    return BranchPosition(lineage=seen.lineage, fell=has_fallen)
+    is_reset = observed.has_new_raft_log or report.revision < seen.revision
+    return BranchPosition(lineage=seen.lineage, fell=report.serves and is_reset)
 
 
-def _find_base_tag(recorder: ChangeRecorder | None, report: MemberReport) -> str:
+def _find_base_tag(observed: SnapshotState, report: MemberReport) -> str:
     """Return a tag if the member has the history that the change log records."""
+    recorder = observed.recorder
     if recorder is None or report.revision < recorder.revision:
         return ""
+    if observed.has_new_raft_log and get_reason(recorder.log) != GapReason.RESET:
+        return ""  # the recorder has not noticed the reset yet
     is_same = get_etcd_id(recorder.log) == as_hex(report.cluster_id)
     return recorder.base_tag if is_same else ""
 

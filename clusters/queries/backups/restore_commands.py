@@ -180,7 +180,7 @@ def _read_source(
         members=members,
         version=cluster.version if cluster else str(manifest.etcd_version),
         cluster_id=cluster.etcd_id if cluster else str(manifest.cluster_id),
-        highest_revision=max(watermark.revision, newest),
+        highest_revision=max(watermark.highest_revision, newest),
         is_connected=cluster is not None,
         panel_url=panel_url.rstrip("/"),
         download_path=reverse("api:snapshot_file", args=[row.pk]),

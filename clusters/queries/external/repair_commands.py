@@ -305,7 +305,7 @@ class RepairPlanner:
             endpoints=self._connection.endpoints,
             cluster_id=cluster.etcd_id,
             version=cluster.version,
-            highest_revision=RevisionWatermark.from_facts(self._facts).revision,
+            highest_revision=RevisionWatermark.from_facts(self._facts).highest_revision,
             application=find_application(str(cluster.pk), cluster),
             cluster=cluster.name,
             damaged=[k for k, one in self._checked.items() if one["name"] in damaged],

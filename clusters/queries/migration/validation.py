@@ -61,7 +61,9 @@ def migration_problems(
         yield from new_client_port_problems(spec, client_ports, host_candidates())
     keys_now, keys_afterwards = keys
     yield from emptying_warnings(target.name, None, keys_afterwards)
-    was_written = RevisionWatermark.from_facts(observed_facts(target)).revision > 1
+    was_written = (
+        RevisionWatermark.from_facts(observed_facts(target)).highest_revision > 1
+    )
     if keys_now or (keys_now is None and was_written):
         yield rules.own_keys_warning(target.name, keys_now)
 

@@ -76,7 +76,7 @@ def get_migration(name: str) -> ClusterMigration:
 
 
 def migration_view(row: ClusterMigration) -> MigrationView:
-    latest = RevisionWatermark.from_facts(observed_facts(row.target)).revision
+    latest = RevisionWatermark.from_facts(observed_facts(row.target)).highest_revision
     # A later restore of the target raises its revision by MARGIN.
     is_known = row.switched_at and 0 <= latest - row.target_revision < MARGIN
     late = sorted(row.late_writes.items()) if row.switched_at else []  # kept for a redo

@@ -81,7 +81,8 @@ def follow(mark, *indexes, cluster_id=1):
             cluster_id=cluster_id,
             raft_index=index,
         )
-        mark = mark.advance(mark.revision + 1, "14:04", [report]).merge(mark, mark)
+        revision = mark.highest_revision + 1
+        mark = mark.advance(revision, "14:04", [report]).merge(mark, mark)
     return mark
 
 
@@ -98,9 +99,16 @@ def follow(mark, *indexes, cluster_id=1):
 def test_a_new_raft_log_is_a_reset_although_the_revision_rises(indexes, went_back):
     mark = follow(BEFORE, *indexes)
 
-    assert (mark.went_back, mark.revision) == (went_back, 4711 + len(indexes))
+    assert (mark.went_back, mark.highest_revision) == (went_back, 4711 + len(indexes))
     assert not follow(mark.accepted(), 10, 11, 12).went_back
 
 
 def test_the_raft_index_of_another_cluster_id_is_not_compared():
     assert not follow(follow(BEFORE, 900), 8, 9, cluster_id=2).went_back
+
+
+def test_a_new_raft_log_keeps_the_last_revision_of_the_old_data():
+    old = follow(BEFORE, 900)
+    mark = follow(old, 8, 9, 10)
+
+    assert (mark.revision, mark.highest_revision) == (4712, 4715)

@@ -5,11 +5,13 @@ from dataclasses import replace
 import pytest
 
 from clusters import actions, queries
+from clusters.core.backups.choice import list_needed
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Observation, Operation, RevisionTime
+from clusters.models.history import load_history
 from tests.engine.conftest import ACTOR
 
 
@@ -126,3 +128,46 @@ def test_a_restore_with_a_bumped_revision_begins_a_lineage(
     assert 1000 not in lineages
     actions.accept_cluster_id(ACTOR, "a")
     assert [get_health(written).state for _ in range(3)] == ["healthy"] * 3
+
+
+@pytest.fixture
+def indexes(written, finish, monkeypatch):
+    """Take a snapshot, and return the next probes' Raft indexes; the last repeats."""
+    probe, queue = FakeConnection.probe, [900]
+
+    def probe_with_index(*arguments):
+        index = queue.pop(0) if queue[1:] else queue[0]
+        return replace(probe(*arguments), raft_index=index)
+
+    monkeypatch.setattr(FakeConnection, "probe", probe_with_index)
+    get_health(written)
+    finish(actions.take_snapshot(ACTOR, "a"))
+    return queue
+
+
+@pytest.mark.parametrize("checks", [0, 1, 2])
+def test_a_snapshot_of_a_new_raft_log_is_not_from_before_the_reset(
+    written, indexes, world, finish, checks
+):
+    indexes[:] = [5]
+    world.write(endpoint(written))
+    for _ in range(checks):
+        get_health(written)
+    finish(actions.take_snapshot(ACTOR, "a"))
+
+    for _ in range(3):
+        history = load_history(str(written.pk))
+        revisions = [[s.revision for s in b.snapshots] for b in history.branches]
+        assert revisions == [[4], [5]]
+        assert history.before_resets == history.branches[:1]
+        assert 4 in [choice.revision for choice in list_needed(history)]
+        get_health(written)
+
+
+def test_one_low_raft_index_does_not_begin_a_branch(written, indexes, finish):
+    operation = actions.take_snapshot(ACTOR, "a")
+    indexes[:] = [5, 901]
+    finish(operation)
+
+    (branch,) = load_history(str(written.pk)).branches
+    assert len(branch.snapshots) == 2
