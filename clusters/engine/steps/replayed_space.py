@@ -8,11 +8,13 @@ import threading
 from contextlib import suppress
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.health.space import NEARLY_FULL, get_quota
 from clusters.core.health.write_blockers import NOSPACE, Alarm, obsolete_alarms
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
+from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.health import AwaitMember, ProbeResults
@@ -24,7 +26,7 @@ from clusters.engine.steps.space import (
 )
 from clusters.models import StepRecord
 
-_TRIED = "reclaimed"
+_TRIED, _DEFRAGMENTED, _DISARMED = "tried", "defragmented", "disarmed"
 # The member may still be applying the compaction during the first attempts.
 _PAUSES = (0.0, SETTLE_SECONDS, SETTLE_SECONDS)
 # Members with the same history differ by less than this factor.
@@ -36,11 +38,23 @@ class AwaitMemberWithSpace(AwaitMember):
 
     def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
         outcome = super().evaluate(job, observed)
-        if not isinstance(outcome, Done) or _TRIED in job.scratch:
+        if not isinstance(outcome, Done):
             return outcome
+        if _TRIED in job.scratch:
+            return Done(message=_describe_work(job, outcome.message))
         report = observed.reports[job.member.name]
-        is_short = NOSPACE in report.alarms or _is_nearly_full(job, report)
-        return None if is_short and _was_promoted(job) else outcome
+        is_blocked = NOSPACE in report.alarms
+        if not ((is_blocked or _is_nearly_full(job, report)) and _was_promoted(job)):
+            return outcome
+        risk = describe_risk([report.version], len(job.spec.members))
+        if is_blocked or not risk:  # only defragmentation ends the outage
+            return None
+        text = say(
+            "{result}; it is nearly full, but was not defragmented. {risk}",
+            result=outcome.message,
+            risk=risk,
+        )
+        return Done(message=text)
 
     def apply(self, job: Job, observed: ProbeResults) -> None:
         # The member has joined either way, and the health check reports a shortage.
@@ -48,6 +62,14 @@ class AwaitMemberWithSpace(AwaitMember):
             _defragment(job)
             _disarm(job, observed.reports[job.member.name].member_id)
         job.scratch[_TRIED] = "yes"
+
+
+def _describe_work(job: Job, text: Text) -> Text:
+    if _DEFRAGMENTED in job.scratch:
+        text = say("{result}; it was defragmented", result=text)
+    if _DISARMED in job.scratch:
+        text = say("{result}; its NOSPACE alarm was disarmed", result=text)
+    return text
 
 
 def _was_promoted(job: Job) -> bool:
@@ -70,6 +92,7 @@ def _defragment(job: Job) -> None:
         if not describe_disk_shortage(job, Defragment().observe(job)):
             job.guard()
             job.etcd.maintenance(job.member.name).defragment()
+            job.scratch[_DEFRAGMENTED] = "yes"
 
 
 def _disarm(job: Job, member_id: int) -> None:
@@ -79,3 +102,4 @@ def _disarm(job: Job, member_id: int) -> None:
     if own in obsolete_alarms(job.spec, reports, calls.alarms(), hashes_match=False):
         job.guard()
         calls.disarm(own)
+        job.scratch[_DISARMED] = "yes"
