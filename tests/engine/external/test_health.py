@@ -22,8 +22,10 @@ from clusters.models import (
     SpaceSample,
     StateTransition,
 )
+from clusters.models.history import load_history
 from clusters.queries import ClusterPage
 from tests.engine.conftest import ACTOR
+from tests.engine.external import backups
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_routes import grpc_proxy
 from tests.engine.external.test_tunnel import gateways  # noqa: F401 (a fixture)
@@ -33,6 +35,7 @@ from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
 pytestmark = [pytest.mark.django_db, pytest.mark.real]
+take = backups.take
 
 
 def check_until(name: str, condition: Callable[[ClusterPage], object]) -> ClusterPage:
@@ -237,7 +240,7 @@ def test_the_state_is_unknown_while_the_ssh_host_is_away(gateways, tmp_path) -> 
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
-def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, line) -> None:
+def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, take, line) -> None:
     with running_etcd(tmp_path, line=line) as etcd:
         (member,), file = etcd.members, str(tmp_path / "snapshot.db")
         etcd.etcdctl("snapshot", "save", file)
@@ -249,6 +252,7 @@ def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, line) -> None:
         member.start()
         for _ in range(3):  # a restart keeps the Raft log
             assert not await_state("prod", "healthy").went_back
+        take()
 
         member.kill()
         shutil.rmtree(member.folder / "data")
@@ -257,8 +261,12 @@ def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, line) -> None:
         bump = ["--bump-revision=1000", "--mark-compacted"]
         subprocess.run([*restore, *same, *bump], check=True)
         member.start()
+        etcd.wait_healthy()
+        take()
 
         page = check_until("prod", lambda page: page.went_back)
+        (before,) = load_history(str(Cluster.objects.get().pk)).before_resets
+        assert [one.revision < 1000 for one in before.snapshots] == [True]
         assert (page.verdict.code, page.found_id) == ("data_anew", "")
         assert "The Raft index went back" in page.verdict.what
         actions.accept_cluster_id(ACTOR, "prod")

@@ -316,7 +316,10 @@ def test_changed_users_are_accepted_together_with_late_writes(visitor, row, path
     change(**finished())
     with (
         patch.object(migrated_source, "check_source"),
-        patch.object(migrated_source, "_has_changed_users", return_value=True),
+        patch.object(migrated_source, "request_once", return_value=True),
+        patch.object(
+            migrated_source, "read_cut_over_result", return_value={"auth_revision": 5}
+        ),
     ):
         refused = visitor.post(path, confirm="old", accept="late_writes_uncopied")
         accept = [box["value"] for box in refused.root.all("input", name="accept")]
