@@ -74,7 +74,10 @@ class OnDemandAutoscaler(Autoscaler):
 
 
 def _find_awaited(task_pool: Any) -> set[tuple[int, object]]:
-    """Return each idle process's PID with the job to accept, or with None to exit."""
+    """Return the idle processes from which the pool awaits a reaction.
+
+    Each is (PID, job ID) if it was sent a job, or (PID, None) if it was told to exit.
+    """
     pool = task_pool._pool  # noqa: SLF001 (billiard has no public view of these)
     jobs, processes = dict(pool._cache), pool._pool  # noqa: SLF001
     busy = {pid for job in jobs.values() for pid in job.worker_pids()}

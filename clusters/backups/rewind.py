@@ -161,12 +161,16 @@ def has_changes(
 
 
 def read_changes(
-    source: mmap.mmap, revision: int, pace: Callable[[], None], *, partly: bool = False
+    source: mmap.mmap,
+    revision: int,
+    pace: Callable[[], None],
+    *,
+    allow_partial: bool = False,
 ) -> list[tuple[bytes, Any]] | None:
     """Return a revision's keys, each with its KeyValue or with None for a delete.
 
     Returns None if it is compacted. A compaction at exactly this revision can leave a
-    part of it, which `partly` accepts.
+    part of it, which `allow_partial` accepts.
     """
     from clusters.etcd.compat import etcdrpc
 
@@ -174,7 +178,7 @@ def read_changes(
         history = _History(source, revision, pace, lambda _: ())
     except CompactedError:
         return None
-    if history.first == revision and not partly:
+    if history.first == revision and not allow_partial:
         return None
     prefix = revision.to_bytes(8)
     return [

@@ -150,7 +150,9 @@ class AlertChanges:
         silences = self._silences
         if isinstance(found, Condition):
             self._describe(alert, found)
-            if found.exceeds_host:  # a host's silence would not match `no_quorum`
+            if (
+                found.covers_multi_host_outage
+            ):  # a host's silence would not match `no_quorum`
                 silences = [one for one in silences if one.rule or not one.host_id]
         alert.is_silenced = is_silenced(
             silences, alert.rule, alert.cluster_names, alert.host_id

@@ -125,7 +125,7 @@ class LogReader:
             "cluster": str(self._cluster.pk),
             "member": member,
             "cursor": cursor,
-            "or_kept": cursor is None,
+            "fall_back_to_kept": cursor is None,
             "tail": self._query.tail,
             # New lines are shown even if the host's clock is behind.
             "filter": asdict(wanted if cursor is None else replace(wanted, since=0)),

@@ -41,13 +41,13 @@ FAULT_CODES = {*_NEEDS_SNAPSHOT, "place_empty"}
 class DrillFacts:
     """A destination's last result, and the `schedule` if a drill may be overdue.
 
-    `operation` is the ID of a failed drill's operation, if that still exists. `verdict`
-    is the report of the last drill that passed or showed the backup to be faulty.
+    `operation` is the ID of a failed drill's operation, if that still exists.
+    `last_conclusive` is the last report that passed or showed the backup to be faulty.
     """
 
     destination: str
     report: DrillReport | None = None
-    verdict: DrillReport | None = None
+    last_conclusive: DrillReport | None = None
     finished_at: float = 0
     operation: str = ""
     is_dismissed: bool = False
@@ -65,10 +65,10 @@ def judge_drills(
 def _judge(cluster: str, facts: DrillFacts, now: float) -> Iterator[Finding]:
     name, report, schedule = facts.destination, facts.report, facts.schedule
     if report and not report.passed:
-        cause, verdict = report.why, facts.verdict
-        if verdict and _shows_fault(verdict) and not _shows_fault(report):
-            earlier = say("An earlier drill found: {why}", why=verdict.why)
-            cause, report = join_sentences(cause, earlier), verdict
+        cause, conclusive = report.why, facts.last_conclusive
+        if conclusive and _shows_fault(conclusive) and not _shows_fault(report):
+            earlier = say("An earlier drill found: {why}", why=conclusive.why)
+            cause, report = join_sentences(cause, earlier), conclusive
         yield Finding(
             code=FAILED,
             label=NOTHING if facts.is_dismissed else LABELS[FAILED],

@@ -27,8 +27,8 @@ class Condition:
     `severity`, `hold_seconds` and `repeat_seconds` replace the rule's if set.
     `observed_at` identifies the health check that found the problem, if one did.
     If it `needs_analysis`, the clusters' keys or clients may be the cause. Of its
-    texts, only a `finding` may name keys. It `exceeds_host` if it stands for the outage
-    of a cluster that also has members on other hosts.
+    texts, only a `finding` may name keys. A host's condition `covers_multi_host_outage`
+    if it also reports the lost quorum of a cluster with members on other hosts.
     """
 
     rule: RuleName
@@ -45,7 +45,7 @@ class Condition:
     observed_at: float | None = None
     needs_analysis: bool = False
     finding: Text | None = None
-    exceeds_host: bool = False
+    covers_multi_host_outage: bool = False
 
 
 class Absence(Enum):

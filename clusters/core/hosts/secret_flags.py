@@ -17,7 +17,7 @@ def public_flags(flags: Iterable[str]) -> tuple[str, ...]:
 
 
 def secret_variables(flags: Iterable[str]) -> dict[str, str]:
-    """Return the environment variables that replace the other flags."""
+    """Return environment variables for the flags that `public_flags` leaves out."""
     values = [flag.removeprefix(_FLAG) for flag in flags if flag.startswith(_FLAG)]
     return {_VARIABLE: values[-1]} if values else {}
 

@@ -73,7 +73,7 @@ def has_diverged(folder: SnapshotFolder, survivor: Manifest, rival: Choice) -> b
         return False
     with suppress(BackendError):
         with open_intact(folder, base) as data:
-            last = read_changes(data, base.revision, lambda: None, partly=True)
+            last = read_changes(data, base.revision, lambda: None, allow_partial=True)
         with open_intact(folder, survivor) as data:
             own = read_changes(data, base.revision, lambda: None)
         if last and own:

@@ -1,5 +1,6 @@
 """Find members whose data differs from the rest, which etcd does not notice."""
 
+from collections.abc import Mapping
 from typing import Any
 from uuid import UUID
 
@@ -46,13 +47,20 @@ def find_divergence(cluster: Cluster) -> Divergence:
     return NO_DIVERGENCE if since.exists() else found
 
 
-def find_divergent_ids(cluster: Cluster) -> Divergence:
-    """Return the same for an external cluster, by ID: a rebuilt member has another."""
+def find_external_divergence(
+    cluster: Cluster, names_by_id: Mapping[str, str]
+) -> Divergence:
+    """Return the same for an external cluster, with the members' current names.
+
+    They are matched by ID, because a rebuilt member keeps only its name.
+    """
     for stored, _ in _newest(cluster.pk):
         manifest = Manifest.from_json(stored)
         names, no_majority = _read(manifest)
         members = member_specs(recorded_members(manifest.external))
-        return Divergence([m.etcd_id for m in members if m.name in names], no_majority)
+        ids = {member.etcd_id for member in members if member.name in names}
+        current = [name for key, name in names_by_id.items() if key in ids]
+        return Divergence(current, no_majority)
     return NO_DIVERGENCE
 
 

@@ -37,7 +37,7 @@ from clusters.engine.external.membership import store_survey
 from clusters.engine.external.survey import survey_cluster
 from clusters.engine.health import external_metrics, results
 from clusters.engine.health.compaction import is_compacted
-from clusters.engine.health.divergence import find_divergent_ids
+from clusters.engine.health.divergence import find_external_divergence
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.etcd.channels import ChannelPool
@@ -115,9 +115,9 @@ def _evaluate(
     revision = max((report.revision for report in serving), default=0)
     before = RevisionWatermark.from_facts(start.previous)
     reached = before.advance(revision, now, serving)
-    divergent = find_divergent_ids(cluster)
-    odd = [member.name for member in found.members if member.id in divergent.members]
-    differences = find_divergence_issues(divergent._replace(members=odd))
+    names = {member.id: member.name for member in found.members}
+    divergence = find_external_divergence(cluster, names)
+    differences = find_divergence_issues(divergence)
     issues = most_severe_first(
         [*_find_issues(spec, settings, found, reached), *differences]
     )
@@ -139,7 +139,7 @@ def _evaluate(
         ],
         "corrupt": corrupt_members(spec, found.reports),
         "members": _member_facts(found, start, now),
-        "odd": odd,
+        "odd": list(divergence.members),
     }
     facts["given_up"] = track_given_up(summary.state, facts, start.previous)
     return CheckResult(

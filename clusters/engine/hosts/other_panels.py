@@ -85,7 +85,10 @@ def review_listing(
 
 
 def _is_left_by_delete(listing: Listing, installation: str, name: str) -> bool:
-    """Its creator may have made a new cluster of that name, with the same labels."""
+    """Return whether the host has only what this panel's delete of the cluster left.
+
+    Labels cannot tell: its creator may have made a new cluster of that name.
+    """
     found = listing.select(lambda one: one.belongs_to(installation, name))
     members: list[ObservedObject] = [i for i in found.instances.values() if i.member]
     objects = members or [*found.volumes.values()]

@@ -25,7 +25,7 @@ _parsing = threading.Lock()
 def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
     """Return the call that reads from `cursor`, or the last `tail` entries if None.
 
-    With `or_kept`, an unreachable host gives the kept entries, and its `failure`.
+    With `fall_back_to_kept`, an unreachable host gives kept entries and a `failure`.
     """
     members = Member.objects.select_related("cluster", "host__observation")
     member = members.filter(cluster=params["cluster"], name=params["member"]).first()
@@ -37,7 +37,7 @@ def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
     is_search = tail is None or (tail > 0 and replace(wanted, since=0) != LogFilter())
     history = LogHistory(member, params["cursor"], params["tail"])
     if error := _find_outage(member.host):
-        if not params.get("or_kept") or not member.logs.exists():
+        if not params.get("fall_back_to_kept") or not member.logs.exists():
             raise error
         return partial(_read_kept, history, wanted, error)
     driver = wiring.driver_for(member.host)

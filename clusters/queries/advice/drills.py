@@ -35,11 +35,11 @@ def load_drills(
     found = defaultdict(list)
     for state in states:
         last, annotations = state.result, vars(state)
-        verdict = annotations["verdict"]
+        stored = annotations["last_conclusive"]
         facts = DrillFacts(
             destination=state.place.name,
             report=last.report if last else None,
-            verdict=DrillReport.from_json(verdict) if verdict else None,
+            last_conclusive=DrillReport.from_json(stored) if stored else None,
             finished_at=last.finished_at.timestamp() if last else 0,
             operation=str(last.operation_id) if last and annotations["is_kept"] else "",
             is_dismissed=annotations["is_dismissed"],
@@ -52,7 +52,7 @@ def load_drills(
 @compiled_once
 def _states(ids: frozenset[UUID]) -> QuerySet[DrillState]:
     operation = Operation.objects.filter(pk=OuterRef("result__operation_id"))
-    verdicts = DrillResult.objects.filter(
+    conclusive = DrillResult.objects.filter(
         Q(passed=True)
         | Q(stored_report__code__in=sorted(FAULT_CODES))
         | Q(stored_report__files__0__has_key="name"),
@@ -64,7 +64,9 @@ def _states(ids: frozenset[UUID]) -> QuerySet[DrillState]:
     )
     rows = DrillState.objects.filter(cluster__in=ids).select_related("result")
     return rows.order_by("place_id").annotate(
-        verdict=Subquery(verdicts.order_by("-pk").values("stored_report")[:1]),
+        last_conclusive=Subquery(
+            conclusive.order_by("-pk").values("stored_report")[:1]
+        ),
         is_kept=Exists(operation),
         is_dismissed=Exists(operation.exclude(dismissed_at=None)),
     )

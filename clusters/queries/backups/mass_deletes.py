@@ -155,7 +155,10 @@ def _count_restored(
 def _count_puts(
     cluster_uuid: str, segments: tuple[Segment, ...], since: float, until: float
 ) -> tuple[int, int]:
-    """Count the puts after a period's first delete, and its keys that they put back."""
+    """Return the number of puts, and of keys deleted in the period and put again.
+
+    Only puts after the period's first delete count.
+    """
     folder = ChangeLogFolder(get_snapshot_root(), cluster_uuid)
     puts, deleted, returned = 0, set(), set()
     for at, _, event in (e for one in segments for e in folder.read_events([one])):

@@ -77,7 +77,8 @@ def live_context(request: HttpRequest, name: str) -> Context:
     has_result = analysis.result.finding or analysis.result.gaps
     shown = analysis if has_result else analysis.previous
     return context | {
-        "is_substitute": request.GET.get("analysis", "") not in {"", str(analysis.id)},
+        "is_linked_analysis_gone": request.GET.get("analysis", "")
+        not in {"", str(analysis.id)},
         "stage": _STAGES.get(analysis.stage, _("Waiting for a worker")),
         "percent": round(100 * analysis.progress),
         "report": shown and _build_report(shown),

@@ -81,4 +81,4 @@ def test_state_changes_link_to_the_operation_that_was_running(
     rows = [row for row in recent_transitions("a", 50) if row.name == "etcd1"]
     assert [row.operation for row in rows[:2]] == [None, Operation.objects.get().pk]
     page = admin_client.get("/clusters/a/activity/").text
-    assert "during a planned operation" in page
+    assert "during an operation" in page

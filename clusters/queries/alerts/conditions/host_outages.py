@@ -177,7 +177,7 @@ class HostOutages:
                 *map(fallback_command, clusters[:_MAX_COMMANDS]),
             ),
             path=f"/hosts/{host.name}/",
-            exceeds_host=any(
+            covers_multi_host_outage=any(
                 one.state == ClusterState.NO_QUORUM
                 and self.accounts_for_cluster(one)
                 and len({voter.host_id for voter in one.voters}) > 1
