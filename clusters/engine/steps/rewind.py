@@ -111,8 +111,8 @@ class RewindState:
 
     `segments` lead from the source to the revision; None if the log lacks some. `kind`
     is the operation's. The `survivor` of a recovery lacks writes, unless the segments
-    to compare it with are still `awaited`. `owner` is set if the source is another
-    cluster's, as after a cut-over.
+    to compare it with are still `awaited`, or it `awaits_source` for that. `owner` is
+    set if the source is another cluster's, as after a cut-over.
     """
 
     kind: str
@@ -120,6 +120,7 @@ class RewindState:
     owner: Mapping[str, Any]
     survivor: Manifest | None
     awaited: Sequence[Segment]
+    awaits_source: bool
     written: Manifest | None
     source_key: str
     source: Manifest | None
@@ -138,7 +139,7 @@ class RewindSnapshot(StepHandler):
         rows = Operation.objects.values_list("kind", "request", "created_at")
         kind, request, created_at = rows.get(pk=job.operation)
         point, survivor = request.get("point", request), None
-        awaited: Sequence[Segment] = ()
+        awaited: Sequence[Segment | Manifest] = ()
         if job.spec.compares_log:
             survivor = get_saved_snapshot(job, StepKind.TAKE_OFFLINE_SNAPSHOT)
             rival, awaited = _compare(job, survivor) if survivor else (None, ())
@@ -146,7 +147,9 @@ class RewindSnapshot(StepHandler):
                 return None
             point = rival.as_request()
         key = point["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
-        source = catalog.folder.manifest(key)
+        # A source that has arrived just now must be compared before it is used.
+        awaits_source = any(isinstance(file, Manifest) for file in awaited)
+        source = None if awaits_source else catalog.folder.manifest(key)
         names = ("cluster_id", "revision", "data_time", "uncertain_seconds")
         owner = point.get("owner", {})
         folder = owner.get("cluster_uuid", key.partition("/")[0])
@@ -155,7 +158,8 @@ class RewindSnapshot(StepHandler):
             requested_at=created_at.timestamp(),
             owner=owner,
             survivor=survivor,
-            awaited=awaited,
+            awaited=[file for file in awaited if isinstance(file, Segment)],
+            awaits_source=awaits_source,
             written=catalog.find_by_writer(_writer(job), folder),
             source_key=key,
             source=source,
@@ -197,7 +201,9 @@ class RewindSnapshot(StepHandler):
             catalog.save(manifest, stream_as_snapshot(job, scratch), job.guard)
 
 
-def _compare(job: Job, survivor: Manifest) -> tuple[Choice | None, Sequence[Segment]]:
+def _compare(
+    job: Job, survivor: Manifest
+) -> tuple[Choice | None, Sequence[Segment | Manifest]]:
     """Return the stored data that the survivor may lack, and the files to await."""
     history = load_history(survivor.cluster_uuid)
     rival = survivors.find_stored_rival(history, survivor)
@@ -208,6 +214,8 @@ def _compare(job: Job, survivor: Manifest) -> tuple[Choice | None, Sequence[Segm
     if ChangeSegment.of(survivor.cluster_uuid, last).filter(is_here=False).exists():
         return rival, last
     folder, pace = job.backends.catalog.folder, partial(_check_stop, job)
+    if not last and rival.source and folder.manifest(rival.source.key) is None:
+        return rival, [rival.source]
     with _discarding_damage(survivor):
         if survivors.has_all_writes(folder, survivor, rival, last, pace):
             return None, ()
@@ -220,6 +228,8 @@ def _find_obstacle(job: Job, observed: RewindState, outcome: Outcome | None) -> 
     source = observed.source
     if source and is_newer_line(source.etcd_version, job.spec.version):
         return say("It is from etcd {version}.", version=source.etcd_version)
+    if observed.awaits_source and isinstance(outcome, Failed):
+        return outcome.why
     if not isinstance(outcome, NotYet) or job.waited < DOWNLOAD_SECONDS:
         return NOTHING
     cluster = observed.source_key.partition("/")[0]
