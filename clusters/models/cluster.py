@@ -82,7 +82,7 @@ class Cluster(models.Model):
     old_data = models.JSONField(default=list, blank=True, editable=False)
     # When running members were last adopted (`at`), the IDs of the adopted instances
     # and volumes (`objects`), and the volumes of members with unknown IDs
-    # (`unidentified`)
+    # (`unidentified`). After a takeover, also the `creators` of its record.
     adopted = models.JSONField(default=dict, blank=True, editable=False)
     # After a takeover: the ID of the panel that created it, which stays in all its
     # labels, and the epoch of this panel's record (core.takeover.records)

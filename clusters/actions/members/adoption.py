@@ -130,7 +130,7 @@ def _save_cluster(cluster: Cluster, outdated: OutdatedDefinition) -> None:
     cluster.earlier = None  # the recorded restore may not be the latest one
     cluster.etcd_id = outdated.cluster_id
     cluster.old_data = [asdict(replace(old, since=now)) for old in spec.old_data]
-    cluster.adopted = {
+    cluster.adopted |= {
         "at": now,
         "objects": [*cluster.adopted.get("objects", ()), *outdated.unrecorded],
         "unidentified": list(outdated.unidentified),

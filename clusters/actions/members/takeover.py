@@ -162,6 +162,7 @@ def _save(actor: Actor, found: Survey) -> Cluster:
         ticket=spec.ticket.as_json() if spec.ticket.domain else {},
         installation="" if is_own else found.installation,
         epoch=max(epoch_at(now.timestamp()), found.epoch + 1),
+        adopted={"creators": found.creators},
         created_by=actor.user,
     )
     if found.key_copy is not None:

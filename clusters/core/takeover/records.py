@@ -4,6 +4,7 @@ Docker cannot change labels, so a cluster keeps those of the panel that created 
 empty volume says who manages it now, like the record of a restored panel's epoch.
 """
 
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Self
@@ -21,6 +22,8 @@ CAUSE = say(
 
 _CLUSTER_LABEL, _MANAGER_LABEL = f"{LABEL}.taken-over", f"{LABEL}.manager"
 _EPOCH_LABEL = f"{LABEL}.takeover-epoch"
+_CREATORS_LABEL = f"{LABEL}.takeover-creators"
+_UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 # Audited actions that change a cluster, by name or by subject, and the exceptions.
 _CHANGES = frozenset(
     {
@@ -40,13 +43,15 @@ _NO_CHANGES = frozenset(
 class TakeoverRecord:
     """Since `epoch`, the panel `manager` has the cluster that `installation` created.
 
-    Of several records, the one with the highest epoch counts.
+    Of several records, the one with the highest epoch counts. `creators` are the IDs of
+    the operations that created its members, which tell it from others of its name.
     """
 
     epoch: int
     manager: str
     installation: str
     cluster: str
+    creators: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -60,6 +65,7 @@ class TakeoverRecord:
             _CLUSTER_LABEL: self.cluster,
             _MANAGER_LABEL: self.manager,
             _EPOCH_LABEL: str(self.epoch),
+            _CREATORS_LABEL: ",".join(self.creators),
         }
 
     @classmethod
@@ -71,6 +77,7 @@ class TakeoverRecord:
             manager=volume.labels.get(_MANAGER_LABEL, "")[:36],
             installation=volume.installation,
             cluster=volume.labels[_CLUSTER_LABEL],
+            creators=tuple(_UUID.findall(volume.labels.get(_CREATORS_LABEL, ""))),
         )
 
 

@@ -30,6 +30,7 @@ class Survey:
     installation: str
     definition: OutdatedDefinition
     epoch: int = 0
+    creators: list[str] = field(default_factory=list)
     key_copy: int | None = None
     revoked: dict[str, str] = field(default_factory=dict)
     problems: tuple[Problem, ...] = ()

@@ -10,7 +10,7 @@ from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
 from clusters.core.takeover.records import TakeoverRecord, epoch_at, newest_records
 from clusters.drivers.base import Driver
-from clusters.models import Cluster, Installation, KeyCopy, SnapshotSchedule
+from clusters.models import Cluster, Installation, KeyCopy, Operation, SnapshotSchedule
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -28,8 +28,8 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
     record = records.get((cluster.owner_label, cluster.name))
     if (
         record is not None
-        and record.epoch > (cluster.epoch or epoch_at(cluster.created_at.timestamp()))
         and record.manager not in {"", Installation.mark()}
+        and _applies_to(record, cluster)
     ):
         log.warning("The panel %s has taken over %s.", record.manager, cluster.name)
         with transaction.atomic():
@@ -46,6 +46,22 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
         cluster.taken_over_by = record.manager
 
 
+def _applies_to(record: TakeoverRecord, cluster: Cluster) -> bool:
+    """Return False for an earlier takeover, or that of an earlier cluster of its name.
+
+    The panels' clocks decide only if the journal does not have the members' creation.
+    """
+    if cluster.epoch:
+        return record.epoch > cluster.epoch
+    known = Operation.objects.filter(pk__in=record.creators)
+    owners = list(known.values_list("cluster", flat=True))
+    if cluster.pk in owners:
+        return True
+    if owners and len(owners) == len(record.creators):
+        return False
+    return record.epoch > epoch_at(cluster.created_at.timestamp())
+
+
 def record_takeover(
     cluster: Cluster, driver: Driver, volumes: Collection[ObservedObject]
 ) -> None:
@@ -60,6 +76,7 @@ def record_takeover(
         manager=Installation.mark(),
         installation=cluster.owner_label,
         cluster=cluster.name,
+        creators=tuple(cluster.adopted.get("creators", ())),
     )
     found = newest_records(volumes).get((own.installation, own.cluster))
     if (found and found.epoch >= own.epoch) or not may_make_changes():

@@ -31,6 +31,7 @@ from clusters.drivers.base import networks_of
 from clusters.engine import wiring
 from clusters.engine.cluster_network import ClusterNetwork
 from clusters.engine.hosts.listings import Listing, list_host
+from clusters.engine.hosts.provenance import get_creator_id
 from clusters.engine.takeover.keys import MatchedKeys, match_keys
 from clusters.models import Host
 
@@ -62,7 +63,11 @@ def survey_cluster(name: str, panel: str = "") -> Survey:
     volumes = (v for listing in listings.values() for v in listing.volumes.values())
     record = newest_records(volumes).get((installation, name))
     survey = _Search(name, HostKind(kind), hosts, own).run(installation)
-    return replace(survey, epoch=record.epoch if record else 0)
+    if record is None:
+        return survey
+    # The first panel may not have read the record that this takeover replaces.
+    creators = sorted({*survey.creators, *record.creators})
+    return replace(survey, epoch=record.epoch, creators=creators)
 
 
 def _choose_cluster(
@@ -132,9 +137,11 @@ class _Search:
             *keys.find_warnings(members),
             *find_problems(definition.spec, found),
         ]
+        creators = {get_creator_id(one.instance) for one in members}
         return Survey(
             installation=installation,
             definition=definition,
+            creators=sorted(map(str, creators - {None})),
             key_copy=keys.copy.pk if keys.copy else None,
             revoked=dict(keys.revoked),
             problems=tuple(problems),

@@ -1,6 +1,9 @@
 """The panel that still runs after a takeover changes nothing, and says why."""
 
+from datetime import timedelta
+
 import pytest
+from django.db.models import F
 
 from clusters import actions, queries
 from clusters.actions.tls.client_certificates import issue_certificate
@@ -8,7 +11,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.takeover.records import TakeoverRecord
 from clusters.engine import sweep
 from clusters.engine.tls import delivery
-from clusters.models import Installation, Member, SnapshotSchedule, TlsDelivery
+from clusters.models import Cluster, Installation, Member, SnapshotSchedule, TlsDelivery
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
@@ -69,6 +72,30 @@ def test_an_operation_stops_before_the_next_check_of_a_host(cluster, finish, wor
     assert (done.state, done.code, changes(world)) == ("rejected", "taken_over", calls)
 
 
+def shift_creation(days):
+    """Date the cluster as a panel does whose clock is ahead by so many days."""
+    Cluster.objects.update(created_at=F("created_at") + timedelta(days))
+
+
+def test_a_takeover_that_is_dated_before_the_creation_counts(cluster):
+    shift_creation(1)
+    lose_cluster()
+
+    assert observe().verdict.code == "taken_over"
+
+
+def test_a_second_takeover_counts_when_no_original_member_is_left(cluster, change):
+    shift_creation(1)
+    first = start_new_panel()
+    take_over()
+    observe()
+    assert change("configure", options={"max_txn_ops": 256}).state == "succeeded"
+    lose_cluster()
+    first.put_back()
+
+    assert observe().verdict.code == "taken_over"
+
+
 def test_it_delivers_no_certificates_even_before_a_host_check(form, world):
     cluster = form(tls=True)
     record = TakeoverRecord(
@@ -110,8 +137,9 @@ def test_it_can_take_the_cluster_back(cluster, finish, change):
     assert observe().verdict.code == "taken_over"
 
 
+@pytest.mark.parametrize("days_ahead", [0, -1])
 def test_the_record_does_not_apply_to_a_new_cluster_of_that_name(
-    cluster, create, finish
+    cluster, create, finish, days_ahead
 ):
     _, new = lose_cluster()
     observe()
@@ -122,6 +150,7 @@ def test_the_record_does_not_apply_to_a_new_cluster_of_that_name(
     old.put_back()
 
     assert finish(create()).state == "succeeded"
+    shift_creation(days_ahead)
 
     observe()
     assert_healthy(3)
