@@ -275,7 +275,7 @@ class SpaceSampleAnswer(Answer):
     in_use = IntegerField(help_text="Bytes.")
 
 
-@derived_from(DatabaseSpace)
+@derived_from(DatabaseSpace, exclude=["advised_retention"])
 class SpaceAnswer(Answer):
     """The database that is nearest to its quota. Null: not known now."""
 

@@ -60,7 +60,8 @@ class Command(PanelCommand):
 
 def _as_json(space: DatabaseSpace) -> dict[str, Any]:
     """Serialize the usage without its chart samples, which the REST API provides."""
-    return {k: v for k, v in asdict(space).items() if k not in {"day", "month"}}
+    omitted = {"day", "month", "advised_retention"}
+    return {k: v for k, v in asdict(space).items() if k not in omitted}
 
 
 def _maintenance_json(name: str) -> dict[str, Any]:

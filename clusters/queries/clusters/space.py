@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from clusters.core.advice.forecast import forecast_space
-from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import RETENTION, limit_history
 from clusters.core.health.space import DAY, MONTH, Resolution
 from clusters.core.text import say
@@ -35,7 +34,8 @@ class DatabaseSpace:
     unless `is_quota_known` is false: an external cluster may not report it.
     `full_at` and its message `outlook` are set only during steady growth. `day` has one
     sample per five minutes, `month` one per three hours. `compactable_bytes` is what
-    compacting would add to `free`, by a recent analysis.
+    compacting would add to `free`, by a recent analysis. `advised_retention` is the one
+    that `compaction_note` names.
     """
 
     size: int | None
@@ -49,6 +49,7 @@ class DatabaseSpace:
     compaction_note: str = ""
     is_quota_known: bool = True
     compactable_bytes: int | None = None
+    advised_retention: str = ""
 
 
 def database_space(name: str) -> DatabaseSpace:
@@ -76,6 +77,8 @@ def _judged(cluster: Cluster, space: DatabaseSpace) -> DatabaseSpace:
     found = forecast_space(facts)
     is_filling = found.seconds < math.inf and facts.share < 1
     analysis = recent_findings([cluster.pk]).get(cluster.pk)
+    needs_advice = facts.lacks_compaction and not cluster.serves
+    retention = limit_history(facts, found).options[RETENTION] if needs_advice else ""
     return replace(
         space,
         compactable_bytes=analysis.compactable_bytes if analysis else None,
@@ -83,18 +86,17 @@ def _judged(cluster: Cluster, space: DatabaseSpace) -> DatabaseSpace:
         if is_filling
         else None,
         outlook=translate(found.describe()) if is_filling else "",
-        compaction_note="" if cluster.serves else _compaction_note(facts),
+        compaction_note=_compaction_note(retention) if retention else "",
+        advised_retention=retention,
     )
 
 
-def _compaction_note(facts: SpaceFacts) -> str:
-    if not facts.lacks_compaction:
-        return ""
+def _compaction_note(retention: str) -> str:
     text = say(
         "Auto-compaction is off: old revisions fill the database unless a client such "
         "as Kubernetes compacts them. Set auto_compaction_retention, for example to "
         "{time}.",
-        time=limit_history(facts, forecast_space(facts)).options[RETENTION],
+        time=retention,
     )
     return translate(text)
 
