@@ -60,7 +60,8 @@ def _resume_background_work() -> None:
     automatic = Operation.objects.filter(via=Via.PANEL, kind__in=READ_ONLY_KINDS)
     automatic.filter(code__in=CODES).delete()
     Place.objects.update(listed_at=None, next_try_at=None)
-    TlsDelivery.objects.filter(failures__gt=0).update(due_at=Now())
+    # All of them, because the other panel may have begun a CA rotation.
+    TlsDelivery.objects.update(due_at=Now(), confirmed_at=None)
 
 
 def _choose_epoch(state: PanelState) -> int:

@@ -7,6 +7,7 @@ from django.db import models
 from django.db.models import F
 from django.db.models.functions import Coalesce, Now
 
+from clusters.core.health.unknown_cas import INCOMPLETE
 from clusters.models.cluster import Member
 from clusters.models.lease import Leased
 
@@ -35,7 +36,8 @@ class TlsDelivery(Leased):
     due_at = models.DateTimeField()
     owner = models.CharField(max_length=100, default="", db_default="", editable=False)
     lease_until = models.DateTimeField(null=True)
-    # The attempts that failed in a row, and the last one's `code`, `why` and `advice`
+    # The attempts that failed in a row, and the last one's `code`, `why` and `advice`.
+    # An attempt that succeeds but finds an unknown CA leaves only a `code`.
     failures = models.PositiveIntegerField(default=0)
     failure = models.JSONField(default=dict)
 
@@ -45,6 +47,10 @@ class TlsDelivery(Leased):
 
     def __str__(self) -> str:
         return str(self.member_id)
+
+    @property
+    def trusts_unknown_ca(self) -> bool:
+        return bool(self.failure.get("code") == INCOMPLETE)
 
     @classmethod
     def mark_pending(cls, member_ids: Iterable[int], **fields: Any) -> None:

@@ -95,6 +95,10 @@ def undelivered(days, _cluster):
     TlsDelivery.objects.update(expires_at=after(days), pending_since=ago(), **FAILING)
 
 
+def trusting_unknown_ca(_cluster):
+    TlsDelivery.objects.update(failure={"code": "ca_keys_incomplete"})
+
+
 def old_ca(days, _cluster):
     at = after(days)
     for model in (CertificateAuthority, TlsDelivery):
@@ -227,6 +231,7 @@ SITUATIONS = [
         "tls", partial(undelivered, 2), "renewal_failed", SHOW, EXPIRY, "critical"
     ),
     Situation("tls", partial(undelivered, 300), "tls_files_overdue", SHOW, OTHER),
+    Situation("tls", trusting_unknown_ca, "ca_keys_incomplete", SHOW, OTHER),
     Situation("tls", partial(old_ca, 20), "ca_expiring", "rotate_ca", EXPIRY),
     Situation(
         "tls", partial(old_ca, -1), "ca_expired", "rotate_ca", EXPIRY, "critical"

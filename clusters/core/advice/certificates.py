@@ -14,6 +14,7 @@ from clusters.core.cluster_finding import (
     Severity,
     panel_remedy,
 )
+from clusters.core.health import unknown_cas
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.core.tls.expiry import (
     CA_NOTICE_FACTOR,
@@ -31,6 +32,7 @@ CODES = {
     "renewal_failed": ("members", say("renewal failed")),
     "renewal_overdue": ("members", say("renewal overdue")),
     "tls_files_overdue": ("members", say("TLS files overdue")),
+    unknown_cas.INCOMPLETE: ("clients", say("unknown CA trusted")),
     CLIENT: ("clients", say("client certificate expiring")),
 }
 _DELIVERY_GRACE = 60
@@ -47,6 +49,7 @@ class Delivery(Certificate):
     failures: int = 0
     why: Text = NOTHING
     advice: Text = NOTHING
+    trusts_unknown_ca: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -92,6 +95,7 @@ def judge_certificates(
     others = (one for one in facts.deliveries if one not in unrenewed)
     if late := [one for one in others if _is_late(one, facts.now)]:
         yield _late_files(facts, late)
+    yield from _unknown_ca(facts)
     if found := due(facts.issued):
         yield _issued(facts, found)
     if found := due(evidence.client_certificates):
@@ -206,6 +210,15 @@ def _late_files(facts: CertificateFacts, found: Sequence[Delivery]) -> Finding:
     )
     cause, remedy = _explain(facts, found)
     return replace(_finding(facts, "tls_files_overdue", what, remedy, ()), cause=cause)
+
+
+def _unknown_ca(facts: CertificateFacts) -> Iterator[Finding]:
+    if not (found := [one for one in facts.deliveries if one.trusts_unknown_ca]):
+        return
+    what = unknown_cas.describe_incomplete(_names(found))
+    do = unknown_cas.INCOMPLETE_ADVICE
+    remedy = panel_remedy(facts.name, do, RemedyKind.SHOW_CERTIFICATES)
+    yield _finding(facts, unknown_cas.INCOMPLETE, what, remedy, ())
 
 
 def _explain(facts: CertificateFacts, found: Sequence[Delivery]) -> tuple[Text, Remedy]:

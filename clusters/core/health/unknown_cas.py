@@ -17,6 +17,21 @@ ADVICE_IF_OUTDATED = say(
     "then replace the CAs at once: the data stays, and every client needs a new "
     "certificate."
 )
+# Members also trust such a CA, but still serve certificates of a known one.
+INCOMPLETE = "ca_keys_incomplete"
+INCOMPLETE_ADVICE = say(
+    "Restore a newer backup of the panel. If there is none, issue new certificates to "
+    "the clients that got one during that rotation, then restart these members."
+)
+
+
+def describe_incomplete(members: str) -> Text:
+    return say(
+        "An unfinished CA rotation added a CA to {members} that the panel has no "
+        "record of. A member refuses that CA's client certificates once the panel "
+        "restarts it.",
+        members=members,
+    )
 
 
 def choose_advice(*, is_outdated: bool) -> Text:

@@ -16,7 +16,7 @@ from clusters.core.health.status import FROZEN, MemberStatus
 from clusters.core.observed import MemberReport, RunState
 from clusters.core.outcome import Failed
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.core.tls.files import SERVER_FILE
+from clusters.core.tls.files import CLIENT_CA_FILE, SERVER_FILE
 from clusters.engine import wiring
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import network_call
@@ -71,6 +71,23 @@ def is_issuer_known(cluster: Cluster, spec: ClusterSpec, certificate: str) -> bo
     from clusters.pki.inspection import is_issued_by
 
     return any(is_issued_by(certificate, ca) for ca in _known_issuers(cluster, spec))
+
+
+def also_trusts_unknown_ca(cluster: Cluster, host: Host, instance_id: str) -> bool:
+    """Return whether a member's files show the first stage of an unknown rotation."""
+    from clusters.pki.chains import split_certificates
+
+    driver = wiring.driver_for(host)
+    with network_call():
+        bundle = driver.read_public_file(instance_id, CLIENT_CA_FILE)
+    trusted = set(split_certificates(bundle.decode(errors="replace")))
+    if len(trusted) <= 1:
+        return False
+    stored = (
+        *cluster.authorities.values_list("client_certificate", flat=True),
+        *DroppedAuthority.objects.values_list("client_certificate", flat=True),
+    )
+    return bool(trusted.difference(*map(split_certificates, stored)))
 
 
 def read_stored_certificate(

@@ -20,6 +20,7 @@ from django.utils import timezone
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials
+from clusters.core.health.unknown_cas import INCOMPLETE
 from clusters.core.members import outdated
 from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -99,7 +100,8 @@ def deliver(delivery_id: int) -> None:
             _release(row, **_retry(row), failure=_describe(row, error))
             return
         settled = {"due_at": Now() + CHECK_INTERVAL, "failures": 0}
-        _release(row, **(settled if is_settled else _retry(row)), failure={})
+        kept = row.failure if row.trusts_unknown_ca else {}
+        _release(row, **(settled if is_settled else _retry(row)), failure=kept)
 
 
 def _claim(delivery_id: int) -> TlsDelivery | None:
@@ -176,7 +178,7 @@ def _update(row: TlsDelivery) -> bool:
     serial = describe(str(files[SERVER_FILE])).serial
     if serial != row.serial or target.state.as_json() != row.state:
         _mark_pending(row)
-    if row.pending_since is None and _is_confirmed(row):
+    if row.pending_since is None and not row.failure and _is_confirmed(row):
         return True
     return _update_instance(row, target, files, serial)
 
@@ -187,13 +189,24 @@ def _update_instance(
     instance = _find_instance(row, target)
     if instance is None:  # it gets all files when it is started
         _unchanged(row).update(pending_since=None, serial="", expires_at=None)
+        row.failure = {}
         return True
     is_running = instance.state == RunState.RUNNING
     if row.pending_since is not None:
         _require_known_issuer(row, target, instance)
         if not _write(row, target, instance, files):
             return False
+    _check_trusted_cas(row, instance)
     return not is_running or _confirm(row, target, serial)
+
+
+def _check_trusted_cas(row: TlsDelivery, instance: ObservedInstance) -> None:
+    """Record a CA that the member will stop trusting when it next gets all files."""
+    cluster, host = row.member.cluster, row.member.host
+    row.failure = {} if row.trusts_unknown_ca else row.failure
+    if unknown_cas.also_trusts_unknown_ca(cluster, host, instance.id):
+        row.failure = {"code": INCOMPLETE}
+        _unchanged(row).update(failure=row.failure)
 
 
 def _require_known_issuer(

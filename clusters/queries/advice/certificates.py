@@ -14,6 +14,7 @@ from django.utils import timezone
 
 from clusters.core.advice.certificates import CertificateFacts, Delivery
 from clusters.core.advice.evidence import Certificate, Evidence
+from clusters.core.health.unknown_cas import INCOMPLETE
 from clusters.core.text import Text
 from clusters.core.tls.expiry import CA_NOTICE_FACTOR, NOTICE_DAYS, RENEWAL_DAYS
 from clusters.core.tls_state import TlsState
@@ -92,6 +93,7 @@ def _authorities(ids: _Ids, period: timedelta) -> QuerySet[CertificateAuthority,
 @compiled_once
 def _deliveries(ids: _Ids, period: timedelta) -> QuerySet[TlsDelivery]:
     is_open = Q(pending_since__isnull=False) | Q(expires_at__lt=Now() + period)
+    is_open |= Q(failure__code=INCOMPLETE)
     rows = TlsDelivery.objects.filter(is_open, member__cluster__in=ids)
     return rows.select_related("member").order_by("member__ordinal")
 
@@ -129,6 +131,7 @@ def _delivery(row: TlsDelivery) -> Delivery:
         expires_at=row.expires_at.timestamp() if row.expires_at else inf,
         pending_since=row.pending_since.timestamp() if row.pending_since else inf,
         failures=row.failures,
-        why=Text.from_json(row.failure and row.failure["why"]),
-        advice=Text.from_json(row.failure and row.failure["advice"]),
+        why=Text.from_json(row.failure.get("why")),
+        advice=Text.from_json(row.failure.get("advice")),
+        trusts_unknown_ca=row.trusts_unknown_ca,
     )

@@ -73,6 +73,7 @@ from clusters.queries.members.validation import (
 )
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.provisioning.supplied_ca import added_name_problems
+from clusters.queries.tls.delivery import unknown_ca_warnings
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
 _NOT_IN_FINGERPRINT = {"wait_for_clients", "absent"}
@@ -201,6 +202,7 @@ def member_change(
         if _needs_quorum(context, request["members"]):
             problems += tuple(quorum_problems(tolerance, can_accept=not is_membership))
         problems += tuple(added_name_problems(spec, target, "members"))
+        problems += tuple(unknown_ca_warnings(cluster, steps))
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
     result = {

@@ -133,7 +133,7 @@ def _member_row(
 ) -> MemberCertificateRow:
     generation = TlsState.from_json(row.state).issuer
     can_renew = expires_at < ca_expiry.get(generation, expires_at)
-    is_failing = bool(row.pending_since and row.failure)
+    is_failing = bool(row.pending_since and row.failure.get("why"))
     if expires_at <= timezone.now():
         status = DeliveryStatus.EXPIRED
     elif row.pending_since is None:

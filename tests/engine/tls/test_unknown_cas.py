@@ -3,17 +3,20 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.actions.takeover import mark_restored, take_over
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.observed import MemberReport
 from clusters.engine import sweep, wiring
 from clusters.engine.health import automation
+from clusters.engine.tls import delivery
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
 from tests.engine.health.test_outdated_definition import back_up
+from tests.engine.tls.test_delivery import warnings
 
 pytestmark = pytest.mark.guarantee
 
@@ -75,6 +78,51 @@ def test_a_database_from_between_the_stages_changes_no_member(form, change):
     with pytest.raises(ConflictError) as refused:
         restart("etcd1")
     assert refused.value.code == "ca_unknown"
+
+
+def restore(backup):
+    backup.put_back()
+    mark_restored()
+    take_over(ACTOR)
+    delivery.deliver_due()
+    sweep.check_clusters()
+
+
+def restart_warnings(member):
+    request = ChangeRequest(kind="restart", member=member)
+    return [problem.code for problem in queries.member_change("a", request).problems]
+
+
+def test_a_database_from_before_the_first_stage_warns_until_members_restart(
+    form, change, world
+):
+    form(tls=True)
+    delivery.deliver_due()
+    backup = back_up()
+    assert change("rotate_ca").state == "succeeded"
+    before = list(map(world.files, NAMES))
+
+    restore(backup)
+
+    assert "etcd1, etcd2, etcd3" in warnings()["ca_keys_incomplete"].what
+    assert list(map(world.files, NAMES)) == before
+    for member in ("etcd1", "etcd2", "etcd3"):
+        assert f"to {member}" in warnings()["ca_keys_incomplete"].what
+        assert restart_warnings(member) == ["ca_keys_incomplete"]
+        assert change("restart", member=member).state == "succeeded"
+        delivery.deliver_due()
+        assert restart_warnings(member) == []
+    assert "ca_keys_incomplete" not in warnings()
+    assert_healthy(3)
+
+
+def test_a_database_from_after_the_first_stage_lacks_no_ca(form, change):
+    form(tls=True)
+    assert change("rotate_ca").state == "succeeded"
+
+    restore(back_up())
+
+    assert "ca_keys_incomplete" not in warnings()
 
 
 def test_a_database_from_before_tls_changes_no_member(cluster, change, world):

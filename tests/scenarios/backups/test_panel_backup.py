@@ -6,6 +6,7 @@ from contextlib import closing
 import pytest
 
 from clusters.etcd.compat import open_client
+from tests.scenarios.alerts.test_takeover import MARK_RESTORED
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.discovery_setup import KINDS, version
@@ -157,3 +158,37 @@ def test_a_backup_from_before_a_rotation_has_a_way_out(name, driven, host, tmp_p
     assert etcdctl("3.6", endpoint, issue(driven, name), *read).stdout == "kept\n"
     assert etcdctl("3.6", endpoint, retired, *read).returncode
     driven.succeeded(driven.delete(name))
+
+
+@pytest.mark.parametrize("host", KINDS)
+def test_a_backup_from_before_a_rotations_first_stage_warns(
+    name, embedded, host, tmp_path
+):
+    driven, path, panel = embedded, f"/clusters/{name}", embedded.panel
+    alone = ports(1) | {"size": 1, "version": version("3.6"), "tls": True}
+    driven.succeeded(driven.create(name, host, **alone))
+    (endpoint,) = endpoints(driven, name)
+    copy_database(panel.home.database, tmp_path / "backup")
+    accept = {"accept": ["breaks_quorum"], "confirm": name}
+    submit_and_wait(driven, "POST", f"{path}/rotate-ca/", accept)
+    unknown = issue(driven, name)
+
+    panel.end()
+    copy_database(tmp_path / "backup", panel.home.database)
+    driven.manage("shell", "-c", MARK_RESTORED)
+    panel.start()
+    assert driven.ask("POST", "/takeover/")[1]["epoch"]
+
+    def warns():
+        return "ca_keys_incomplete" in str(driven.get(f"{path}/")["warnings"])
+
+    def is_admitted(client):
+        read = ("--command-timeout=3s", "get", "key")
+        return not etcdctl("3.6", endpoint, client, *read).returncode
+
+    until(warns)
+    clients = unknown, issue(driven, name)
+    assert list(map(is_admitted, clients)) == [True, True]
+    submit_and_wait(driven, "POST", f"{path}/members/etcd1/restart/", accept)
+    assert list(map(is_admitted, clients)) == [False, True]
+    assert not warns()
