@@ -303,5 +303,5 @@ def member_row(member: Json) -> tuple[str, ...]:
         "leader" if member["is_leader"] else member["role"],
         member["endpoint"],
         member["version"],
-        f"{size / 1024:.0f} KiB" if size is not None else "",
+        f"{size / 1024:.1f} KB" if size is not None else "",
     )
