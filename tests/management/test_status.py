@@ -109,6 +109,17 @@ def test_a_critical_alert_fails_the_check(manage, severity, is_silenced, code):
     assert (shown.code, "Next step: Start etcd2." in shown.out) == (code, bool(code))
 
 
+def test_a_recovering_alert_has_no_next_step_and_passes_the_check(manage):
+    check_with("k8s", answers_of())
+    store_alert(cluster="k8s", severity="critical", is_recovering=True)
+    shown = manage("status", "--check")
+    assert "Recovering alert for k8s" in shown.out
+    assert "0 critical" in shown.out
+    assert (shown.code, "Next step" in shown.out) == (0, False)
+    counts = manage("status", "--json").json()["alerts"]
+    assert (counts["critical"], counts["ongoing_critical"]) == (1, 0)
+
+
 def test_unusable_hosts_are_shown_to_those_whom_they_affect(manage, admin_user):
     builders.host_row("empty", usable=False)
     builders.cluster_row("shop", host=builders.host_row("m1", usable=False))

@@ -37,7 +37,10 @@ from clusters.queries.panel_status import (
 from clusters.queries.rollouts.views import RolloutView, failed_rollouts, rollout_list
 
 MAX_SHOWN = 10
-_ALERT_COUNTS = ("critical", "warning", "silenced", "pending")
+_ALERT_COUNTS = (
+    *("critical", "warning", "silenced", "pending"),
+    *("ongoing", "ongoing_critical"),
+)
 
 
 class Command(PanelCommand):
@@ -95,8 +98,9 @@ class Command(PanelCommand):
                 self._print_rollouts([*failed, *rollouts])
                 self._print_hosts(hosts)
                 self._print_clusters(clusters, is_named=bool(args.name))
-                self._print_next_step(args.name, clusters, alerts["critical"])
-        has_problems = alerts["critical"] or hosts or any(map(has_problem, clusters))
+                self._print_next_step(args.name, clusters, alerts)
+        critical = alerts["ongoing_critical"]
+        has_problems = critical or hosts or any(map(has_problem, clusters))
         all_ok = panel.is_healthy and not has_problems
         return ExitCode.DONE if all_ok or not args.check else ExitCode.UNHEALTHY
 
@@ -146,7 +150,11 @@ class Command(PanelCommand):
             "Firing alerts: %(critical)d critical, %(warning)d warning, "
             "%(silenced)d silenced"
         )
-        self.print_line("\n" + text % alerts)
+        critical = alerts["ongoing_critical"]
+        ongoing = {"critical": critical, "warning": alerts["ongoing"] - critical}
+        self.print_line("\n" + text % (alerts | ongoing))
+        if recovering := alerts["critical"] + alerts["warning"] - alerts["ongoing"]:
+            self.print_line(_("Recovering alerts: %d") % recovering)
         if alerts["critical"] or alerts["warning"]:
             self.print_line(f"    {self.command_line('list_alerts')} {name}".rstrip())
         self.print_line(_("Unfinished operations: %d") % len(operations))
@@ -171,18 +179,23 @@ class Command(PanelCommand):
         self._print_rest(len(affected), "list_clusters")
 
     def _print_next_step(
-        self, name: str, clusters: Sequence[ClusterRow], critical: int
+        self, name: str, clusters: Sequence[ClusterRow], alerts: dict[str, int]
     ) -> None:
         """Explain the critical alerts, which outrank the warnings of clusters."""
         selection = AlertFilter(cluster=name, scope=self.actor.scope)
+        critical, ongoing = alerts["critical"], alerts["ongoing_critical"]
         for alert in alerts_by_urgency(selection, limit=min(critical, MAX_SHOWN)):
+            if alert.is_recovering:
+                text = _("Recovering alert for %(subject)s. This has ended: %(cause)s")
+                self.print_line(text % asdict(alert))
+                continue
             self.print_line(
                 _("Critical alert for %(subject)s: %(cause)s") % asdict(alert)
             )
             self.print_line(_("Next step: %s") % alert.next_step)
         self._print_rest(critical, "list_alerts")
         worst = next(filter(has_problem, clusters), None)
-        if worst and not (critical and worst.verdict.state in OK_STATES):
+        if worst and not (ongoing and worst.verdict.state in OK_STATES):
             line = self.command_line("show_cluster", worst.name)
             self.print_line(_("Cause and next step: %s") % line)
 

@@ -97,6 +97,7 @@ def alerts_by_urgency(
         Case(When(state=AlertState.FIRING, then=0), default=1),
         "is_silenced",
         Case(When(severity=Severity.CRITICAL, then=0), default=1),
+        "is_recovering",
         "-started_at",
         "-pk",
     )
