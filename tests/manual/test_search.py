@@ -37,6 +37,12 @@ def test_the_answer_is_among_the_first_three(index, row):
     assert anchor in first_three(index, query)
 
 
+def test_the_chinese_word_for_drills_and_rehearsals_finds_either(index):
+    assert first_three(index, "演练失败")[0] == "if-a-drill-fails"
+    for query in ("迁移演练", "演练迁移"):
+        assert "rehears" in first_three(index, query)[0]
+
+
 def test_each_quoted_message_finds_its_section_from_inside_a_line(manual, index):
     messages = {
         message: section.anchor
