@@ -258,6 +258,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "separator_differs": _("the keys get such names"),
     "keys_too_large": _("these keys may be skipped"),
     "leases_dropped": _("these keys never expire"),
+    "keys_overwritten": _("existing keys lose their values"),
     "old_keys_remain": _("only some keys are renamed"),
     "kubernetes_keys_deleted": _("Kubernetes loses these objects"),
     "encrypted_for_name": _("Kubernetes cannot decrypt these values"),

@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 
 from clusters.backups.staged_keys import StagedKeys
-from clusters.core.backups.key_import import ImportOptions
+from clusters.core.backups.key_import import OLD_KEYS_REMAIN, ImportOptions
 from clusters.core.errors import Problem
 from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
 from clusters.core.keyspace.doubts import NO_FOLDERS, warning
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.import_formats import FileFormat, is_rounded
 from clusters.core.quantities import format_bytes
-from clusters.core.text import Text, quote, say
+from clusters.core.text import Text, quote, say, say_count
 from clusters.models import Cluster
 
 _SEPARATORS = (b"/", b":", b".")
@@ -73,6 +73,29 @@ def no_values_warnings(
             "Every value in the file is empty, as in an export with --keys-only."
         )
         yield warning("empty_values", text)
+
+
+def rename_warnings(*, changed: int, kept: int, remaining: int) -> Iterator[Problem]:
+    if changed:
+        text = say(
+            "Existing keys with another value that the rename overwrites: {count}.",
+            count=changed,
+        )
+        yield warning("keys_overwritten", text)
+    if kept:
+        text = say_count(
+            remaining,
+            "{count} old key will remain: it has a lease, or its new name is taken.",
+            "{count} old keys will remain: they have a lease, or their new names are "
+            "taken.",
+        )
+        yield warning(OLD_KEYS_REMAIN, text)
+    elif remaining:
+        text = say(
+            "Old keys that will remain because they have a lease: {count}.",
+            count=remaining,
+        )
+        yield warning(OLD_KEYS_REMAIN, text)
 
 
 def explain_lease_loss(keys: StagedKeys, cluster_id: str) -> Text:

@@ -15,6 +15,7 @@ from clusters.actions.keyspace.import_warnings import (
     explain_lease_loss,
     file_warnings,
     no_values_warnings,
+    rename_warnings,
 )
 from clusters.actions.keyspace.staging import get_file_name, get_staging
 from clusters.actions.lookup import find_cluster
@@ -36,7 +37,6 @@ from clusters.core.backups.key_comparison import (
 )
 from clusters.core.backups.key_import import (
     FREE_SPACE,
-    OLD_KEYS_REMAIN,
     ImportOptions,
     ImportPreview,
     KeySample,
@@ -54,7 +54,7 @@ from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.parameters import check_number, field_error, parse_prefix
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.quantities import format_bytes
-from clusters.core.text import say, say_count
+from clusters.core.text import say
 from clusters.models import Cluster, Operation
 from clusters.models.key_rules import require_key_writes_allowed
 from clusters.models.operation import OperationKind
@@ -112,8 +112,9 @@ def import_keys(
         lease_loss=lease_loss.as_json(),
     )
     add_details(file="", digest="", options={}, cluster_id="", quota=0, lease_loss="")
-    add_details(prefix=found.prefix, added=found.added, changed=found.changed)
-    add_details(renames=options.rename and key_to_text(options.prefixes[0]))
+    old, new = map(key_to_text, options.prefixes)
+    add_details(prefix=new or found.prefix, renames=options.rename and old)
+    add_details(added=found.added, changed=found.changed, deleted=found.deleted)
 
     def submit() -> Operation:
         require_accepted(actor, found.problems, accept)
@@ -201,14 +202,8 @@ def _compare_keys(
             "{first} {second}", first=describe_lost_leases(permanent), second=why
         )
         problems.append(warning("leases_dropped", text))
-    if remaining:
-        text = say_count(
-            remaining,
-            "{count} old key will remain: it has a lease, or its new name is taken.",
-            "{count} old keys will remain: they have a lease, or their new names are "
-            "taken.",
-        )
-        problems.append(warning(OLD_KEYS_REMAIN, text))
+    if options.rename:
+        problems += rename_warnings(changed=changed, kept=kept, remaining=remaining)
     return ImportPreview(
         revision=found.revision,
         cluster_id=found.cluster_id,

@@ -20,6 +20,8 @@ from clusters.etcd.revision_keys import ConditionalDelete, RevisionKeys
 _CONTINUE = say(
     "Only some keys are done. Repeat the import, copy or rename to finish the others."
 )
+# A rename reports these under the old name, since it creates no key with the new one.
+_ABOUT_OLD_KEY = frozenset({KeyOutcome.LEASE_EXPIRED, KeyOutcome.TOO_LARGE})
 
 
 class _KeyImport(KeyRestore):
@@ -57,7 +59,8 @@ class _KeyImport(KeyRestore):
                 written.add(key)
                 if leases[key] and not live.has_lease(leases[key]):
                     yield key, KeyOutcome.LEASE_DROPPED
-            yield key, outcome
+            is_old = self._options.rename and outcome in _ABOUT_OLD_KEY
+            yield self._keys.get_old_key(key) if is_old else key, outcome
         if self._options.rename:
             deletes = self._find_copied(window, written)
             yield from delete_sources(live, deletes, self._job.guard)

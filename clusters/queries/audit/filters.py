@@ -5,8 +5,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from django.db.models import F, Q, Value
-from django.db.models.functions import Left, Length
+from django.db.models import F, Func, Q, TextField, Value
+from django.db.models.fields.json import KT
+from django.db.models.functions import Cast, Coalesce, Left, Length
 from django.db.models.lookups import Exact
 
 from clusters.core.audit.redaction import MAX_TEXT_LENGTH, redact_text
@@ -65,12 +66,25 @@ class AuditFilter:
 
 
 def _match_target(pattern: str) -> Q:
-    """Match the target, and the deletions of a prefix that contains it."""
+    """Match the target, and the changes of a whole prefix that contains it."""
     text = redact_text(pattern.removesuffix("*"))  # as entries store it
-    # Not `startswith`, which ignores case on SQLite.
-    stored = Left("target", Value(len(text))) if pattern.endswith("*") else F("target")
-    is_parent = Exact(F("target"), Left(Value(text), Length("target")))
-    return Q(Exact(stored, text)) | Q(is_parent, action="key.delete_prefix")
+
+    def matches(name: F | Func) -> Q:
+        # Not `startswith`, which ignores case on SQLite.
+        start = Left(name, Value(len(text))) if pattern.endswith("*") else name
+        return Q(Exact(start, text))
+
+    def overlaps(prefix: F | Func) -> Q:
+        return matches(prefix) | Q(Exact(prefix, Left(Value(text), Length(prefix))))
+
+    # An entry omits an empty prefix.
+    written = Coalesce(KT("new__prefix"), Value(""), output_field=TextField())
+    imported = overlaps(written) | overlaps(Cast(KT("new__renames"), TextField()))
+    return (
+        matches(F("target"))
+        | Q(overlaps(F("target")), action="key.delete_prefix")
+        | Q(imported, action="cluster.import_keys", outcome=Outcome.SUCCEEDED)
+    )
 
 
 def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:

@@ -34,6 +34,7 @@ from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import ApiToken, AuditEntry, Operation
 from clusters.models.operation import Via
 from clusters.queries.advisory import collect_advisory
+from clusters.queries.audit.filters import AuditFilter
 from clusters.web.timeline import build_timeline
 from tests import builders
 from tests.engine.conftest import ACTOR
@@ -296,6 +297,45 @@ def test_a_rename_says_what_remains_and_the_page_keeps_leases(keys, client, ann)
     url = f"{reverse('key_copy', args=['prod'])}?prefix={old}"
     assert "include_leased" in client.post(url, {"new_prefix": new, "rename": 1}).url
     assert "include_leased" not in client.post(url, {"new_prefix": new}).url
+
+
+def test_a_rename_warns_of_overwrites_and_names_the_key_that_it_skips(keys):
+    keys.put({"old/a": b"old", "new/a": b"precious"})
+    keys.put({"old/lock": b"1"}, keys.client.lease(600).id)
+    old, new = f"{keys.prefix}old/", f"{keys.prefix}new/"
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
+    options = {"prefix": old, "new_prefix": new, "rename": True}
+    found = warnings(file_id, **options)
+    assert "overwrites: 1." in found["keys_overwritten"]
+    assert "taken" not in found["old_keys_remain"]
+    found = warnings(file_id, keep_existing=True, **options)
+    assert "keys_overwritten" not in found
+    assert "taken" in found["old_keys_remain"]
+    done = run(keys, file_id, **options)
+    assert keys.values() == {"new/a": b"old", "old/lock": b"1"}
+    assert f"(attached to a lease): {old}lock." in done.explanation
+
+
+def test_the_audit_log_finds_a_rename_by_old_and_new_names(keys):
+    keys.put({"old/01": b"1", "old/02": b"1"})
+    old, new = f"{keys.prefix}old/", f"{keys.prefix}new/"
+    file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
+    run(keys, file_id, prefix=old, new_prefix=new, rename=True)
+    entries = AuditEntry.objects.filter(action="cluster.import_keys")
+
+    def count(target):
+        return entries.filter(AuditFilter(target=target).as_condition()).count()
+
+    for name in ("old/01", "old/*", "old/0*", "new/02", "new/*", "*"):
+        assert count(keys.prefix + name) == 1, name
+    for name in ("other", "OLD/01", "older/*"):
+        assert count(keys.prefix + name) == 0, name
+    details = entries.get().new
+    assert (details["renames"], details["prefix"], details["deleted"]) == (old, new, 2)
+    run(keys, stage({"a": "1", "b": "1"}))  # these keys share no prefix
+    assert count("b") == 1
+    for name in "ab":
+        keys.client.delete(name)
 
 
 def test_a_rename_does_not_revive_a_lock_and_names_keys_outside_its_folder(keys):
