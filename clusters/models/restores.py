@@ -60,11 +60,7 @@ def find_cut_over_of(
     Revisions decide, since times of whole seconds cannot order a snapshot and the
     operation that took it, and the snapshots between them may have been deleted.
     """
-    steps = StepRecord.objects.filter(
-        operation__cluster=cluster, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
-    )
-    commits = steps.select_related("operation").order_by("-operation__created_at")
-    for commit in commits:
+    for commit in _list_commits(cluster):
         key = _find_origin(key)
         operation, result = commit.operation, commit.result
         is_own = not key or key.startswith(f"{operation.cluster_id}/")
@@ -81,6 +77,29 @@ def find_cut_over_of(
             stored = Snapshot.objects.filter(key=key).values_list("revision", flat=True)
             revision = result.get("revision") or stored.first() or revision
     return None
+
+
+def count_writes(cluster: Cluster, revision: int, reached: int) -> int | None:
+    """Count the writes between two revisions, without the bumps of restores.
+
+    Return None if there is a bump that no operation has recorded.
+    """
+    count = 0
+    for commit in _list_commits(cluster):
+        start = commit.result.get("highest_revision", 0)
+        is_raised = commit.operation.request.get("raise_revision", True)
+        if is_raised and revision < start <= reached and commit.result.get("revision"):
+            count += reached - start
+            reached = commit.result["revision"]
+    count += max(reached - revision, 0)
+    return count if count < MARGIN / 2 else None
+
+
+def _list_commits(cluster: Cluster) -> QuerySet[StepRecord]:
+    steps = StepRecord.objects.filter(
+        operation__cluster=cluster, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
+    )
+    return steps.select_related("operation").order_by("-operation__created_at")
 
 
 def _find_origin(key: str) -> str:

@@ -29,7 +29,7 @@ from clusters.core.network.engine_address import is_local_url
 from clusters.core.plan.recover import get_changed_locations
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
 from clusters.core.text import Text, say
-from clusters.models import Host, Member, Snapshot
+from clusters.models import Cluster, Host, Member, Snapshot
 from clusters.models.history import load_history
 from clusters.queries.backups.lease_preview import preview_contents
 from clusters.queries.backups.recovery_reports import describe_lost_writes
@@ -235,6 +235,7 @@ def preview_recovery(
         problems=problems,
         lost=_describe_renumbering(located)
         or _describe_loss(
+            cluster,
             dict(zip(voters, members, strict=True)),
             reached,
             point,
@@ -302,6 +303,7 @@ def _build_source_request(
 
 
 def _describe_loss(
+    cluster: Cluster,
     voters: Mapping[Member, SurvivorView],
     reached: RevisionWatermark,
     stored: Choice | None,
@@ -309,16 +311,18 @@ def _describe_loss(
     is_source: bool,
 ) -> str:
     if stored and is_source:
-        return describe_lost_writes(reached, stored.revision)
+        return describe_lost_writes(cluster, reached, stored.revision)
     revision = max((member.revision for member in voters.values()), default=0)
     if not (stored and stored.uses_log):
-        return _describe_downtime(voters) or describe_lost_writes(reached, revision)
+        return _describe_downtime(voters) or describe_lost_writes(
+            cluster, reached, revision
+        )
     text = say(
         "{timing} The recovery uses the change log, unless a survivor has all "
         "of its writes.",
         timing=stored.timing,
     )
-    lost = describe_lost_writes(reached, max(revision, stored.revision))
+    lost = describe_lost_writes(cluster, reached, max(revision, stored.revision))
     return f"{translate(text)} {lost}"
 
 

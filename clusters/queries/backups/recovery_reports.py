@@ -16,6 +16,7 @@ from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.models import Cluster, Host, Operation
 from clusters.models.operation import OperationKind
+from clusters.models.restores import count_writes
 from clusters.models.step import StepState
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
@@ -89,7 +90,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
         keys=data["keys"],
         saved=_describe_saved(data),
         lost=describe_lost_writes(
-            RevisionWatermark(**found["reached"]), data["revision"]
+            cluster, RevisionWatermark(**found["reached"]), data["revision"]
         ),
         moved=tuple(
             (name, host, current_hosts[name])
@@ -110,10 +111,12 @@ def _describe_saved(data: Mapping[str, Any]) -> str:
     )
 
 
-def describe_lost_writes(reached: RevisionWatermark, revision: int) -> str:
+def describe_lost_writes(
+    cluster: Cluster, reached: RevisionWatermark, revision: int
+) -> str:
     """Describe the observed writes that are missing; revision 0 means unknown."""
     is_known = bool(reached.revision and revision)
-    count = max(reached.revision - revision, 0) if is_known else None
+    count = count_writes(cluster, revision, reached.revision) if is_known else None
     return translate(
         describe_missing_writes(count, reached.seen_at[:19].replace("T", " "))
     )

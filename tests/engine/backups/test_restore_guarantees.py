@@ -9,6 +9,7 @@ from django.db.models import F
 from clusters import actions, queries
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError, SpecError
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
@@ -351,3 +352,25 @@ def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
         actions.recover_cluster(
             ACTOR, "a", confirm="a", accept=["from_snapshot"], shown=shown
         )
+
+
+@pytest.mark.parametrize(
+    ("writes", "lost"),
+    [(0, "Includes all writes"), (2, "2 writes are"), (MARGIN, "Writes made just")],
+)
+def test_a_recovery_counts_no_bump_as_writes(
+    taken, succeed, bumps, world, writes, lost
+):
+    succeed(restore(taken))
+    succeed(restore(taken))
+    lose_members(world, *MEMBERS)
+    for volume in world.things()["volumes"]:
+        world.remove(volume)
+    sweep.check_clusters()
+    seen = Observation.objects.get(cluster__name="a")
+    reached = RevisionWatermark(revision=taken.revision + bumps[-1] + writes)
+    Observation.objects.filter(pk=seen.pk).update(facts=seen.facts | reached.as_facts())
+
+    assert queries.preview_recovery("a").lost.startswith(lost)
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["from_snapshot"]))
+    assert queries.recovery_report("a").lost.startswith(lost)
