@@ -36,7 +36,10 @@ def load_history(cluster_uuid: str) -> History:
         times = RevisionTime.read(cluster).with_reset(cluster.etcd_id, reached)
         start = _load_start(str(cluster.pk), cluster.snapshot)
         state = replace(
-            start, etcd_id=cluster.etcd_id, has_unaccepted_reset=reached.went_back
+            start,
+            etcd_id=cluster.etcd_id,
+            has_unaccepted_reset=reached.went_back,
+            accepted_order=reached.accepted_order,
         )
     history = History(stored, load_window(cluster_uuid), times, state)
     history.remote = {row.key for row in rows if not row.is_here}

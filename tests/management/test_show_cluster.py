@@ -121,9 +121,11 @@ def test_changed_cluster_id_can_be_accepted(manage, running):
     refused = manage("accept_cluster_id", "a")
     assert refused.code != 0
     assert "report neither a different cluster ID" in refused.err
+    assert "etcdpanel cluster show a" in refused.err
     Observation.keep("degraded", {"found_id": "abc"}, cluster=Cluster.objects.get())
     done = manage("accept_cluster_id", "a", "--cluster-id", "abc")
     assert (done.code, done.out) == (0, "abc\n")
+    assert "Accepted the cluster ID and data of a" in done.err
     assert manage("accept_cluster_id", "a", "--json").json()["cluster_id"] == "abc"
 
 

@@ -18,6 +18,7 @@ from clusters.core.external.incidents import (
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
+from clusters.models.history import load_history
 
 
 @action("cluster.accept_id", Policy.CHANGE_CLUSTER, cluster="name")
@@ -52,7 +53,10 @@ def _accept(
         raise ConflictError(
             _format_mismatch(cluster, reported, observation),
             code="other_id_not_seen",
-            advice=say("Reload the cluster, then try again."),
+            advice=say(
+                "Check its page, or run `etcdpanel cluster show {name}`.",
+                name=cluster.name,
+            ),
             extra={"found_id": found},
         )
     record(
@@ -64,7 +68,8 @@ def _accept(
     if found:
         Cluster.objects.filter(pk=cluster.pk).update(etcd_id=found)
         cluster.etcd_id = found
-    facts = observation.cluster_facts | reached.accepted().as_facts()
+    order = load_history(str(cluster.pk)).last_order
+    facts = observation.cluster_facts | reached.accepted(order).as_facts()
     Observation.objects.filter(pk=observation.pk).update(facts=facts)
 
 

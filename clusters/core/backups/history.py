@@ -28,6 +28,8 @@ class RunningState:
     If it `is_restored`, its data began as a snapshot, which may have been deleted
     since. That is `restored` if it is the cluster's own, and otherwise `origin`, as
     after a cut-over. Nothing else of the other cluster is part of this history.
+
+    A user has accepted the resets up to `accepted_order`, whatever the manifests say.
     """
 
     etcd_id: str
@@ -35,6 +37,7 @@ class RunningState:
     restored: Manifest | None = None
     origin: Manifest | None = None
     has_unaccepted_reset: bool = False
+    accepted_order: float = 0
 
 
 @dataclass(eq=False, slots=True)
@@ -105,6 +108,10 @@ class History:
         """Return the live branches that an unaccepted reset ended, latest first."""
         return list(self._find_before_resets(self.live[0])) if self.live else []
 
+    @property
+    def last_order(self) -> float:
+        return max((branch.snapshots[-1].order for branch in self._stored), default=0)
+
     def find_branch(self, manifest: Manifest) -> Branch | None:
         """Return a snapshot's branch; a point-in-time snapshot has its source's."""
         known = self._by_key.get(manifest.key)
@@ -115,7 +122,7 @@ class History:
 
     def describe_next(self, manifest: Manifest) -> BranchPosition:
         """Complete the position of a new snapshot, which may have a `lineage`."""
-        latest = max((branch.snapshots[-1].order for branch in self._stored), default=0)
+        latest = self.last_order
         order = manifest.order if manifest.order > latest else latest + _ORDER_STEP
         last, lineage = (
             self._find_last(manifest.cluster_id),
@@ -280,6 +287,8 @@ class History:
     def _is_in_doubt(self, branch: Branch) -> bool:
         if self.state and branch is self.current:
             return self.state.has_unaccepted_reset or self._awaits_check(branch)
+        if self.state and branch.start <= self.state.accepted_order:
+            return False
         recorded = branch.snapshots[-1].branch
         return recorded.in_doubt or recorded.reset is None
 

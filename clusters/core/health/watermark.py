@@ -2,7 +2,8 @@
 
 etcd's revision only rises. If it falls, the data was reset or restored, even if the
 names, the token and therefore all IDs are unchanged. A restore can hide that, as with
-`--bump-revision`, but it also begins a new Raft log, so the Raft index falls.
+`--bump-revision`, but it also begins a new Raft log, so the Raft index falls, or is too
+low for the rise of the revision: each revision needs an entry in the log.
 """
 
 from collections.abc import Collection
@@ -22,9 +23,11 @@ class RevisionWatermark:
     the old revision. Accepting it resets `revision` to 0.
 
     `index` is the highest Raft index of the cluster ID `etcd_id`, and `low_index` a
-    much lower one that followed. From then on, revisions go to `later_revision`, and
+    later one that is too low. From then on, revisions go to `later_revision`, and
     `revision` and `seen_at` still describe the old data. `fell_to` is the revision at
     which a reset was detected; with a new Raft log, it can exceed `revision`.
+
+    `accepted_order` is the `Manifest.order` of the last snapshot before an acceptance.
     """
 
     revision: int = 0
@@ -36,6 +39,7 @@ class RevisionWatermark:
     low_index: int = 0
     later_revision: int = 0
     has_new_raft_log: bool = False
+    accepted_order: float = 0
 
     @classmethod
     def from_facts(cls, facts: ClusterHealthFacts) -> Self:
@@ -63,7 +67,7 @@ class RevisionWatermark:
             return self.with_later_revision(revision)
         if revision < self.revision:
             return replace(self, fell_to=revision, fell_at=now)
-        if low := self.find_low_index(reports):
+        if low := self.find_low_index(reports, self.later_revision or revision):
             mark = replace(self, low_index=self.low_index or low)
             if self.low_index:
                 mark = replace(
@@ -76,16 +80,21 @@ class RevisionWatermark:
             seen_at=now,
             etcd_id=etcd_id,
             index=max(index, self._get_known_index(etcd_id)),
+            accepted_order=self.accepted_order,
         )
 
-    def find_low_index(self, reports: Collection[MemberReport]) -> int:
+    def find_low_index(self, reports: Collection[MemberReport], revision: int) -> int:
         """Return the serving members' Raft index if it suggests a new log, or else 0.
 
         Confirm it with a second probe: a member that lags or replays its log can report
-        a low index, but only until it has served a read.
+        a low index, but only until it has served a read. Give the first probe's
+        `revision` both times, because a probe reads the index before the revision.
         """
         index, etcd_id = self._find_index(reports)
-        return index if 2 * index < self._get_known_index(etcd_id) else 0
+        known = self._get_known_index(etcd_id)
+        return (
+            index if known and 2 * index < max(known, revision - self.revision) else 0
+        )
 
     def _find_index(self, reports: Collection[MemberReport]) -> tuple[int, str]:
         serving = ((r.raft_index, as_hex(r.cluster_id)) for r in reports if r.serves)
@@ -99,9 +108,9 @@ class RevisionWatermark:
         is_higher = self.low_index and revision > self.later_revision
         return replace(self, later_revision=revision) if is_higher else self
 
-    def accepted(self) -> Self:
+    def accepted(self, order: float = 0) -> Self:
         """Return the watermark reset, so that the next health check starts afresh."""
-        return replace(self, revision=0)
+        return replace(self, revision=0, accepted_order=order)
 
     def merge(self, latest: Self, before: Self) -> Self:
         """Merge with `latest`, which another worker stored after `before` was read.

@@ -90,9 +90,10 @@ class TakeSnapshot(StepHandler):
         recorders = ChangeRecorder.objects.filter(schedule__cluster__name=job.spec.name)
         recorder = recorders.exclude(log="").first()
         reports, has_new_raft_log = _probe(job), False
-        if not reached.went_back and reached.find_low_index(reports.values()):
+        revision = max((r.revision for r in reports.values() if r.serves), default=0)
+        if not reached.went_back and reached.find_low_index(reports.values(), revision):
             reports = _probe(job)
-            has_new_raft_log = bool(reached.find_low_index(reports.values()))
+            has_new_raft_log = bool(reached.find_low_index(reports.values(), revision))
         source = choose_snapshot_source(job.spec, reports, _get_failed_sources(job))
         size = reports[source.name].db_size if source else 0
         return SnapshotState(

@@ -37,4 +37,9 @@ class Command(PanelCommand):
             )
         else:
             self.print_line(accepted.etcd_id)
+            message = _(
+                "Accepted the cluster ID and data of %(name)s. Back up that data with "
+                "`etcdpanel snapshot save %(name)s`."
+            )
+            self.print_error(message % {"name": accepted.name})
         return ExitCode.DONE

@@ -70,7 +70,7 @@ def test_watermark_is_stored_in_facts_and_optional():
     assert RevisionWatermark.from_facts({"serving": 1}) == RevisionWatermark()
 
 
-def follow(mark, *indexes, cluster_id=1):
+def follow(mark, *indexes, cluster_id=1, rise=1):
     """Store checks with these Raft indexes, at a rising revision."""
     for index in indexes:
         report = MemberReport(
@@ -81,7 +81,7 @@ def follow(mark, *indexes, cluster_id=1):
             cluster_id=cluster_id,
             raft_index=index,
         )
-        revision = mark.highest_revision + 1
+        revision = mark.highest_revision + rise
         mark = mark.advance(revision, "14:04", [report]).merge(mark, mark)
     return mark
 
@@ -112,3 +112,23 @@ def test_a_new_raft_log_keeps_the_last_revision_of_the_old_data():
     mark = follow(old, 8, 9, 10)
 
     assert (mark.revision, mark.highest_revision) == (4712, 4715)
+
+
+@pytest.mark.parametrize(
+    ("checks", "went_back"),
+    [
+        ([(13, 1000), (13, 0)], True),
+        ([(33, 10**9), (40, 7)], True),
+        ([(10**9, 10**9 - 13), (10**9, 0)], False),  # the panel was stopped
+        # Status, which has the index, precedes the read, which has the revision.
+        ([(13, 100), (113, 9000), (9113, 10**6), (10**6 + 9113, 0)], False),
+        ([(0, 1000), (0, 1000)], False),  # not reported
+    ],
+)
+def test_more_revisions_than_raft_entries_are_a_reset(checks, went_back):
+    mark = other = follow(BEFORE, 13)
+    for index, rise in checks:
+        mark = follow(mark, index, rise=rise)
+        other = follow(other, index, rise=rise, cluster_id=2)
+
+    assert (mark.went_back, other.went_back) == (went_back, False)

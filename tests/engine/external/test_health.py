@@ -240,7 +240,12 @@ def test_the_state_is_unknown_while_the_ssh_host_is_away(gateways, tmp_path) -> 
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
-def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, take, line) -> None:
+@pytest.mark.parametrize(
+    ("writes", "sign"), [(0, "The Raft index went back"), (20, "The revision rose")]
+)
+def test_a_restore_with_a_bumped_revision_is_noticed(
+    tmp_path, take, line, writes, sign
+) -> None:
     with running_etcd(tmp_path, line=line) as etcd:
         (member,), file = etcd.members, str(tmp_path / "snapshot.db")
         etcd.etcdctl("snapshot", "save", file)
@@ -262,13 +267,15 @@ def test_a_restore_with_a_bumped_revision_is_noticed(tmp_path, take, line) -> No
         subprocess.run([*restore, *same, *bump], check=True)
         member.start()
         etcd.wait_healthy()
+        for _ in range(writes):
+            etcd.etcdctl("put", "key", "value")
         take()
 
         page = check_until("prod", lambda page: page.went_back)
         (before,) = load_history(str(Cluster.objects.get().pk)).before_resets
         assert [one.revision < 1000 for one in before.snapshots] == [True]
         assert (page.verdict.code, page.found_id) == ("data_anew", "")
-        assert "The Raft index went back" in page.verdict.what
+        assert sign in page.verdict.what
         actions.accept_cluster_id(ACTOR, "prod")
         for _ in range(3):
             assert not await_state("prod", "healthy").went_back
