@@ -3,6 +3,12 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say("Accept the data"),
+    say("The data went back to an older revision"),
+    say(
+        "The destination has several histories, so a new panel would ask you to "
+        "choose. The drill used {choice}."
+    ),
     say(
         "To find the others, run `etcdpanel key copy` with --dry-run. Copy them with "
         "--keep-existing, which spares the target's newer values. Keys that were "

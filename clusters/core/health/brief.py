@@ -30,7 +30,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("Save a snapshot of it before it stops"),
     ),
     IssueCode.DATA_RESET: (
-        say("The data went back to an older revision"),
+        say("The data was replaced outside the panel"),
         say("Accept the data, or restore a backup"),
     ),
     IssueCode.NO_SPACE: (say("No writes: the database is full"), _FIX_SPACE),

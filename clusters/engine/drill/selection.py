@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.core.backups.change_log import describe_lost_end, get_log
-from clusters.core.backups.choice import Choice, describe_choice, list_newest
+from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.backups.drill import DATA_REPLACED, GAP, NO_BACKUP
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import Manifest
@@ -62,8 +62,10 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
     if len(choices) > 1:
         text = say(
             "The destination has several histories, so a new panel would ask you to "
-            "choose. The drill used {choice}.",
-            choice=describe_choice(choice),
+            "choose. The drill used revision {revision}, from the history of snapshot "
+            "{id}. If you have accepted a reset, take a snapshot to record that.",
+            revision=revision,
+            id=str(Snapshot.id_of(source.key))[:8],
         )
         work.update_report(lacks=(text,))
     progress.revision, progress.segments, progress.ttl_segments = revision, [], []

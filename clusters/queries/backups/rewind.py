@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, cast
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.choice import (
     Choice,
@@ -15,12 +16,14 @@ from clusters.core.backups.choice import (
     list_newest,
 )
 from clusters.core.backups.choice_messages import TIME_BEFORE_WINDOW
+from clusters.core.backups.history import History
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
+from clusters.core.backups.named_snapshot import find_last_before_reset
 from clusters.core.backups.origin import describe_deleted_owner, describe_owner
 from clusters.core.backups.rewind import describe_leases, describe_recorded_source
 from clusters.core.clock import format_time
 from clusters.core.errors import NotFoundError, SpecError, field_error
-from clusters.core.text import Text, say, say_count
+from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.models.clock import database_now
 from clusters.models.history import load_history
@@ -187,12 +190,26 @@ def _refuse_predecessor(target: RewindTarget, wanted: Wanted) -> None:
 
 def list_histories(cluster_uuid: str) -> list[tuple[str, str]]:
     """Return a snapshot's ID and a description of each, if several may be live."""
-    found = list_newest(load_history(cluster_uuid))
+    history = load_history(cluster_uuid)
+    found = list_newest(history)
     return [
-        (str(Snapshot.id_of(one.source.key)), translate(describe_choice(one)))
+        (
+            str(Snapshot.id_of(one.source.key)),
+            _describe_history(history, one, one.source),
+        )
         for one in found
         if one.source and len(found) > 1
     ]
+
+
+def _describe_history(history: History, choice: Choice, source: Manifest) -> str:
+    side = NOTHING
+    if find_last_before_reset(history, source):
+        side = say("After the reset.")
+    elif history.find_branch(source) in history.before_resets:
+        side = say("Before the reset.")
+    keys = say("Keys in that snapshot: {keys}.", keys=f"{source.keys:,}")
+    return translate(join_sentences(side, describe_choice(choice), keys))
 
 
 def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:

@@ -21,6 +21,7 @@ from clusters.actions.backups.restore_past import (
     restore_past_keys,
 )
 from clusters.actions.backups.rewind import preview_past_snapshot
+from clusters.core.backups.choice_messages import SEVERAL_HISTORIES
 from clusters.core.backups.key_counts import (
     describe_new_cluster_keys,
     describe_selected_keys,
@@ -78,10 +79,12 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
     except (SpecError, ConflictError) as error:
         failure = error
         context["histories"] = list_histories(target.cluster_uuid)
-    if failure:
+    is_first_visit = request.method != "POST" and params.keys() <= {"what", "prefix"}
+    problems = failure.problems if isinstance(failure, SpecError) else ()
+    is_choice = [problem.code for problem in problems] == [SEVERAL_HISTORIES]
+    if failure and not (is_first_visit and is_choice and context["histories"]):
         fields = (*_FIELDS, *restore_as_new.handled_fields(request))
         context |= form_error_context(failure, *fields)
-    is_first_visit = request.method != "POST" and params.keys() <= {"what", "prefix"}
     status = error_status(failure) if failure and not is_first_visit else 200
     return render_confirmation(request, "snapshots/restore.html", context, status)
 

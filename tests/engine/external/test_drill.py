@@ -200,6 +200,7 @@ def test_of_several_live_histories_the_clusters_own_is_drilled(etcd, finish, tmp
     assert (report.passed, report.compared_with) == (True, "cluster"), report
     assert (report.revision, report.keys, report.lost_revisions) == (4, 3, 0)
     assert "several histories" in str(report.lacks[0])
+    assert "The drill used revision 4, from the history of" in str(report.lacks[0])
 
 
 @pytest.mark.parametrize("line", LINES)

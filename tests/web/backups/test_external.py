@@ -171,3 +171,27 @@ def test_restore_as_new_notes_later_writes_and_refuses_nothing(admin_client, row
         assert "writes_left_behind" in [each["code"] for each in answer["warnings"]]
     Cluster.objects.filter(name="prod").delete()
     assert "later writes" not in admin_client.get(path).text
+
+
+def test_after_a_reset_the_restore_page_asks_for_a_history(visitor, row, tmp_path):
+    later = row.taken_at + timedelta(minutes=2)
+    store_snapshot(
+        tmp_path,
+        cluster="prod",
+        cluster_uuid=row.cluster_uuid,
+        external=row.manifest["external"],
+        revision=1,
+        keys=2000,
+        taken_at=f"{later:%Y-%m-%dT%H:%M:%SZ}",
+    )
+    seen_at = (later - timedelta(minutes=1)).isoformat()
+    fell = RevisionWatermark(revision=9, seen_at=seen_at).advance(1, later.isoformat())
+    Observation.keep("degraded", fell.as_facts(), cluster=Cluster.objects.get())
+
+    page = visitor.get("/clusters/prod/restore/")
+
+    after, before = page.root.one("ul", id="histories").all("li")
+    assert "After the reset." in after.text
+    assert "Keys in that snapshot: 2,000." in after.text
+    assert "Before the reset." in before.text
+    assert "by the ID of its snapshot" not in page.text
