@@ -3,6 +3,17 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say("the keys differ from the file"),
+    say("Delete keys that you do not need, then compact and defragment the cluster."),
+    say(
+        "The data comes from the history in a new snapshot, unless etcd has compacted "
+        "that revision. Users and roles are the current ones."
+    ),
+    say(
+        "The data comes from the history in the snapshot of {when} UTC. Users and "
+        "roles are those of that snapshot.",
+        when="",
+    ),
     say("Accept the data"),
     say("The data went back to an older revision"),
     say(

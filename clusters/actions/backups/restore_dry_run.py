@@ -38,7 +38,7 @@ from clusters.queries.backups.restore_validation import (
     past_in_place_problems,
     snapshot_cluster,
 )
-from clusters.queries.backups.rewind import RewindPreview
+from clusters.queries.backups.rewind import RewindPreview, list_key_notes
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import (
     UndoPreview,
@@ -138,7 +138,12 @@ def count_selected_keys(
     if now and past.is_live:
         wanted = {"prefix": prefix, "revision": past.revision, "with_current": True}
         merged = request_briefly(cluster, KeyRequest.PAST_COUNT, int, **wanted)
-    return replace(past, keys_now=now.count if now else None, keys_afterwards=merged)
+    return replace(
+        past,
+        keys_now=now.count if now else None,
+        keys_afterwards=merged,
+        notes=list_key_notes(past),
+    )
 
 
 def _require_restorable(cluster: Cluster) -> None:

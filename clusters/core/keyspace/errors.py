@@ -70,7 +70,8 @@ def quota_error() -> BackendError:
         say("The cluster's database has reached its quota, so etcd refuses writes."),
         code="quota_exceeded",
         advice=say(
-            "Delete keys that you do not need, then compact and defragment the cluster."
+            "Free space or raise the quota. The cluster's page and `etcdpanel cluster "
+            "show` give the steps, such as `etcdpanel cluster fix-space`."
         ),
     )
 

@@ -16,5 +16,5 @@ def plan_key_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_key_import(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
-    cause = say("the keys differ from the file")
+    cause = say("an import, copy or rename was requested")
     return (Step(kind=StepKind.IMPORT_KEYS, target=spec.name, cause=cause),)

@@ -65,7 +65,8 @@ def space_candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]
     # Only a person may decide to stop a cluster that still accepts writes.
     needs_person = not (facts.has_alarm or failures_survived(facts.voters))
     if not (remedy.options and needs_person):
-        yield replace(action, quota=quota)
+        # etcdctl cannot raise the quota, so it has no equivalent of such a fix.
+        yield replace(action, quota=quota, commands=() if quota else commands)
     is_due = facts.is_nearly_full or forecast.seconds < _IMMINENT_SECONDS
     if (
         remedy.kind == RemedyKind.FIX_SPACE

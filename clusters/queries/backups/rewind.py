@@ -20,7 +20,7 @@ from clusters.core.backups.history import History
 from clusters.core.backups.manifest import DataComparison, Manifest, SnapshotReason
 from clusters.core.backups.named_snapshot import find_last_before_reset
 from clusters.core.backups.origin import describe_deleted_owner, describe_owner
-from clusters.core.backups.rewind import describe_leases, describe_recorded_source
+from clusters.core.backups.rewind import describe_leases
 from clusters.core.clock import format_time
 from clusters.core.errors import NotFoundError, SpecError, field_error
 from clusters.core.text import NOTHING, Text, say, say_count
@@ -38,6 +38,9 @@ from clusters.queries.past_times import parse_restore_time
 from clusters.queries.texts import translate
 
 _MAX_REVISION = 2**63 - 2
+
+_CURRENT_USERS = say("Users and roles are the current ones.")
+_SNAPSHOT_USERS = say("Users and roles are those of that snapshot.")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -215,21 +218,23 @@ def _describe_history(history: History, choice: Choice, source: Manifest) -> str
 def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
     source = say(
         "The data comes from the history in a new snapshot, unless etcd has compacted "
-        "that revision. Users and roles are the current ones."
+        "that revision."
     )
+    users = [_SNAPSHOT_USERS if point.source else _CURRENT_USERS]
     keys, unknown = preview_contents(point)
     leases = describe_leases(unknown)
     if point.source:
         when = format_time(point.source.timestamp)
         source = say(
-            "The data comes from the history in the snapshot of {when} UTC. Users and "
-            "roles are those of that snapshot.",
-            when=when,
+            "The data comes from the history in the snapshot of {when} UTC.", when=when
         )
         if point.uses_log:
-            source = describe_recorded_source(when)
+            source = say(
+                "The change log is applied to the snapshot of {when} UTC.", when=when
+            )
         elif point.source.revision == point.revision:
             source = say("The snapshot of {when} UTC has that data.", when=when)
+            users = []
     cluster = target.cluster
     return RewindPreview(
         keys_afterwards=keys,
@@ -240,8 +245,16 @@ def describe_point(point: Choice, target: RewindTarget) -> RewindPreview:
         requested_at=target.at,
         uncertain_seconds=point.uncertain_seconds,
         source=str(Snapshot.id_of(point.source.key)) if point.source else "",
-        notes=tuple(map(translate, (point.timing, source, *_warnings(point), leases))),
+        notes=tuple(
+            map(translate, (point.timing, source, *users, *_warnings(point), leases))
+        ),
     )
+
+
+def list_key_notes(past: RewindPreview) -> tuple[str, ...]:
+    """Return the notes for a restore of keys, which changes no users or roles."""
+    omitted = {translate(_CURRENT_USERS), translate(_SNAPSHOT_USERS)}
+    return tuple(note for note in past.notes if note not in omitted)
 
 
 def serialize_point(point: Choice, target: RewindTarget) -> dict[str, Any]:

@@ -175,4 +175,4 @@ def _keys_context(
         context["deletes"] = count_later_deletes(
             cluster, parse_prefix(prefix), past.revision
         )
-    return {"keys": context, "key_counts": translate(counts)}
+    return {"past": counted, "keys": context, "key_counts": translate(counts)}

@@ -180,6 +180,10 @@ def test_some_keys_are_taken_from_just_before_their_delete_without_a_change_log(
     page = read(url)
     assert f"Under {prefix}: 0 keys now, 31 afterwards." in page
     assert "Just before the last delete, of 31 keys." in page
+    moment = ("--at-revision", str(revision), "--dry-run")
+    for text in (page, manage("restore_keys", "prod", "--prefix", prefix, *moment).out):
+        assert "The data comes from" in text
+        assert "Users and roles are" not in text
     shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
     assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
     assert finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"

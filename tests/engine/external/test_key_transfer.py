@@ -314,6 +314,7 @@ def test_a_rename_warns_of_overwrites_and_names_the_key_that_it_skips(keys):
     done = run(keys, file_id, **options)
     assert keys.values() == {"new/a": b"old", "old/lock": b"1"}
     assert f"(attached to a lease): {old}lock." in done.explanation
+    assert "the file" not in str(done)
 
 
 def test_the_audit_log_finds_a_rename_by_old_and_new_names(keys):

@@ -337,4 +337,5 @@ def test_full_quota_with_tls_and_a_password(connect, tmp_path):
                 pass
             done = keys.restore()
             assert (done.state, done.error_code) == ("failed", "quota_exceeded")
+            assert "fix-space" in done.advice
             assert states(keys, keys.compare()) == {"b": "missing"}

@@ -4,8 +4,11 @@ import pytest
 
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.text import say
+from clusters.management.next_step import next_step_lines
+from clusters.queries import cluster_page
 from tests.actions.alerts.test_analyses import MB, NEARLY_FULL, explained, nearly_full
-from tests.alert_evaluation import Evaluations, check
+from tests.alert_evaluation import Evaluations, check, checked_cluster
+from tests.incidents.shortages import short_of_space
 
 pytestmark = pytest.mark.django_db
 
@@ -35,3 +38,11 @@ def test_the_banner_has_the_cause_and_one_button(visitor):
     assert [each.text for each in banner.all(cls="primary")] == [
         "Fix the space shortage…"
     ]
+
+
+def test_etcdctl_is_no_alternative_to_a_fix_that_raises_the_quota(visitor):
+    short_of_space(64, 64, checked_cluster(), alarm=True)
+    banner = visitor.get("/clusters/a/").root.id("banner")
+    for shown in (banner.text, " ".join(next_step_lines(cluster_page("a")))):
+        assert "Raise the quota" in shown
+        assert "alarm disarm" not in shown
