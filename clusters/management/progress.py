@@ -11,7 +11,7 @@ from clusters import queries
 from clusters.management.terminal.current import current_terminal
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
-from clusters.queries.outages import has_run_task_recently
+from clusters.queries.outages import has_live_worker, has_run_task_recently
 from clusters.queries.panel_status import was_stopped
 
 POLL_SECONDS = 0.2
@@ -47,17 +47,19 @@ class NullDisplay:
 
 @dataclass
 class StallDetector:
-    """Tracks how long an operation has made no progress, and warns once."""
+    """Tracks how long an operation has made no progress, and says so once."""
 
     since: float = field(default_factory=time.monotonic)
     last_state: Any = None
     reported: bool = False
+    reported_running: bool = False
 
     def notice(self, progress: OperationProgress) -> str:
         """Return a warning if one is due, otherwise ""."""
         state = (progress.state, progress.last_event, progress.steps)
         if state != self.last_state:
             self.since, self.last_state, self.reported = time.monotonic(), state, False
+            self.reported_running = False
         elapsed = time.monotonic() - self.since
         is_unclaimed = (
             progress.state == OperationState.QUEUED and progress.started_at is None
@@ -66,6 +68,10 @@ class StallDetector:
             QUEUED_WARNING_SECONDS if is_unclaimed else STALL_WARNING_SECONDS
         ):
             return ""
+        if has_live_worker(progress.id):
+            was_reported, self.reported_running = self.reported_running, True
+            text = _("This step is still running, with no new output for %d s.")
+            return "" if was_reported else text % elapsed
         self.reported = True
         if is_unclaimed:
             return explain_delay(_("No worker has started it yet."))

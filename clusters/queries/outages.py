@@ -3,12 +3,12 @@
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from django.db.models import F, QuerySet
+from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.alerts.panel_outages import CONFIRM_SECONDS, Component, PanelOutage
 from clusters.core.text import Text
-from clusters.models import AlertEvaluation, Installation, Outage
+from clusters.models import AlertEvaluation, Installation, Operation, Outage
 from clusters.models.compiled import compiled_once
 from clusters.queries.texts import translate
 
@@ -74,3 +74,10 @@ def has_run_task_recently(seconds_ahead: float = 0) -> bool:
     return Installation.objects.filter(
         last_task_at__range=(oldest, _RECENT[1])
     ).exists()
+
+
+def has_live_worker(operation_id: str) -> bool:
+    """Return whether a worker holds the operation, or has just rescheduled it."""
+    is_live = Q(lease_until__gt=Now()) | Q(owner="", next_run_at__range=_RECENT)
+    started = Operation.objects.exclude(started_at=None)
+    return started.filter(is_live, pk=operation_id).exists()

@@ -4,11 +4,13 @@ import json
 import os
 import sys
 import sysconfig
+from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
 from django.core.management import load_command_class
 from django.db import OperationalError
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.request import DiscoveryRequest
@@ -330,6 +332,21 @@ def test_stall_notice_is_printed_once(create, monkeypatch, state, words):
     monkeypatch.setattr(actions, "create_cluster", started)
     done = create("--wait", "--timeout", "3")
     assert done.out.count(words) == 1
+
+
+def test_a_long_step_of_a_live_worker_is_not_called_a_stall(create, monkeypatch):
+    monkeypatch.setattr(progress, "STALL_WARNING_SECONDS", 0)
+    create()
+    now, detector = timezone.now(), progress.StallDetector()
+    hour = timedelta(hours=1)
+    Operation.objects.update(
+        state="running", started_at=now, next_run_at=now - hour, lease_until=now + hour
+    )
+    running = queries.operation_progress(Operation.objects.get().pk)
+    assert "still running" in detector.notice(running)
+    assert not detector.notice(running)
+    Operation.objects.update(lease_until=now - hour)
+    assert "No progress for" in detector.notice(running)
 
 
 def test_no_stall_notice_if_a_worker_starts_in_time(create, monkeypatch, worker):
