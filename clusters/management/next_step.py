@@ -55,11 +55,13 @@ def _request_lines(request: RequestView) -> Iterator[str]:
     yield f"    {request.command}"
     query = dict(parse_qsl(request.path.partition("?")[2]))  # a DELETE has no body
     codes = request.body.get("accept") or query.get("accept", "").split(",")
-    flags = [f"--accept {code}" for code in codes if code not in request.command]
+    required = (code for code in codes if code not in request.advisory)
+    flags = [f"--accept {code}" for code in required if code not in request.command]
     if word := request.body.get("confirm") or query.get("confirm"):
         flags.append(f"--confirm {word}")
-    if flags:
+    if flags or request.advisory:
         yield from request.warnings
+    if flags:
         yield _("Without a terminal, add: %s") % " ".join(flags)
 
 

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.clock import DAY
+from clusters.core.reconfiguration.space import HISTORY_LOST
 from clusters.engine.health.growth import measure_growth
 from clusters.models import Operation
 from tests import builders
@@ -22,11 +23,16 @@ def test_the_advice_for_one_member_works_without_a_terminal(manage, size):
     short_of_space(size, 1000, cluster, rate=1, alarm=size == 1000)
     shown = manage("show_cluster", "a").out
     arguments = re.search(r"    etcdpanel cluster fix-space (.*)", shown)[1].split()
-    flags = re.search(r"Without a terminal, add: (.*)", shown)[1].split()
+    flags = "".join(re.findall(r"Without a terminal, add: (.*)", shown)[:1]).split()
 
     done = manage("fix_space", *arguments, *flags)
 
     assert (done.code, Operation.objects.count()) == (0, 1), done.err
+
+
+def test_the_advice_asks_for_no_flag_that_the_command_does_not_need(manage):
+    short_of_space(1000, 1000, builders.cluster_row(members=1), rate=1, alarm=True)
+    assert f"--accept {HISTORY_LOST}" not in manage("show_cluster", "a").out
 
 
 def test_the_advice_says_how_long_the_safety_snapshot_is_kept(manage):

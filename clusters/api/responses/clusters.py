@@ -71,6 +71,7 @@ class PanelRequestAnswer(Answer):
     body = described("It accepts the warnings and confirms the action.")
     command = described("The same on the command line, which may ask first.")
     warnings = described("What the request accepts.")
+    advisory = described("The codes of the warnings that need no acceptance.")
 
 
 @derived_from(RecommendedActionView)

@@ -14,6 +14,7 @@ class RequestView:
     body: Mapping[str, Any]
     command: str
     warnings: tuple[str, ...]
+    advisory: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -219,12 +219,14 @@ def _to_view(action: RecommendedAction, operation: str) -> RecommendedActionView
 def _request_view(request: PanelRequest | None) -> RequestView | None:
     if request is None:
         return None
+    required = {one.code for one in request.warnings if not one.is_advisory}
     return RequestView(
         method=request.method,
         path=request.path,
         body=request.body,
         command=request.command,
         warnings=tuple(translate(warning.text) for warning in request.warnings),
+        advisory=tuple(sorted({one.code for one in request.warnings} - required)),
     )
 
 
