@@ -160,6 +160,9 @@ class SnapshotDestination:
         empty = say("Mount its disk, or remove the destination and add it again.")
         if self._location.is_bucket:
             empty = say("Restore its files, or remove it and add it again.")
+        with suppress(BackendError):
+            if self._read_small(KEY_FILE) is None and not self.keys():
+                return empty
         return say("{first} {then}", first=empty, then=lost)
 
     @contextmanager

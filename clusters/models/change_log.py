@@ -228,7 +228,10 @@ def select_bases(rows: Iterable[Snapshot]) -> list[BaseSnapshot]:
         )
         for row in rows
         if "change_log" in row.manifest and not row.is_for_analysis
-        if row.proven_at or not row.manifest.get("proof")
+        # A damaged file stays a base: a copy can replace it.
+        if row.proven_at
+        or not (proof := row.manifest.get("proof"))
+        or proof.get("sound")
     )
 
 

@@ -119,6 +119,7 @@ class Manifest:
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
     `compaction_mark` is the file's own, if it is later than that of the hash.
     `no_majority` means that no hash was that of most of the compared members.
+    `damaged` means that the file on the panel's disk no longer has its checksum.
     """
 
     cluster: str
@@ -154,6 +155,7 @@ class Manifest:
     compaction_mark: int = 0
     branch: BranchPosition = BranchPosition()
     no_majority: bool = False
+    damaged: bool = False
     format: int = 1
 
     @property
@@ -184,7 +186,7 @@ class Manifest:
 
     @property
     def verified_at(self) -> str:
-        return str(self.proof["at"]) if self.is_verified else ""
+        return str(self.proof["at"]) if self.is_verified and not self.damaged else ""
 
     @property
     def is_consistent(self) -> bool:
@@ -201,6 +203,7 @@ class Manifest:
             "compaction_mark",
             "branch",
             "no_majority",
+            "damaged",
         )
         return {name: v for name, v in values.items() if v or name not in optional}
 
@@ -272,6 +275,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "external": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
+    "damaged": lambda v: v is None or isinstance(v, bool),
     "no_majority": lambda v: v is None or isinstance(v, bool),
     "change_log": lambda v: v is None or isinstance(v, str),
     "branch": lambda v: v is None or (isinstance(v, dict) and _is_valid_branch(v)),

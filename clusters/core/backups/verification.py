@@ -70,10 +70,16 @@ def _difference(manifest: Manifest) -> Text:
 
 def describe_verification(manifest: Manifest) -> Text:
     """Describe exactly what the test restore compared."""
+    if manifest.damaged:
+        return say("verification failed: the file on the panel's disk is damaged")
     if not manifest.proof:
         return say("not verified yet")
     if not manifest.is_verified:
         return say("verification failed: the data differs from the cluster's")
+    return _describe_match(manifest)
+
+
+def _describe_match(manifest: Manifest) -> Text:
     if manifest.proof["same"] and manifest.rewind:
         return say("verified: etcd reads the keys and values of that time")
     if manifest.proof["same"]:

@@ -77,6 +77,8 @@ class SnapshotCopier:
             self._catalog.folder.save(
                 manifest, self._pace.wrap(chunks), self._pace.check
             )
+            if manifest.damaged:
+                self._catalog.clear_damage(row.key)
             Snapshot.objects.filter(pk=row.pk).update(
                 is_here=True, wanted_here=False, fetched_at=timezone.now()
             )

@@ -66,7 +66,11 @@ def is_manifest_intact(found: Manifest | None, row: Snapshot) -> bool:
     """Compare what never changes: an unencrypted manifest has no checksum."""
     own = Manifest.from_json(row.manifest)
     return found is not None and own == replace(
-        found, pinned=own.pinned, proof=own.proof, keys_dropped_at=own.keys_dropped_at
+        found,
+        pinned=own.pinned,
+        proof=own.proof,
+        keys_dropped_at=own.keys_dropped_at,
+        damaged=own.damaged,
     )
 
 
@@ -324,4 +328,6 @@ def _build_fault(
     path: str, row: Snapshot | ChangeSegment | None, error: BackendError
 ) -> FaultyFile:
     fault = FileFault.MISSING if _is_missing(error) else FileFault.DAMAGED
-    return FaultyFile(name=path, fault=fault, is_here=bool(row and row.is_here))
+    is_damaged = isinstance(row, Snapshot) and row.manifest.get("damaged")
+    is_here = bool(row and row.is_here and not is_damaged)
+    return FaultyFile(name=path, fault=fault, is_here=is_here)

@@ -3,6 +3,7 @@
 Each file is replaced in one write, and nothing is deleted.
 """
 
+import logging
 from dataclasses import replace
 
 from django.db import transaction
@@ -28,6 +29,12 @@ from clusters.models import ChangeSegment, Installation, Place, Snapshot
 from clusters.models.change_log import discard_damaged
 from clusters.models.key_files import load_key_files, store_found_key_file
 from clusters.models.panel_state import may_make_changes
+
+log = logging.getLogger(__name__)
+
+
+class _NoOriginalError(BackendError):
+    """The panel's own file is gone or damaged, so the destination is not at fault."""
 
 
 class _UnrepairableError(BackendError):
@@ -56,25 +63,15 @@ class CopyRepair:
         interrupter: Interrupter,
     ) -> None:
         self._place, self._files, self._pace = place, files, interrupter
-        self._folder = catalog.folder
+        self._catalog, self._folder = catalog, catalog.folder
 
     def repair(self, path: str) -> None:
         """Write a file, unless retention or a merge has deleted its row."""
         self._pace.check()
-        cluster_uuid = path.partition("/")[0]
         try:
-            if path == KEY_FILE:
-                self._repair_key_file()
-            elif path == self._files.tls_keys_path(cluster_uuid):
-                own = self._place.key_copies.filter(is_foreign=False)
-                own.filter(cluster_uuid=cluster_uuid).update(is_written=False)
-                write_keys(self._place, self._files)
-            elif parse_archives([path]):  # this sync then writes a newer one
-                Place.objects.filter(pk=self._place.pk).update(last_archive=None)
-            elif path.count("/") > 1:
-                self._repair_segment(cluster_uuid, path)
-            elif path != MARKER_FILE:
-                self._repair_snapshot(path)
+            self._write(path)
+        except _NoOriginalError as error:  # the repair's status lists it as lost
+            log.warning("%s %s", error.text, error.advice)
         except _UnrepairableError:
             raise
         except BackendError as error:
@@ -108,6 +105,21 @@ class CopyRepair:
         queued = rows.select_for_update().get().files_to_repair or ()
         rows.update(files_to_repair=[one for one in queued if one != path] or None)
 
+    def _write(self, path: str) -> None:
+        cluster_uuid = path.partition("/")[0]
+        if path == KEY_FILE:
+            self._repair_key_file()
+        elif path == self._files.tls_keys_path(cluster_uuid):
+            own = self._place.key_copies.filter(is_foreign=False)
+            own.filter(cluster_uuid=cluster_uuid).update(is_written=False)
+            write_keys(self._place, self._files)
+        elif parse_archives([path]):  # this sync then writes a newer one
+            Place.objects.filter(pk=self._place.pk).update(last_archive=None)
+        elif path.count("/") > 1:
+            self._repair_segment(cluster_uuid, path)
+        elif path != MARKER_FILE:
+            self._repair_snapshot(path)
+
     def _repair_segment(self, cluster_uuid: str, path: str) -> None:
         name = path.rpartition("/")[2].removesuffix(".age")
         rows = ChangeSegment.intact(cluster_uuid).filter(name=name)
@@ -135,7 +147,8 @@ class CopyRepair:
         elif not is_manifest_intact(self._files.manifest(key), row):
             is_foreign = row.copies.filter(place=self._place, is_foreign=True).exists()
             panel = "" if is_foreign else Installation.mark()
-            self._files.replace_manifest(replace(manifest, pinned=row.pinned), panel)
+            copy = replace(manifest, pinned=row.pinned, damaged=False)
+            self._files.replace_manifest(copy, panel)
 
     def _repair_data(self, manifest: Manifest, path: str) -> None:
         original = self._folder.data(manifest.key)
@@ -145,6 +158,7 @@ class CopyRepair:
                 self._files.replace_data(manifest, self._pace.wrap(chunks))
             except BackendError as error:
                 if error.code == "copy_altered":
+                    self._catalog.record_damage(manifest.key)
                     raise _original_damaged_error(path) from error
                 raise
 
@@ -187,7 +201,7 @@ class CopyRepair:
 
 
 def _original_damaged_error(path: str) -> BackendError:
-    return _UnrepairableError(
+    return _NoOriginalError(
         say("The panel has no intact original of the file {name}.", name=path),
         code="original_damaged",
         advice=say("Take a new snapshot of its cluster, and repeat the drill."),

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.backups.drill import GAP, DrillReport
+from clusters.core.backups.drill import DRILL, GAP, DrillReport
 from clusters.core.outcome import Failed
-from clusters.models import DrillResult, Operation
+from clusters.models import DrillResult, Operation, Place
 from clusters.models.operation import OperationState
 
 
@@ -35,3 +35,10 @@ def record_drill(row: Operation, state: OperationState, problem: Failed | None) 
             lost_revisions=None,
         )
     DrillResult.record(row, report)
+    if report.code == "place_empty":  # the next listing may be 10 minutes away
+        Place.objects.filter(pk=row.request[DRILL]).update(
+            code=report.code,
+            reason=report.why.as_json(),
+            cure=report.advice.as_json(),
+            listed_at=None,
+        )

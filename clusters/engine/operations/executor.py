@@ -11,6 +11,7 @@ from clusters.engine import failpoints
 from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
 from clusters.engine.operations.rollback_skips import execute_unless_skipped
+from clusters.engine.snapshot_catalog.damage import DAMAGE_CODES, confirm_damage
 from clusters.engine.steps import (
     change_checks,
     connect,
@@ -48,6 +49,7 @@ from clusters.engine.steps import (
 )
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.external_maintenance import EXTERNAL_HANDLERS
+from clusters.engine.steps.restore_state import get_source_snapshot
 
 HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.CHECK_HOST: hosts.CheckHost(),
@@ -164,8 +166,14 @@ def _execute(job: Job) -> Outcome:
             # An election ends quickly; a Docker restart takes longer.
             retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
             return NotYet(why=error.text, retry_in=retry_in)
-        advice = error.advice if job.spec.is_managed else external_advice(error)
-        return Failed(code=error.code, why=error.text, advice=advice)
+        return _build_failure(job, error)
+
+
+def _build_failure(job: Job, error: BackendError) -> Failed:
+    if error.code in DAMAGE_CODES and (source := get_source_snapshot(job)):
+        error = confirm_damage(job.backends.catalog, source, error)
+    advice = error.advice if job.spec.is_managed else external_advice(error)
+    return Failed(code=error.code, why=error.text, advice=advice)
 
 
 def _attempt(handler: StepHandler, job: Job) -> Outcome:

@@ -166,7 +166,15 @@ class SnapshotCatalog:
 
     def record_verification(self, key: str, verification: Mapping[str, Any]) -> None:
         """Store a verification result in the manifest and in the database."""
-        self._update_manifest(key, proof=verification)
+        self._update_manifest(key, proof=verification, damaged=False)
+
+    def record_damage(self, key: str) -> None:
+        """Mark a file as damaged, until a download or a test restore succeeds."""
+        with _logging_failure(key):
+            self._update_manifest(key, damaged=True)
+
+    def clear_damage(self, key: str) -> None:
+        self._update_manifest(key, damaged=False)
 
     @transaction.atomic
     def _update_manifest(self, key: str, **changes: Any) -> None:

@@ -19,7 +19,9 @@ from clusters.management.progress import explain_delay
 from clusters.queries.backups.destination_repair import (
     DestinationRepair,
     destination_repair,
+    is_obsolete,
     is_syncing,
+    list_snapshot_commands,
 )
 
 
@@ -51,10 +53,12 @@ class Command(PanelCommand):
             passphrase=read_file_option(args, "passphrase"),
             new_key_file=args.new_key_file,
         )
-        if paths:
+        # A drill names no files at an empty destination.
+        needs_sync = paths or queries.destination_row(args.name).code == "place_empty"
+        if needs_sync:
             _wait(args.name)
         repair, row = destination_repair(args.name), queries.destination_row(args.name)
-        failure = f"{row.reason} {row.cure}".strip() if paths else ""
+        failure = f"{row.reason} {row.cure}".strip() if needs_sync else ""
         if repair.pending and not failure:
             failure = explain_delay(_("No worker has copied the files yet."))
         if args.json:
@@ -67,14 +71,26 @@ class Command(PanelCommand):
 
     def _print_result(self, paths: tuple[str, ...], repair: DestinationRepair) -> None:
         lost = _("The panel no longer has these files. Take a new snapshot instead.")
-        done = _("Copied again, unless no longer needed. Repeat the drill to test:")
-        if set(paths) - set(repair.files):  # only the passphrase has added it
+        done = _("Copied again. Repeat the drill to test:")
+        skipped = _("Not copied, because they were deleted or merged since the drill:")
+        obsolete = set(filter(is_obsolete, repair.files))
+        groups = {
+            done: set(repair.files) - obsolete,
+            skipped: obsolete,
+            lost: set(repair.lost),
+        }
+        if set(paths) - {
+            *repair.files,
+            *repair.lost,
+        }:  # only the passphrase has added it
             self.print_line(_("The passphrase opens the key file."))
-        for heading, names in ((done, repair.files), (lost, repair.lost)):
+        for heading, names in groups.items():
             if names:
                 self.print_line(heading)
-            for name in names:
+            for name in sorted(names):
                 self.print_line(f"  {name}")
+        for command in list_snapshot_commands(repair.lost):
+            self.print_line(_("Next step: %s") % command)
         if not (paths or repair.lost):
             self.print_line(_("The last drills found no missing or damaged file here."))
 

@@ -325,7 +325,8 @@ def _row(
         expiry_note=translate(expiry_note) if expiry_note else "",
         before_key_drop=bool(manifest.keys_dropped_at),
         proof=translate(verification),
-        proof_failed=bool(failed or manifest.proof) and not manifest.is_verified,
+        proof_failed=manifest.damaged
+        or (bool(failed or manifest.proof) and not manifest.is_verified),
         proven_at=row.proven_at,
         sha256=manifest.sha256,
         path=snapshot_file_path(row.key),

@@ -13,7 +13,10 @@ from clusters import queries
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
 from clusters.core.errors import SpecError
-from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.backups.destination_repair import (
+    destination_repair,
+    list_snapshot_commands,
+)
 from clusters.queries.texts import translate
 from clusters.web.responses import get_actor, requires
 
@@ -61,9 +64,11 @@ def repair(request: HttpRequest, name: str) -> HttpResponse:
             text = _("Copying the files again. Repeat the drill afterwards.")
             messages.success(request, text)
             return redirect("places")
+    found = destination_repair(name)
     context = {
         "place": queries.destination_row(name),
-        "repair": destination_repair(name),
+        "repair": found,
+        "commands": "\n".join(list_snapshot_commands(found.lost)),
         "form": form,
     }
     status = HTTPStatus.UNPROCESSABLE_ENTITY if form.errors else HTTPStatus.OK

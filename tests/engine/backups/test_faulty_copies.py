@@ -42,6 +42,7 @@ from clusters.models import (
     Place,
     Snapshot,
 )
+from clusters.queries.backups.destination_repair import destination_repair
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.key_files import flip_byte, lock_quickly
@@ -234,7 +235,8 @@ def test_a_damaged_original_is_reported_and_not_copied(vault, pattern):
         flip_byte(max(root.glob(pattern)))
     before = contents(vault)
     assert drill()
-    assert repair() == "original_damaged"
+    assert repair() == ""
+    assert destination_repair("vault").lost
     assert contents(vault) == before
     assert not Place.objects.get().files_to_repair
     assert "etcdpanel snapshot save a" in str(inspector_advice())
@@ -280,7 +282,8 @@ def test_an_original_that_was_lost_after_the_drill_is_reported(vault):
     flip_byte(max(vault.glob(SNAPSHOT)))
     assert drill()
     drop_original()
-    assert repair() == "original_damaged"
+    assert repair() == ""
+    assert destination_repair("vault").lost
 
 
 def test_a_foreign_copy_that_is_deleted_during_the_download_is_no_fault(vault):
@@ -332,11 +335,14 @@ def test_only_an_admin_changes_the_key_file_with_the_machines_identity(vault):
 
 def test_nothing_is_written_to_a_disk_that_was_unmounted_after_the_drill(vault):
     (vault / MARKER_FILE).unlink()
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    assert "run a recovery drill" in str(Place.objects.get().cure)
     assert drill()
     shutil.rmtree(vault)
     vault.mkdir()
     assert (repair(), contents(vault)) == ("place_empty", {})
-    assert "run a recovery drill" in str(Place.objects.get().cure)
+    assert "drill" not in str(Place.objects.get().cure)
     with pytest.raises(BackendError, match="empty"):
         drill()
 
@@ -486,3 +492,78 @@ def test_the_command_and_the_page_copy_the_files(
     assert admin_client.post(page).status_code == 302
     sync_destinations()
     assert not drill()
+
+
+@pytest.fixture
+def run_repair(manage, monkeypatch):
+    monkeypatch.setattr(
+        command, "wait_until", lambda done, _: sync_destinations() or done()
+    )
+    return lambda: manage("repair_destination", "vault")
+
+
+def damage_original():
+    Snapshot.objects.update(proven_at=timezone.now())
+    flip_byte(file := max(wiring.get_snapshot_catalog().folder.root.glob(SNAPSHOT)))
+    return file
+
+
+def test_a_snapshot_is_listed_as_damaged_until_its_copy_replaces_it(
+    vault, finish, manage
+):
+    file, row = damage_original(), Snapshot.objects.get()
+    done = finish(actions.restore_in_place(ACTOR, row.pk, confirm="a"))
+    listed = manage("list_snapshots").out
+    assert "verification failed" in listed
+    assert Snapshot.objects.get(pk=row.pk).proven_at is None
+    assert str(file) in str(done.advice)
+    assert "vault" in str(done.advice)
+    assert not drill()
+
+    file.unlink()
+    wiring.get_snapshot_catalog().index()
+    actions.fetch_snapshot(ACTOR, row.pk)
+    sync_destinations()
+    assert "verification failed" not in manage("list_snapshots").out
+
+
+def test_a_snapshot_that_is_damaged_twice_does_not_fail_the_destination(
+    vault, run_repair, admin_client
+):
+    damage_original()
+    flip_byte(max(vault.glob(SNAPSHOT)))
+    assert drill()
+    done = run_repair()
+    assert (done.code, Place.objects.get().code) == (1, "")
+    for shown in (done.out, admin_client.get("/destinations/vault/repair/").text):
+        assert "etcdpanel snapshot save a" in shown
+    assert "Copied" not in done.out
+    assert "passphrase" not in done.out
+    assert Snapshot.objects.get().proven_at is None
+    assert inspector().build_error(drill()).code == "drill_files_lost"
+
+
+def test_an_empty_destination_is_unusable_from_the_drill_until_it_is_back(
+    vault, finish, run_repair, admin_client
+):
+    disk = vault.rename(vault.with_name("unmounted"))
+    vault.mkdir()
+    assert finish(start_drill(ACTOR, "a")).code == "place_empty"
+    assert Place.objects.get().code == "place_empty"
+    done = run_repair()
+    assert (done.code, done.out) == (1, "")
+    for shown in (done.err, admin_client.get("/destinations/vault/repair/").text):
+        assert "Mount its disk" in shown
+    disk.rename(vault)
+    assert (run_repair().code, Place.objects.get().code) == (0, "")
+
+
+def test_the_command_tells_copied_files_from_expired_ones(vault, run_repair):
+    expired, kept, _ = sorted(vault.glob(SEGMENT))
+    for file in (expired, kept):
+        flip_byte(file)
+    assert drill()
+    ChangeSegment.objects.filter(name=expired.stem).update(deleted_at=timezone.now())
+    copied, _, skipped = run_repair().out.partition("Not copied")
+    assert (kept.name in copied, expired.name in copied) == (True, False)
+    assert expired.name in skipped
