@@ -121,7 +121,7 @@ def test_repeated_and_full_checks_extend_the_trend(cluster, run_round, monkeypat
         row = stored()
         row.facts["trend"] = [[at - 5, *rest] for at, *rest in row.facts["trend"]]
         row.save()
-        report_changes(monkeypatch, db_size_in_use=4096, revision=3)
+        report_changes(monkeypatch, db_size_in_use=4096, raft_index=3, revision=3)
         check()
         before, after = stored().facts["trend"][-2:]
         return after[1] - before[1], after[2] - before[2]
