@@ -186,6 +186,7 @@ class ClusterSituation:
     is_outdated: bool = False
     operation: str = ""
     found_id: str = ""
+    snapshot_before_reset: str = ""  # its short ID
     incident: Incident | None = None
     down: tuple[ObservedVoter, ...] = field(init=False)
     serving: tuple[ObservedVoter, ...] = field(init=False)

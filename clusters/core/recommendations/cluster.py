@@ -172,15 +172,32 @@ def _for_unknown_cas(situation: ClusterSituation) -> Iterator[RecommendedAction]
     )
 
 
+def _recommend_acceptance(situation: ClusterSituation) -> RecommendedAction:
+    if situation.code == IssueCode.OTHER_ID:
+        words = say("Accept the new cluster ID")
+        return RecommendedAction(offer=ActionKind.ACCEPT, words=words)
+    restore = say("To restore a backup, choose it from “etcdpanel snapshot list”.")
+    if snapshot := situation.snapshot_before_reset:
+        restore = say(
+            "To restore the last snapshot before the reset, run “{command}”.",
+            command=f"etcdpanel cluster restore {snapshot} --in-place"
+            if situation.spec.is_managed
+            else f"etcdpanel cluster restore-commands {snapshot}",
+        )
+    return RecommendedAction(
+        offer=ActionKind.ACCEPT,
+        words=say("Restore a backup, or accept the data"),
+        does=join_sentences(restore, say("To keep the current data, accept it.")),
+    )
+
+
 def _for_main_issue(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     """Yield the candidates for the main issue of the health summary."""
     code = situation.code
     if code in SPACE_CODES and situation.space and situation.space.size:
         yield from space_candidates(situation)
     elif code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and situation.can_accept:
-        is_id = code == IssueCode.OTHER_ID
-        label = say("Accept the new cluster ID") if is_id else say("Accept the data")
-        yield RecommendedAction(offer=ActionKind.ACCEPT, words=label)
+        yield _recommend_acceptance(situation)
     elif code == IssueCode.FOREIGN_PROCESS:
         if blocked := [voter for voter in situation.voters if voter.cause == code]:
             yield recommend_port_check(blocked, [v.spec.client_port for v in blocked])

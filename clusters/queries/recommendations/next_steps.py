@@ -18,6 +18,7 @@ from clusters.core.external.incidents import find_incident
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.host_verdict import KEEPS_FAILING
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
@@ -36,7 +37,8 @@ from clusters.core.recommendations.cluster import needs_action, recommend_action
 from clusters.core.recommendations.requests import describe_action, describe_fallback
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import NOTHING, Text, say
-from clusters.models import Cluster, Host, Member, Operation
+from clusters.models import Cluster, Host, Member, Operation, Snapshot
+from clusters.models.history import load_history
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
 from clusters.queries.advice.isolation import isolated
@@ -172,6 +174,9 @@ def _recommend(
         last = newest.get(vars(cluster)["newest"])
         situation = _situation(cluster, summaries[cluster.name], last, history)
         situation = replace(situation, space=space.get(cluster))
+        if situation.code == IssueCode.DATA_RESET and not only_words:
+            snapshot = _find_snapshot_before_reset(cluster)
+            situation = replace(situation, snapshot_before_reset=snapshot)
         found = recommend_action(situation, partial(guards.check, cluster))
         if found is not None:
             found = _unless_refused(found)
@@ -257,6 +262,11 @@ def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
         (name, kind, state == OperationState.SUCCEEDED or code == WRITES_BLOCKED)
         for name, kind, state, code in records
     )
+
+
+def _find_snapshot_before_reset(cluster: Cluster) -> str:
+    ended = load_history(str(cluster.pk)).before_resets
+    return str(Snapshot.id_of(ended[-1].snapshots[-1].key))[:8] if ended else ""
 
 
 def _situation(

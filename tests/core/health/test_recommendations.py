@@ -229,7 +229,7 @@ def test_unfinished_delete_is_retried_first():
     ("code", "words"),
     [
         (IssueCode.OTHER_ID, "Accept the new cluster ID"),
-        (IssueCode.DATA_RESET, "Accept the data"),
+        (IssueCode.DATA_RESET, "Restore a backup, or accept the data"),
     ],
 )
 def test_possibly_intended_changes_can_be_accepted(code, words):

@@ -1,17 +1,23 @@
 """Detection of data that was wiped or restored while all IDs stayed the same."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from clusters import actions, queries
 from clusters.core.backups.choice import list_needed
 from clusters.core.errors import ConflictError
+from clusters.core.text import NOTHING
 from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
-from clusters.models import Cluster, Observation, Operation, RevisionTime
+from clusters.management.next_step import next_step_lines
+from clusters.models import Cluster, Observation, Operation, RevisionTime, Snapshot
 from clusters.models.history import load_history
+from clusters.queries.alerts.conditions.next_steps import add_command
+from clusters.queries.lookup import find_snapshot_to_restore
+from clusters.queries.recommendations.next_steps import find_next_steps
 from tests.engine.conftest import ACTOR
 
 
@@ -171,3 +177,32 @@ def test_one_low_raft_index_does_not_begin_a_branch(written, indexes, finish):
 
     (branch,) = load_history(str(written.pk)).branches
     assert len(branch.snapshots) == 2
+
+
+def test_accepted_data_is_the_last_before_a_second_reset(written, world, finish):
+    finish(actions.take_snapshot(ACTOR, "a"))
+    restart_empty(world)
+    world.write(endpoint(written))
+    get_health(written)
+    finish(actions.take_snapshot(ACTOR, "a"))
+    actions.accept_cluster_id(ACTOR, "a")
+    get_health(written)
+    restart_empty(world)
+
+    assert get_health(written).code == "data_anew"
+    assert find_snapshot_to_restore("a") == Snapshot.objects.get(revision=2).pk
+
+
+def test_the_advice_has_a_command_for_each_choice(written, world, finish):
+    finish(actions.take_snapshot(ACTOR, "a"))
+    good = str(Snapshot.objects.get().pk)[:8]
+    restart_empty(world)
+    get_health(written)
+    finish(actions.take_snapshot(ACTOR, "a"))
+
+    alert = add_command(Mock(step=find_next_steps(["a"])["a"]), NOTHING)
+    shown = " ".join(next_step_lines(queries.cluster_page("a")))
+    for text in (shown, str(alert)):
+        restore, _, accept = text.partition("To keep the current data")
+        assert f"etcdpanel cluster restore {good} --in-place" in restore
+        assert "etcdpanel cluster accept-id a" in accept

@@ -80,6 +80,8 @@ def add_command(cluster: ObservedCluster, advice: Text) -> Text:
         return describe_action(step)
     if step.request is not None and step.offer == ActionKind.WATCH:
         return join_sentences(describe_action(step), advice)
+    if step.offer == ActionKind.ACCEPT:
+        advice = join_sentences(advice, step.does)  # says what the command is for
     if step.request is not None and step.offer != ActionKind.HOSTS:
         command = step.request.command
         return join_sentences(advice, say("Run: {command}", command=command))
