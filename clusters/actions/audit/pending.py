@@ -65,9 +65,9 @@ def _finish(change: PendingChange, *, is_outcome_known: bool) -> None:
                 entry.save()
             if is_outcome_known:
                 LoginTrial.objects.filter(pk__in=[r.pk for r in change.rows]).delete()
-            else:
-                for row in change.rows:
-                    row.expire()
+                return
+            for row in change.rows:
+                row.expire()
     except DatabaseError as error:
         for entry in confirmed:
             log.warning("Not confirmed in the audit log: %s (%s)", entry, error)
