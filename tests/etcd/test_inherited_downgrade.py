@@ -14,7 +14,7 @@ from tests.etcd.test_status import enable_auth
 from tests.etcd.test_write_check import verify
 from tests.up.panels import until
 
-pytestmark = pytest.mark.real
+pytestmark = [pytest.mark.real, pytest.mark.django_db]
 
 NAME = "etcd1"
 
