@@ -187,4 +187,4 @@ def test_a_bad_response_has_a_reason(response, problem):
     url = f"http://127.0.0.1:{port}"
     etcd = EtcdConnection(wiring.external_access(ConnectionSettings(endpoints=(url,))))
     with serving(port, Handler):
-        assert etcd.scrape(url, 30) == ("", problem)
+        assert etcd.scrape(url, 30) == ("", problem, 0)
