@@ -166,10 +166,3 @@ def test_service_selects_one_of_several_clusters(manage, docker, tmp_path):
     assert "2 separate clusters: a; b." in manage(*command).err
     chosen = manage(*command, "--service=b", "--json").json()
     assert chosen["request"]["member_names"] == ["b"]
-
-
-def test_an_env_file_that_is_not_read_is_named(run_import, tmp_path):
-    (last := tmp_path / "last.env").touch()
-    done = run_import("--dry-run", "--env-file", "first.env", "--env-file", str(last))
-    assert done.code == 0
-    assert "Copy the variables of first.env" in done.err

@@ -1,6 +1,6 @@
 """Create a cluster from a Compose file on the command line."""
 
-from argparse import Action, Namespace
+from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -21,21 +21,6 @@ from clusters.management.prompts import with_accepted_warnings
 from clusters.management.provisioning import ProvisioningCommand, plan_json
 from clusters.queries.compose.import_preview import ImportLine, ImportView, read_import
 from clusters.queries.compose.yaml_io import MAX_FILE_BYTES
-
-
-class _LastEnvFile(Action):
-    """Keeps the last file, and notes the others, which Compose would read too."""
-
-    def __call__(
-        self,
-        _parser: object,
-        namespace: Namespace,
-        values: object,
-        _flag: object = None,
-    ) -> None:
-        if namespace.env_file:
-            vars(namespace).setdefault("unread_files", []).append(namespace.env_file)
-        namespace.env_file = values
 
 
 class Command(ProvisioningCommand):
@@ -70,15 +55,14 @@ class Command(ProvisioningCommand):
                 "NAME",
                 _("if the file has several clusters: a service of the one to import"),
             ),
+            (
+                "--env-file",
+                "",
+                "PATH",
+                _("file with variables; default: the .env next to the Compose file"),
+            ),
         ):
             parser.add_argument(flag, default=default, metavar=metavar, help=help_text)
-        parser.add_argument(
-            "--env-file",
-            action=_LastEnvFile,
-            default="",
-            metavar="PATH",
-            help=_("file with variables; default: the .env next to the Compose file"),
-        )
         for flag, metavar, help_text in (
             (
                 "--host",
@@ -101,11 +85,6 @@ class Command(ProvisioningCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        for path in getattr(args, "unread_files", ()):
-            text = _(
-                "Only the last --env-file is read. Copy the variables of %s into it."
-            )
-            self.print_error(text % path)
         env_file = args.env_file or find_sibling(args.file, ".env")
         if env_file and not args.json:
             self.print_line(_("Reading variables from %s.") % env_file)
