@@ -55,19 +55,26 @@ _HAS_QUORUM = rf"""has_quorum() {{
 # its name is followed by that revision as a protobuf varint. This holds whatever was
 # written or compacted since. Names that etcdctl escapes are left out of the sample.
 # grep splits a pattern at a newline, so the byte 10 becomes 255 on both sides.
-_COMPARE_SAMPLE = r"""absent=$(
+# A cluster that started empty may have only newer keys, so an empty sample fails too.
+_COMPARE_SAMPLE = r"""entries=$(
   printf '%s\n' "$sample" | awk -v has="${has:-0}" '
     /^"Key" : / { key = substr($0, 10, length($0) - 10) }
     /^"CreateRevision" : / && $3 > 0 && $3 <= has + 0 && key !~ /\\/ && n++ < 10 {
       printf "%s\\0020", key
       for (r = $3; r > 127; r = int(r / 128)) printf "\\0%o", r % 128 + 128
       printf "\\0%o\\0030\n", (r == 10 ? 255 : r)
-    }' | while IFS= read -r entry; do
+    }')
+if [ -n "$entries" ]; then
+  doubt=$(printf '%s\n' "$entries" | while IFS= read -r entry; do
     [ ! -r "$db" ] || LC_ALL=C tr '\n' '\377' <"$db" 2>/dev/null |
-      LC_ALL=C grep -qzF -e "$(printf %b "$entry")" || [ $? != 1 ] || echo yes
+      LC_ALL=C grep -qzF -e "$(printf %b "$entry")" || [ $? != 1 ] ||
+      { echo "The cluster has another history than"; break; }
   done)
-[ -z "$absent" ] || [ "${GIVE_UP_REVISION:-}" = "$has" ] ||
-  fail "The cluster has another history than $db, which may be the only copy.
+else
+  doubt="None of the cluster's first 1,000 keys can be compared with"
+fi
+[ -z "$doubt" ] || [ "${has:-0}" -le 1 ] || [ "${GIVE_UP_REVISION:-}" = "$has" ] ||
+  fail "$doubt $db, which may be the only copy.
 If the cluster has lost your keys, stop etcd on the members that serve and keep it off.
 Then get the steps again, and choose this member (--member) to restore its data.
 If the cluster has your keys, export GIVE_UP_REVISION=$has."
@@ -145,7 +152,8 @@ def quorum_script(client: Sequence[str]) -> str:
         'while [ "$(date +%s)" -lt "$end" ]; do for url in $urls; do',
         "  if has_quorum; then",
         '    export ETCDCTL_ENDPOINTS="$url"',
-        f'{_READ_SAMPLE} ||\n  echo "{_UNREAD}"',  # a rejected user proves a quorum too
+        # A rejected user proves a quorum too.
+        f'{_READ_SAMPLE} ||\n  {{ echo "{_UNREAD}"; has=; }}',
         _COMPARE_SAMPLE,
         '    echo "The quorum is back. Restore nothing."; exit 0',
         "  fi",

@@ -40,6 +40,17 @@ def test_data_is_not_given_up_if_the_keys_cannot_be_listed(variables, is_refused
     assert done.returncode == ("Cannot list" in done.stderr) == is_refused
 
 
+@pytest.mark.parametrize(
+    ("variables", "is_refused"),
+    [("has=9", True), ("has=9 GIVE_UP_REVISION=9", False), ("has=1", False)],
+)
+def test_data_is_not_given_up_if_all_listed_keys_are_newer(variables, is_refused):
+    etcdctl = """etcdctl() { echo '"Key" : "k"\n"CreateRevision" : 10'; }"""
+    done = run(subshell(f"db=db {variables}", etcdctl, REFUSE_OTHER_HISTORY))
+
+    assert done.returncode == ("can be compared" in done.stderr) == is_refused
+
+
 def test_a_rejected_user_shows_a_quorum_with_a_warning():
     etcdctl = "etcdctl() { echo 'user name is empty' >&2; false; }"
     done = run(quorum_script(["db=db has=9 urls=a", etcdctl]))

@@ -109,6 +109,11 @@ def test_emptied_cluster_is_noticed_after_it_has_passed_the_revision(etcd, tmp_p
     operator.run("quorum", "another history", **urls)
     operator.run("check", GIVE_UP_REVISION="138")
 
+    others.etcdctl("del", "", "--prefix")
+    put_all(others, ["newer"])
+    operator.run("check", "can be compared")
+    operator.run("quorum", "can be compared", **urls)
+
 
 def test_alarm_stays_until_its_member_is_gone(etcd, tmp_path):
     operator, source = Operator(etcd, tmp_path), survey(etcd)
