@@ -19,7 +19,7 @@ from clusters.core.notifications.addresses import (
     require_allowed_address,
     url_error,
 )
-from clusters.core.notifications.credentials import encode_credentials
+from clusters.core.notifications.credentials import encode_credentials, redact_server
 from clusters.core.text import say
 from clusters.notifications.misreadings import require_server, require_unambiguous
 
@@ -64,7 +64,7 @@ def parse_apprise_url(url: str) -> ChannelAddress:
     server = ""
     if scheme in _SCHEMES_WITH_SERVER and plugin.host:
         server = f"{plugin.host}:{plugin.port}/" if plugin.port else f"{plugin.host}/"
-    return ChannelAddress(url, _service_name(scheme), f"{scheme}://{server}…")
+    return ChannelAddress(url, _service_name(scheme), f"{redact_server(url, server)}…")
 
 
 def convert_with_apprise(url: str) -> str | None:

@@ -39,6 +39,9 @@ WORKFLOW = "workflows/ab12/triggers/manual/paths/invoke"
             "E-mail",
             "mailtos://mail.example:587/…",
         ),
+        # The passwords may be `12/c` and `a@b.org/c`.
+        ("https://ops:12/c@hooks.example/a", "Webhook", "https://…"),
+        ("mailtos://ops:a@b.org/c@smtp.example.org", "E-mail", "mailtos://…"),
     ],
 )
 def test_a_valid_url_is_shown_without_its_secrets(url, service, redacted):

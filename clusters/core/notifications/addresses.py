@@ -14,6 +14,7 @@ from clusters.core.notifications.credentials import (
     ENCODING_ADVICE,
     has_stray_percent,
     may_end_in_password,
+    redact_server,
 )
 from clusters.core.text import Text, say
 
@@ -68,8 +69,8 @@ def parse_http_url(url: str) -> ChannelAddress:
     if not require_allowed_address(host) and not _is_host_name(host):
         raise url_error(say("The URL has no valid host name or IP address."))
     is_bare = parts.path in {"", "/"} and not parts.query
-    origin = f"{parts.scheme}://{parts.netloc.rpartition('@')[2].lower()}"
-    return ChannelAddress(url, WEBHOOK, origin + ("/" if is_bare else "/…"))
+    origin = redact_server(url, f"{parts.netloc.rpartition('@')[2].lower()}/")
+    return ChannelAddress(url, WEBHOOK, origin + ("" if is_bare else "…"))
 
 
 def require_allowed_address(host: str) -> bool:

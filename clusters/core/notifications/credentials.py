@@ -39,11 +39,12 @@ def has_stray_percent(url: str) -> bool:
     return parts is not None and "\ufffd" in unquote(parts["credentials"] or "")
 
 
-def may_end_in_password(url: str) -> bool:
+def may_end_in_password(url: str, *, trusts_server: bool = True) -> bool:
     """Return whether what looks like the server may be the start of a password.
 
     A `/`, `?` or `#` in a password ends the server's part of a URL early. The real
-    server then follows a later `@`, which may also be part of a recipient.
+    server then follows a later `@`, which may also be part of a recipient. With
+    `trusts_server`, a domain name, an address or a name with a port decides that.
     """
     parts = _URL.fullmatch(url)
     if parts is None:
@@ -57,7 +58,14 @@ def may_end_in_password(url: str) -> bool:
         return True
     if ":" not in server:
         path = path.replace("/@", "/")  # the start of a user's or channel's name
-    return "@" in path + "".join(option_names) and not _is_clearly_a_server(server)
+    is_trusted = trusts_server and _is_clearly_a_server(server)
+    return "@" in path + "".join(option_names) and not is_trusted
+
+
+def redact_server(url: str, server: str) -> str:
+    """Return the URL's scheme and `server`, unless that may be part of a password."""
+    is_hidden = may_end_in_password(url, trusts_server=False)
+    return f"{url.partition('://')[0]}://{'' if is_hidden else server}"
 
 
 def _is_clearly_a_server(server: str) -> bool:
