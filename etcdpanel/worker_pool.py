@@ -12,6 +12,7 @@ from celery.worker.autoscale import Autoscaler
 
 from clusters.core.jobs import POOL, jobs_of
 from etcdpanel.pooled_sqlite3.base import close_idle_connections, keep_connections
+from etcdpanel.worker_shutdown import get_busy_indexes
 
 log = logging.getLogger(__name__)
 
@@ -42,7 +43,7 @@ class OnDemandAutoscaler(Autoscaler):
             self.worker.hub.call_later(wait, self._grow_if_busy)
             return
         self._kill_frozen()
-        if self._busy_at is not None and not self.qty:
+        if self._busy_at is not None and not self.qty and not get_busy_indexes():
             self._renew_if_quiet(time.monotonic() - self._busy_at)
 
     def _kill_frozen(self) -> None:
@@ -77,11 +78,16 @@ def _find_awaited(task_pool: Any) -> set[tuple[int, object]]:
     """Return the idle processes from which the pool awaits a reaction.
 
     Each is (PID, job ID) if it was sent a job, or (PID, None) if it was told to exit.
+    When the broker connection is lost, the pool forgets the jobs that it has sent but
+    not seen accepted. Only their processes know that they run them.
     """
     pool = task_pool._pool  # noqa: SLF001 (billiard has no public view of these)
     jobs, processes = dict(pool._cache), pool._pool  # noqa: SLF001
     busy = {pid for job in jobs.values() for pid in job.worker_pids()}
-    idle = [process for process in processes if process.pid not in busy]
+    indexes = get_busy_indexes()
+    idle = [
+        one for one in processes if one.pid not in busy and one.index not in indexes
+    ]
     sent = [(job._write_to, key) for key, job in jobs.items()]  # noqa: SLF001
     ending = [(each, None) for each in idle if each._controlled_termination]  # noqa: SLF001
     return {(process.pid, key) for process, key in sent + ending if process in idle}

@@ -35,7 +35,7 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
     def wait_for_soft_shutdown(self) -> None:
         _shared_state[_SHUTDOWN_FLAG] = True
         deadline = time.monotonic() + app.conf.worker_soft_shutdown_timeout
-        while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < deadline:
+        while get_busy_indexes() and time.monotonic() < deadline:
             _NEVER.wait(_POLL_SECONDS)
         stop_background_processes(os.getpid())
         _set_exit_deadline()
@@ -61,6 +61,12 @@ def _set_exit_deadline() -> None:
     timer = threading.Timer(_EXIT_SECONDS, os._exit, [EX_FAILURE])
     timer.daemon = True
     timer.start()
+
+
+def get_busy_indexes() -> set[int]:
+    """Return the pool indexes of the children that report a running task."""
+    flags = _shared_state[_SHUTDOWN_FLAG + 1 :]
+    return {index for index, is_busy in enumerate(flags) if is_busy}
 
 
 def _set_busy(*, busy: bool) -> None:

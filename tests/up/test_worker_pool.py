@@ -94,6 +94,18 @@ def test_a_quiet_pool_is_renewed_once_although_periodic_tasks_arrive(worker):
     assert (worker.num_processes, worker.stopped) == (1, 2)
 
 
+def test_the_pool_is_not_renewed_under_a_task_that_it_forgot(worker, monkeypatch):
+    busy = {0}
+    monkeypatch.setattr(worker_pool, "get_busy_indexes", lambda: busy)
+    worker.receive(OPERATION)
+    worker.tasks.clear()  # as when the broker connection is lost
+    worker.advance(10 * QUIET_SECONDS)
+    assert worker.stopped == 0
+    busy.clear()
+    worker.advance(QUIET_SECONDS)
+    assert worker.stopped == 1
+
+
 @pytest.mark.parametrize(("largest", "count"), [(4, 4), (None, 1)])
 def test_after_a_reconnect_the_worker_takes_tasks_for_its_largest_pool(largest, count):
     consumer = Consumer.__new__(Consumer)
@@ -106,9 +118,13 @@ def test_only_a_process_that_ignores_its_task_or_its_end_is_killed(worker, monke
     killed = set()
     system = SimpleNamespace(kill=lambda pid, _: killed.add(pid))
     monkeypatch.setattr(worker_pool, "os", system)
+    monkeypatch.setattr(worker_pool, "get_busy_indexes", lambda: {5})
+    names = ("frozen", "ending", "idle", "busy", "quick", "busy with a forgotten job")
     processes = {
-        name: SimpleNamespace(pid=pid, _controlled_termination=name == "ending")
-        for pid, name in enumerate(("frozen", "ending", "idle", "busy", "quick"))
+        name: SimpleNamespace(
+            pid=at, index=at, _controlled_termination=name == "ending"
+        )
+        for at, name in enumerate(names)
     }
 
     def job(name, *accepted_by):
@@ -119,6 +135,7 @@ def test_only_a_process_that_ignores_its_task_or_its_end_is_killed(worker, monke
     pool = vars(vars(worker)["_pool"])
     pool["_pool"] = list(processes.values())
     lasting = {1: job("frozen"), 2: job("busy", 3), 3: job("busy")}
+    lasting[6] = job("busy with a forgotten job")
     for key, expected in ((4, set()), (5, {0, 1})):
         pool["_cache"] = lasting | {key: job("quick")}
         worker.advance(QUIET_SECONDS)
