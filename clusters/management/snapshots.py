@@ -75,6 +75,8 @@ def _notes(row: SnapshotRow) -> Iterator[str]:
         yield _("verification failed")
     elif row.proven_at:
         yield _("verified")
+    if row.damaged_places:
+        yield _("damaged at %(places)s") % {"places": ", ".join(row.damaged_places)}
     if row.before_key_drop:
         yield _("last before a sharp drop in keys")
     if row.is_cluster_deleted:

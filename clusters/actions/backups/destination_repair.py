@@ -30,7 +30,7 @@ from clusters.queries.backups.destinations import find_destination
 def repair_destination(
     actor: Actor, name: str, *, passphrase: str = "", new_key_file: bool = False
 ) -> tuple[str, ...]:
-    """Queue the files of each cluster's last drill for the sync; return their paths.
+    """Queue the faulty files for the sync; return their paths.
 
     The passphrase selects the key file to keep, or encrypts a new one. It is not
     stored.

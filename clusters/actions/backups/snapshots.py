@@ -30,6 +30,7 @@ from clusters.models import Operation, PlaceCopy, Snapshot
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
 from clusters.models.snapshot_capacity import get_keys_in_use, get_keys_of_cut_overs
+from clusters.models.snapshot_damage import confirm_damage
 from clusters.queries.backups.destinations import deletion_warnings
 from clusters.queries.backups.snapshots import get_snapshot
 
@@ -114,8 +115,10 @@ def adopt_snapshot_folder(actor: Actor) -> Path:
 
 @action("snapshot.download", Policy.DOWNLOAD_SNAPSHOT, subjects.snapshot)
 def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
-    """Return a snapshot's file. Viewers are denied: it holds all cluster data."""
+    """Return an intact file. Viewers are denied: it holds all cluster data."""
     row = get_snapshot(snapshot_id)
+    if damage := confirm_damage(Path(settings.PANEL_HOME) / FOLDER, row.key):
+        raise damage
     if not row.is_here:
         raise NotFoundError(
             say("This snapshot is stored only at a backup destination."),

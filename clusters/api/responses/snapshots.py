@@ -51,6 +51,7 @@ class SnapshotAnswer(Answer):
     proven_at = described("When a test restore verified the snapshot.")
     path = described("The file, below ETCDPANEL_HOME.")
     is_here = described("False: the snapshot is stored only at backup destinations.")
+    damaged_places = described("The `places` whose copy a download found damaged.")
     is_coming = described("It is being copied to the panel's disk.")
     places = described("Backup destinations that have a copy.")
     manifest = described("The manifest stored next to the file, as JSON.")

@@ -16,7 +16,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import say
 from clusters.engine.backups.background_process import child_environment
-from clusters.engine.backups.key_comparison import find_snapshot_file
+from clusters.engine.backups.key_comparison import confirming_damage, find_snapshot_file
 from clusters.models import Snapshot
 
 POLL_SECONDS = 1.0
@@ -57,7 +57,8 @@ def _read(
         files.append(file)
     outcome = _scan(files, report)
     try:
-        return _parse(outcome)
+        with confirming_damage(*(snapshot.key for snapshot in snapshots)):
+            return _parse(outcome)
     except PanelError as error:
         return error
 

@@ -2,6 +2,7 @@
 
 import fcntl
 import hashlib
+import logging
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -21,8 +22,11 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
+from clusters.models.destination import FOUND_DAMAGED
 from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import get_keys_in_use
+
+log = logging.getLogger(__name__)
 
 _CHUNK_BYTES = 1 << 20
 # Reading back every copy would double the traffic cost.
@@ -46,7 +50,7 @@ def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
 
 def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
     """Return the copies that were requested on the panel's disk."""
-    wanted = PlaceCopy.objects.filter(place=destination, snapshot__wanted_here=True)
+    wanted = PlaceCopy.usable().filter(place=destination, snapshot__wanted_here=True)
     return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
 
 
@@ -67,16 +71,27 @@ class SnapshotCopier:
         self.index = CopyIndex(destination, files, interrupter)
 
     def download(self, row: Snapshot) -> None:
-        """Download one snapshot, unless another destination delivers it first."""
+        """Download one snapshot, unless another destination delivers it first.
+
+        A damaged copy is marked and not tried again. The destination is not at fault.
+        """
         with _lock_folder(self._catalog.folder.data(row.key).parent):
-            if not pending_downloads(self._destination).filter(snapshot=row).exists():
+            pending = pending_downloads(self._destination).filter(snapshot=row)
+            if not pending.exists():
                 return
             manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
             self._catalog.folder.discard_partial(row.key)
             chunks = verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
-            self._catalog.folder.save(
-                manifest, self._pace.wrap(chunks), self._pace.check
-            )
+            try:
+                self._catalog.folder.save(
+                    manifest, self._pace.wrap(chunks), self._pace.check
+                )
+            except BackendError as error:
+                if error.code not in {*DAMAGED_COPY_CODES, "snapshot_damaged"}:
+                    raise
+                log.warning("%s at %s: %s", row, self._destination, error.text)
+                pending.update(compared_at=FOUND_DAMAGED)
+                return
             if manifest.damaged:
                 self._catalog.clear_damage(row.key)
             Snapshot.objects.filter(pk=row.pk).update(

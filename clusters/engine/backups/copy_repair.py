@@ -29,6 +29,7 @@ from clusters.models import ChangeSegment, Installation, Place, Snapshot
 from clusters.models.change_log import discard_damaged
 from clusters.models.key_files import load_key_files, store_found_key_file
 from clusters.models.panel_state import may_make_changes
+from clusters.models.snapshot_damage import record_damage
 
 log = logging.getLogger(__name__)
 
@@ -63,7 +64,7 @@ class CopyRepair:
         interrupter: Interrupter,
     ) -> None:
         self._place, self._files, self._pace = place, files, interrupter
-        self._catalog, self._folder = catalog, catalog.folder
+        self._folder = catalog.folder
 
     def repair(self, path: str) -> None:
         """Write a file, unless retention or a merge has deleted its row."""
@@ -144,6 +145,7 @@ class CopyRepair:
             if not row.is_here:
                 raise _original_damaged_error(path)
             self._repair_data(manifest, path)
+            row.copies.filter(place=self._place).update(compared_at=None)
         elif not is_manifest_intact(self._files.manifest(key), row):
             is_foreign = row.copies.filter(place=self._place, is_foreign=True).exists()
             panel = "" if is_foreign else Installation.mark()
@@ -158,7 +160,7 @@ class CopyRepair:
                 self._files.replace_data(manifest, self._pace.wrap(chunks))
             except BackendError as error:
                 if error.code == "copy_altered":
-                    self._catalog.record_damage(manifest.key)
+                    record_damage(manifest.key)
                     raise _original_damaged_error(path) from error
                 raise
 

@@ -1,8 +1,8 @@
 """The live reads that compare a snapshot or an import with a running cluster."""
 
 import time
-from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -18,14 +18,15 @@ from clusters.core.backups.key_comparison import (
 )
 from clusters.core.backups.key_import import ImportOptions
 from clusters.core.backups.manifest import USE_A_COPY
-from clusters.core.errors import ConflictError, NotFoundError
+from clusters.core.errors import BackendError, ConflictError, NotFoundError
 from clusters.core.keyspace.wire import from_wire, to_wire
 from clusters.core.text import Text, say
 from clusters.engine import wiring
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
 from clusters.etcd.revision_keys import RevisionKeys
-from clusters.models import Cluster, Place
+from clusters.models import Cluster, PlaceCopy
+from clusters.models.snapshot_damage import confirm_damage
 
 # A comparison takes as many reads as it needs, so that none runs into the time limit.
 PART_SECONDS = 5.0
@@ -54,6 +55,7 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
     def read() -> Any:
         with (
             refusals_as_conflicts(),
+            confirming_damage(params.get("snapshot", "")),
             connect(scope.first) as session,
             open_source() as snapshot,
         ):
@@ -70,6 +72,19 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
     return read
 
 
+@contextmanager
+def confirming_damage(*keys: str) -> Iterator[None]:
+    """If the block meets damage, record and explain that of the snapshots."""
+    try:
+        yield
+    except BackendError as error:
+        root = wiring.get_snapshot_catalog().folder.root
+        for key in keys if error.code == "snapshot_damaged" else ():
+            if damage := confirm_damage(root, key):
+                raise damage from error
+        raise
+
+
 def find_snapshot_file(key: str, advice_if_away: Text) -> tuple[Path, str]:
     """Return the snapshot's file and its SHA-256, or request its download."""
     catalog = wiring.get_snapshot_catalog()
@@ -77,12 +92,12 @@ def find_snapshot_file(key: str, advice_if_away: Text) -> tuple[Path, str]:
     if manifest := catalog.folder.manifest(key):
         return catalog.folder.data(key), manifest.sha256
     if status is None:
-        raise ConflictError(
+        raise confirm_damage(catalog.folder.root, key) or ConflictError(
             say("The snapshot's file is missing or incomplete."),
             code="snapshot_missing",
             advice=USE_A_COPY,
         )
-    if not Place.objects.filter(copies__snapshot__key=key, code="").exists():
+    if not PlaceCopy.usable().filter(snapshot__key=key, place__code="").exists():
         raise ConflictError(status, code="snapshot_away", advice=advice_if_away)
     advice = say("Try again in a moment.")
     raise ConflictError(status, code=SNAPSHOT_DOWNLOADING, advice=advice)

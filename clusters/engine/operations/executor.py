@@ -11,7 +11,6 @@ from clusters.engine import failpoints
 from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
 from clusters.engine.operations.rollback_skips import execute_unless_skipped
-from clusters.engine.snapshot_catalog.damage import DAMAGE_CODES, confirm_damage
 from clusters.engine.steps import (
     change_checks,
     connect,
@@ -50,6 +49,7 @@ from clusters.engine.steps import (
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.external_maintenance import EXTERNAL_HANDLERS
 from clusters.engine.steps.restore_state import get_source_snapshot
+from clusters.models.snapshot_damage import confirm_damage
 
 HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.CHECK_HOST: hosts.CheckHost(),
@@ -132,6 +132,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.FORGET_CLUSTER: hosts.ForgetCluster(),
 }
 
+_DAMAGE_CODES = ("restore_failed", "snapshot_damaged")
 _MIN_RETRY_SECONDS = 0.1
 _MAX_RETRY_SECONDS = 1.0
 # These errors mean a concurrent call won, usually an earlier attempt at this step that
@@ -170,8 +171,11 @@ def _execute(job: Job) -> Outcome:
 
 
 def _build_failure(job: Job, error: BackendError) -> Failed:
-    if error.code in DAMAGE_CODES and (source := get_source_snapshot(job)):
-        error = confirm_damage(job.backends.catalog, source, error)
+    source = get_source_snapshot(job) if error.code in _DAMAGE_CODES else None
+    if source and (
+        found := confirm_damage(job.backends.catalog.folder.root, source.key)
+    ):
+        return Failed(code=error.code, why=found.text, advice=found.advice)
     advice = error.advice if job.spec.is_managed else external_advice(error)
     return Failed(code=error.code, why=error.text, advice=advice)
 

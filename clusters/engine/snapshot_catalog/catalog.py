@@ -31,6 +31,7 @@ from clusters.models import (
     ClusterMigration,
     Operation,
     Place,
+    PlaceCopy,
     Snapshot,
     SnapshotSchedule,
 )
@@ -148,11 +149,12 @@ class SnapshotCatalog:
     def request_download(self, key: str) -> Text | None:
         """Request a remote-only snapshot and return the download's status.
 
-        Returns None if no destination has it.
+        Returns None if no destination has a usable copy.
         """
         require_folder(self.folder.root)
         remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
-        destinations = list(Place.objects.filter(copies__snapshot__in=remote))
+        copies = PlaceCopy.usable().filter(snapshot__in=remote)
+        destinations = list(Place.objects.filter(copies__in=copies))
         if not destinations:
             return None
         remote.update(wanted_here=True)
@@ -168,11 +170,6 @@ class SnapshotCatalog:
         """Store a verification result in the manifest and in the database."""
         self._update_manifest(key, proof=verification, damaged=False)
 
-    def record_damage(self, key: str) -> None:
-        """Mark a file as damaged, until a download or a test restore succeeds."""
-        with _logging_failure(key):
-            self._update_manifest(key, damaged=True)
-
     def clear_damage(self, key: str) -> None:
         self._update_manifest(key, damaged=False)
 
@@ -181,8 +178,9 @@ class SnapshotCatalog:
         """Update a manifest and its row; the row lock excludes other writers."""
         rows = Snapshot.objects.filter(key=key)
         row = rows.select_for_update().first()
-        if row and (at := row.manifest.get("keys_dropped_at")):
-            changes.setdefault("keys_dropped_at", at)  # the file may lack it
+        for name in ("keys_dropped_at", "damaged"):
+            if row and (value := row.manifest.get(name)):
+                changes.setdefault(name, value)  # the file may lack it
         self.folder.change(key, **changes)
         if row is not None:
             known = self.folder.manifest(key) or Manifest.from_json(row.manifest)

@@ -43,6 +43,7 @@ from clusters.engine.steps.restore_state import (
 )
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
+from clusters.models.snapshot_damage import confirm_damage
 
 _RESTORED, _PREPARED, _HAS_REMAINDERS = "restored", "prepared", "has_remainders"
 
@@ -281,10 +282,12 @@ def await_download(job: Job) -> Outcome:
     if reason is None and get_source_snapshot(job) is not None:
         # The download ended after the step had looked for the file.
         reason = say("The snapshot is being copied to the panel's disk.")
-    return NotYet(why=reason, retry_in=1) if reason else _snapshot_missing_failure()
-
-
-def _snapshot_missing_failure() -> Failed:
+    if reason:
+        return NotYet(why=reason, retry_in=1)
+    if found := confirm_damage(job.backends.catalog.folder.root, job.spec.snapshot):
+        return Failed(
+            code=found.code, why=found.text, advice=found.advice, touched=False
+        )
     return Failed(
         code="snapshot_missing",
         why=say("The snapshot is no longer in the panel's snapshot folder."),

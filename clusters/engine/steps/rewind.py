@@ -59,7 +59,7 @@ from clusters.engine.steps.snapshots import (
     cap_reached_failure,
     disk_full_failure,
 )
-from clusters.models import ChangeSegment, Operation, Place, Snapshot
+from clusters.models import ChangeSegment, Operation, Place, PlaceCopy, Snapshot
 from clusters.models.change_log import (
     TtlSources,
     discard_damaged,
@@ -235,9 +235,10 @@ def _find_obstacle(job: Job, observed: RewindState, outcome: Outcome | None) -> 
     cluster = observed.source_key.partition("/")[0]
     working = Place.objects.filter(code="")
     downloads = (
-        working.filter(
-            copies__snapshot__key=observed.source_key,
-            copies__snapshot__wanted_here=True,
+        PlaceCopy.usable().filter(
+            place__code="",
+            snapshot__key=observed.source_key,
+            snapshot__wanted_here=True,
         ),
         working.filter(segments__cluster_uuid=cluster, segments__wanted_here=True),
     )

@@ -1,6 +1,5 @@
 """Copy the file of a snapshot from the command line."""
 
-import hashlib
 import re
 from argparse import Namespace
 from pathlib import Path
@@ -10,8 +9,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY
-from clusters.core.errors import ConflictError, field_error
+from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
@@ -52,18 +50,12 @@ class Command(PanelCommand):
             if not args.json:
                 self.print_line(_("Copying it to the panel's disk first."))
             wait_until(
-                lambda: queries.snapshot_row(snapshot_id).is_here,
+                lambda: not queries.snapshot_row(snapshot_id).is_coming,
                 _FETCH_TIMEOUT_SECONDS,
             )
         found = actions.open_snapshot(self.actor, snapshot_id)
         is_folder = self.terminal.inspect(str(args.file)).is_dir
         target = args.file / found.name if is_folder else args.file
-        with found.path.open("rb") as file:
-            checksum = hashlib.file_digest(file, "sha256").hexdigest()
-        if queries.snapshot_row(snapshot_id).sha256 not in {"", checksum}:
-            raise ConflictError(
-                FILE_DAMAGED, code="snapshot_damaged", advice=USE_A_COPY
-            )
         copy_file(found.path, target)
         if args.json:
             self.print_json({"file": str(target), "size": found.size})

@@ -1,4 +1,4 @@
-"""The faulty files that the last drills found at a destination."""
+"""The faulty files that downloads and the last drills found at a destination."""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -10,6 +10,7 @@ from django.db.models.functions import Now
 from clusters.core.backups.faulty_files import is_repairable
 from clusters.core.backups.key_file import KEY_FILE
 from clusters.models import ChangeSegment, Cluster, Place, Snapshot
+from clusters.models.destination import FOUND_DAMAGED
 from clusters.models.encryption import DecryptionError
 from clusters.models.key_files import load_key_files
 from clusters.queries.backups.destinations import find_destination
@@ -17,7 +18,7 @@ from clusters.queries.backups.destinations import find_destination
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationRepair:
-    """The files of each cluster's last drill, by their paths at the destination.
+    """Damaged copies and the files of each cluster's last drill, by their paths.
 
     The panel can copy `files` again, and no longer has the `lost` ones. A worker has
     yet to write those that are `pending`.
@@ -32,14 +33,17 @@ class DestinationRepair:
 def destination_repair(name: str) -> DestinationRepair:
     place = find_destination(name)
     faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
-    files = {file.name for file in faulty if is_repairable(file)}
+    copies = place.copies.filter(compared_at=FOUND_DAMAGED, snapshot__deleted_at=None)
+    suffix = ".db.age" if place.is_encrypted else ".db"
+    damaged = {key + suffix for key in copies.values_list("snapshot__key", flat=True)}
+    files = damaged | {file.name for file in faulty if is_repairable(file)}
     files = {path for path in files if not _is_original_lost(path)}
     needs_passphrase = False
     with suppress(DecryptionError):  # the destination's status reports it
         needs_passphrase = KEY_FILE in files and load_key_files(place).needs_passphrase
     return DestinationRepair(
         files=tuple(sorted(files)),
-        lost=tuple(sorted({file.name for file in faulty} - files)),
+        lost=tuple(sorted(damaged.union(file.name for file in faulty) - files)),
         pending=tuple(place.files_to_repair or ()),
         needs_passphrase=needs_passphrase,
     )

@@ -84,6 +84,8 @@ class SnapshotRow:
     places: tuple[str, ...]
     # This panel deleted its cluster. One that it merely lacks may still be running.
     is_cluster_deleted: bool = False
+    # The `places` whose copy a download found damaged.
+    damaged_places: tuple[str, ...] = ()
 
     @property
     def keys_told(self) -> str:
@@ -306,6 +308,8 @@ def _row(
     if failed and not manifest.proof:
         reason = Text.from_json(failed.explanation)
         verification = say("verification failed: {why}", why=reason)
+    copies = sorted(row.copies.all(), key=lambda copy: copy.place.name)
+    has_usable_copy = not all(copy.is_damaged for copy in copies)
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,
@@ -336,6 +340,7 @@ def _row(
         uploaded=manifest.uploaded,
         is_external=bool(manifest.external),
         is_here=row.is_here,
-        is_coming=row.wanted_here and not row.is_here,
-        places=tuple(sorted(copy.place.name for copy in row.copies.all())),
+        is_coming=row.wanted_here and not row.is_here and has_usable_copy,
+        places=tuple(copy.place.name for copy in copies),
+        damaged_places=tuple(copy.place.name for copy in copies if copy.is_damaged),
     )

@@ -18,7 +18,7 @@ from clusters.engine import wiring
 from clusters.engine.analysis import history
 from clusters.engine.analysis.history import read_history
 from clusters.etcd.compat import open_client
-from clusters.models import Place
+from clusters.models import Place, Snapshot
 from tests.backups.test_history_usage import bytes_of, puts, snapshot_of
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
@@ -70,7 +70,7 @@ def test_two_snapshots_are_read_and_compared(store):
 
 def test_a_changed_file_is_refused(store):
     change_a_value(snapshot := store(puts(b"/a/%d", 10)))
-    with pytest.raises(BackendError) as raised:
+    with pytest.raises(PanelError) as raised:
         read_history(snapshot, None, ignore)
     assert raised.value.code == "snapshot_damaged"
 
@@ -89,6 +89,8 @@ def test_a_baseline_that_cannot_be_read_leaves_a_gap(store, spoil, code):
     result = read_history(new, old, ignore)
 
     assert [(gap.part, gap.code) for gap in result.gaps] == [("growth", code)]
+    damaged = Snapshot.objects.filter(manifest__damaged=True)
+    assert list(damaged) == ([old] if code == "snapshot_damaged" else [])
     assert (result.history[0].keys, result.compared_with) == (30, None)
 
 

@@ -1,0 +1,70 @@
+"""Confirm, record and explain damage to a snapshot's file or to its copies."""
+
+import hashlib
+from pathlib import Path
+
+from django.db import transaction
+
+from clusters.core.backups.manifest import FILE_DAMAGED
+from clusters.core.errors import ConflictError
+from clusters.core.text import say
+from clusters.models.destination import PlaceCopy
+from clusters.models.snapshot import Snapshot
+
+
+@transaction.atomic
+def record_damage(key: str) -> None:
+    """Mark a file as damaged, until a download or a test restore succeeds.
+
+    The catalog's next maintenance copies the mark to the manifest.
+    """
+    rows = Snapshot.objects.filter(key=key)
+    if row := rows.select_for_update().first():
+        manifest = row.manifest | {"damaged": True}
+        rows.update(manifest=manifest, proven_at=None, is_settled=False)
+
+
+def confirm_damage(root: Path, key: str) -> ConflictError | None:
+    """Return an error if the file in the snapshot folder `root` is damaged.
+
+    That reads the whole file, and records a wrong checksum. A snapshot that is only at
+    destinations is damaged if the download of each copy has failed.
+    """
+    if (row := Snapshot.objects.filter(key=key).first()) is None:
+        return None
+    copies = list(row.copies.select_related("place").order_by("place__name"))
+    usable = [copy for copy in copies if not copy.is_damaged]
+    if not row.is_here:
+        return _copy_damaged_error(copies[0]) if copies and not usable else None
+    path = root / f"{key}.db"
+    try:
+        with path.open("rb") as file:
+            checksum = hashlib.file_digest(file, "sha256").hexdigest()
+    except OSError:
+        return None
+    if row.manifest.get("sha256", "") in {"", checksum}:
+        return None
+    record_damage(key)
+    advice = say("No destination has a copy. Use another snapshot.")
+    if usable:
+        advice = say(
+            "The destination {name} has a copy. Move {path} out of the snapshot folder "
+            "and retry: the panel then downloads the copy.",
+            name=usable[0].place.name,
+            path=str(path),
+        )
+    return ConflictError(FILE_DAMAGED, code="snapshot_damaged", advice=advice)
+
+
+def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
+    return ConflictError(
+        say(
+            "The snapshot's copy at {name} is damaged, and no intact one is left.",
+            name=copy.place.name,
+        ),
+        code="copy_damaged",
+        advice=say(
+            "Use another snapshot. If you can put an intact file back there, choose "
+            "Fetch on the Backups tab or run `etcdpanel snapshot download` afterwards."
+        ),
+    )

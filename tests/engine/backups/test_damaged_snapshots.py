@@ -1,0 +1,161 @@
+"""Damage that a reader finds in a snapshot's file or copy is recorded and explained."""
+
+from unittest.mock import MagicMock
+
+import pytest
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.actions.backups.destination_repair import repair_destination
+from clusters.core.backups.key_comparison import COMPARE_KEYS, ComparisonQuery
+from clusters.core.errors import PanelError
+from clusters.core.keyspace.wire import to_wire
+from clusters.engine import wiring
+from clusters.engine.analysis.history import read_history
+from clusters.engine.backups import key_comparison
+from clusters.engine.backups.key_comparison import find_snapshot_file
+from clusters.management.commands import save_snapshot
+from clusters.models import Place, Snapshot
+from clusters.queries.backups.destination_repair import destination_repair
+from tests.engine.backups import test_destination_sync as syncing
+from tests.engine.backups.test_destination_sync import row, sync_destinations
+from tests.engine.conftest import ACTOR
+from tests.key_files import flip_byte
+from tests.management import conftest as commands
+from tests.panel_archives import PASSPHRASE, passphrase_file  # noqa: F401 (a fixture)
+
+home, add, take, manage = syncing.home, syncing.add, syncing.take, commands.manage
+
+
+def data_file(folder):
+    (found,) = folder.glob("*/*.db*")
+    return found
+
+
+def truncate(file):
+    file.write_bytes(file.read_bytes()[:-1])
+
+
+def lose_original(home):
+    sync_destinations()
+    data_file(home).unlink()
+    sync_destinations()
+
+
+def fetch():
+    actions.fetch_snapshot(ACTOR, row().id)
+    sync_destinations()
+
+
+def compare(snapshot, monkeypatch):
+    """The file is checked before the cluster is read, so a mock can stand for it."""
+    for name in ("prepare_session", "RevisionKeys"):
+        monkeypatch.setattr(key_comparison, name, MagicMock())
+    params = {
+        "cluster": snapshot.cluster_uuid,
+        "snapshot": snapshot.key,
+        "query": to_wire(ComparisonQuery()),
+        "start": to_wire(b""),
+    }
+    key_comparison.prepare_comparison(COMPARE_KEYS, params)()
+
+
+def refusal(call, *arguments):
+    with pytest.raises(PanelError) as raised:
+        call(*arguments)
+    return f"{raised.value.code} {raised.value.text} {raised.value.advice}"
+
+
+@pytest.fixture(params=["command", "link", "analysis", "comparison"])
+def read(request, manage, admin_client, tmp_path, monkeypatch):
+    """Return a function that reads a snapshot, and returns what the user is told."""
+    return {
+        "command": lambda _: manage("save_snapshot", "a", str(tmp_path / "a.db")).err,
+        "link": lambda one: (
+            admin_client.get(
+                f"/api/v1/snapshots/{one.pk}/file/", HTTP_ACCEPT="text/html,*/*;q=0.8"
+            ).text
+        ),
+        "analysis": lambda one: refusal(read_history, one, None, lambda _: None),
+        "comparison": lambda one: refusal(compare, one, monkeypatch),
+    }[request.param]
+
+
+@pytest.mark.parametrize("spoil", [flip_byte, truncate])
+def test_a_reader_records_a_damaged_file_and_names_its_copy(
+    take, add, home, read, spoil
+):
+    add()
+    taken = take()
+    sync_destinations()
+    Snapshot.objects.update(proven_at=timezone.now())
+    spoil(file := data_file(home))
+
+    told = read(taken)
+
+    assert f"The destination nas has a copy. Move {file} " in told
+    sync_destinations()
+    assert (row().proof_failed, row().proven_at) == (True, None)
+    if spoil is flip_byte:
+        assert wiring.get_snapshot_catalog().folder.manifest(taken.key).damaged
+    lose_original(home)
+    fetch()
+    assert (row().is_here, row().proof_failed) == (True, False)
+
+
+@pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
+def test_a_damaged_copy_ends_the_fetch_and_leaves_the_destination_usable(
+    take, add, home, manage, admin_client, passphrase
+):
+    folder = add(passphrase=passphrase)
+    take()
+    lose_original(home)
+    intact = (file := data_file(folder)).read_bytes()
+    flip_byte(file)
+
+    fetch()
+
+    assert (Place.objects.get().code, row().is_coming) == ("", False)
+    for shown in (manage("list_snapshots").out, admin_client.get("/snapshots/").text):
+        assert "damaged at nas" in shown
+    assert destination_repair("nas").lost == (str(file.relative_to(folder)),)
+    file.write_bytes(intact)
+    fetch()
+    assert (row().is_here, row().damaged_places) == (True, ())
+
+
+def test_nothing_waits_for_a_damaged_copy(take, add, home, manage, finish, monkeypatch):
+    folder = add()
+    taken = take()
+    lose_original(home)
+    flip_byte(data_file(folder))
+    monkeypatch.setattr(
+        save_snapshot,
+        "wait_until",
+        lambda done, _: sync_destinations() or done() or pytest.fail("still waiting"),
+    )
+
+    saved = manage("save_snapshot", "a", str(home.parent / "a.db"))
+    restored = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
+
+    assert (restored.state, restored.code) == ("failed", "copy_damaged")
+    compared = refusal(find_snapshot_file, taken.key, None)
+    for told in (saved.err, compared):
+        assert "copy at nas is damaged" in told
+
+
+def test_a_damaged_copy_is_repaired_from_another_destination(take, add, home):
+    folder, _other = add("a-nas"), add("b-nas")
+    take()
+    lose_original(home)
+    intact = (file := data_file(folder)).read_bytes()
+    flip_byte(file)
+
+    fetch()
+
+    assert not Place.objects.exclude(code="").exists()
+    assert (row().is_here, row().damaged_places) == (True, ("a-nas",))
+    repair_destination(ACTOR, "a-nas")
+    sync_destinations()
+    assert (file.read_bytes(), row().damaged_places) == (intact, ())
+    assert queries.destination_row("a-nas").usable
