@@ -335,7 +335,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "unapprove": Verb(
             "approve_destination",
             "--withdraw",
-            _("Stop copying CA keys or panel archives to a destination."),
+            _("Stop copying CA keys to a destination, and delete them there."),
         ),
         "enable-drills": Verb("schedule_drills"),
         "disable-drills": Verb(

@@ -64,6 +64,25 @@ def test_destination_is_approved_for_keys_only_if_encrypted(manage, db):
     assert "approved for CA keys" not in archives
 
 
+@pytest.mark.parametrize(
+    ("flags", "what", "other"),
+    [([], "CA keys", "panel archives"), (["--archives"], "panel archives", "CA keys")],
+)
+def test_a_withdrawal_says_what_it_deletes_and_what_stays_approved(
+    manage, db, flags, what, other
+):
+    Place.objects.create(
+        name="nas",
+        where={"address": "/mnt/nas"},
+        approved_for_keys=True,
+        approved_for_archives=True,
+    )
+    told = manage("approve_destination", "nas", "--withdraw", *flags).out
+    assert told.startswith(f"nas is not approved for {what}. The panel deletes")
+    assert f"nas is still approved for {other}" in told
+    assert ("nas --archives --withdraw" in told) == (not flags)
+
+
 def test_a_late_check_is_not_blamed_on_a_panel_that_runs(manage, db, tmp_path):
     assert "Is the panel running?" in manage("add_place", "a", f"{tmp_path}/a").out
     Installation.objects.update_or_create(defaults={"last_task_at": timezone.now()})

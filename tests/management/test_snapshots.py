@@ -59,8 +59,10 @@ def test_a_cluster_name_from_a_manifest_cannot_leave_the_folder(manage, home, tm
 def test_snapshot_is_pinned_and_deleted_by_id_only(manage, home):
     row = store_snapshot(home)
     identity = str(row.pk)[:8]
-    assert manage("pin_snapshot", identity).out == f"{row.key} is pinned.\n"
-    assert manage("pin_snapshot", identity, "--off").code == 0
+    named = f"Snapshot {identity} of a, taken 2026-12-18 14:00 UTC, is"
+    assert manage("pin_snapshot", "a").out.startswith(f"{named} pinned.")
+    unpinned = manage("pin_snapshot", identity, "--off")
+    assert unpinned.out.startswith(f"{named} unpinned.")
     refused = manage("delete_snapshot", "a")
     assert (refused.code, refused.err) == (2, "snapshot: There is no snapshot a.\n")
     assert manage("delete_snapshot", identity).out == f"{row.key} was deleted.\n"

@@ -12,6 +12,7 @@ from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, key_notes, wait_for_sync
+from clusters.queries import DestinationRow
 from clusters.queries.backups.destinations import passphrase_entered_by
 
 
@@ -45,6 +46,8 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(destination))
         else:
+            if args.withdraw:
+                self._print_withdrawal(destination, archives=args.archives)
             self.print_table(destination_table([destination]))
             for line in key_notes([destination]):
                 self.print_line(line)
@@ -55,3 +58,32 @@ class Command(PanelCommand):
         if destination.reason and not args.json:
             self.print_error(f"{destination.reason} {destination.cure}".rstrip())
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
+
+    def _print_withdrawal(self, destination: DestinationRow, *, archives: bool) -> None:
+        """Say what is deleted, and how to withdraw the other approval."""
+        if archives:
+            done = _(
+                "%(name)s is not approved for panel archives. The panel deletes any "
+                "that it saved there (%(count)s left). Snapshots are still copied."
+            )
+            other = _(
+                "%(name)s is still approved for CA keys. To withdraw that too: "
+                "%(command)s"
+            )
+            count, has_other = destination.archives, destination.approved_for_keys
+        else:
+            done = _(
+                "%(name)s is not approved for CA keys. The panel deletes any that it "
+                "saved there (%(count)s left). Snapshots are still copied."
+            )
+            other = _(
+                "%(name)s is still approved for panel archives, which contain the CA "
+                "keys. To withdraw that too: %(command)s"
+            )
+            count, has_other = destination.key_copies, destination.approved_for_archives
+        flags = ["--withdraw"] if archives else ["--archives", "--withdraw"]
+        command = self.command_line("approve_destination", destination.name, *flags)
+        values = {"name": destination.name, "count": count, "command": command}
+        self.print_line(done % values)
+        if has_other:
+            self.print_line(other % values)

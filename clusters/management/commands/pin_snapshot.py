@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.list_tables import SHORT_ID
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.queries.lookup import find_snapshot
 
@@ -16,7 +17,7 @@ from clusters.queries.lookup import find_snapshot
 class Command(PanelCommand):
     """The panel never deletes a pinned snapshot automatically."""
 
-    help = gettext_noop("Pin a snapshot, so that the panel never deletes it.")
+    help = gettext_noop("Pin a snapshot, so that retention never deletes it.")
     examples = ("1f3a9c2e", "1f3a9c2e --off")
     performs = actions.pin_snapshot
 
@@ -30,6 +31,18 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(queries.snapshot_row(row.pk)))
         else:
-            message = _("%s is pinned.") if row.pinned else _("%s is not pinned.")
-            self.print_line(message % row)
+            pinned = _(
+                "Snapshot %(id)s of %(cluster)s, taken %(time)s UTC, is pinned. It is "
+                "kept until you unpin or delete it."
+            )
+            unpinned = _(
+                "Snapshot %(id)s of %(cluster)s, taken %(time)s UTC, is unpinned. The "
+                "retention rules apply to it."
+            )
+            values = {
+                "id": str(row.pk)[:SHORT_ID],
+                "cluster": row.cluster_name,
+                "time": f"{row.taken_at:%Y-%m-%d %H:%M}",
+            }
+            self.print_line((pinned if row.pinned else unpinned) % values)
         return ExitCode.DONE

@@ -28,7 +28,9 @@ from clusters.queries.backups.destination_repair import (
 class Command(PanelCommand):
     """Waits for the copies, so that a drill can follow at once."""
 
-    help = gettext_noop("Replace the files that a drill found missing or damaged.")
+    help = gettext_noop(
+        "Replace the files that a drill or a fetch found missing or damaged."
+    )
     examples = ("offsite", "offsite --passphrase-file passphrase.txt")
     performs = repair_destination
 
