@@ -40,6 +40,22 @@ def test_the_upgrade_hides_a_server_that_may_be_part_of_a_password(
     assert read_secrets(channel)["url"] == url
 
 
+@pytest.mark.parametrize(
+    ("url", "after"),
+    [("https://ops:12/c@hooks.example/a", "https://…"), ("https://ops:12/c", "kept")],
+)
+def test_the_upgrade_hides_a_valid_server_that_may_be_part_of_a_password(
+    db, url, after
+):
+    secrets = encrypt_fields({"url": url, "secret": ""})
+    Channel.objects.create(name="a", redacted_url="kept", encrypted_secrets=secrets)
+
+    migration = import_module("clusters.migrations.0075_hide_ambiguous_servers")
+    migration.hide_ambiguous_servers(apps, None)
+
+    assert Channel.objects.get().redacted_url == after
+
+
 def test_a_stored_url_that_would_now_be_refused_still_loads():
     plugin = load_plugin("mailto://u:p@postfix/ops@example.org?from=a@example.org")
 

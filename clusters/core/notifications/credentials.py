@@ -44,7 +44,7 @@ def may_end_in_password(url: str, *, trusts_server: bool = True) -> bool:
 
     A `/`, `?` or `#` in a password ends the server's part of a URL early. The real
     server then follows a later `@`, which may also be part of a recipient. With
-    `trusts_server`, a domain name, an address or a name with a port decides that.
+    `trusts_server`, return False for a domain name, an address or a name with a port.
     """
     parts = _URL.fullmatch(url)
     if parts is None:
