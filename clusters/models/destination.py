@@ -1,7 +1,7 @@
 """Backup destinations and the snapshot copies stored there."""
 
 from dataclasses import asdict
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any, ClassVar, Self
 
 from django.conf import settings as django_settings  # noqa: TID251 (the user model)
@@ -15,8 +15,6 @@ from clusters.models.snapshot import Snapshot
 
 # A worker of an earlier release cannot load a row that has one of these fields.
 _STORED_ONLY_IF_SET = {"account", "machine_identity", "sas_token"}
-# The `compared_at` of a copy that a download found damaged.
-FOUND_DAMAGED = datetime.fromtimestamp(0, UTC)
 
 
 def _as_stored(value: DestinationAddress | DestinationSecrets) -> dict[str, Any]:
@@ -158,6 +156,8 @@ class PlaceCopy(models.Model):
         Snapshot, on_delete=models.CASCADE, related_name="copies"
     )
     compared_at = models.DateTimeField(null=True)
+    # A download found it damaged.
+    is_damaged = models.BooleanField(default=False, db_default=False)
     # Another panel wrote it. This one deletes it only after a user accepts a warning.
     is_foreign = models.BooleanField(default=False, db_default=False)
     # The pin in its remote manifest when last read or written; None if not read yet.
@@ -173,11 +173,7 @@ class PlaceCopy(models.Model):
     def __str__(self) -> str:
         return f"{self.snapshot} ({self.place})"
 
-    @property
-    def is_damaged(self) -> bool:
-        return self.compared_at == FOUND_DAMAGED
-
     @classmethod
     def usable(cls) -> models.QuerySet[Self]:
         """Return the copies that are not known to be damaged."""
-        return cls.objects.exclude(compared_at=FOUND_DAMAGED)
+        return cls.objects.filter(is_damaged=False)

@@ -27,7 +27,6 @@ from clusters.core.backups.sas_tokens import sas_problems
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
-from clusters.models.destination import FOUND_DAMAGED
 from clusters.models.encryption import DecryptionError
 from clusters.queries.backups.destinations import (
     destination_name_problems,
@@ -199,7 +198,7 @@ def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
         text = say("No backup destination has this snapshot anymore.")
         raise NotFoundError(text, code="snapshot_nowhere")
     # A user may have replaced a damaged copy.
-    row.copies.filter(compared_at=FOUND_DAMAGED).update(compared_at=None)
+    row.copies.update(is_damaged=False)
     Snapshot.objects.filter(pk=row.pk).update(wanted_here=True)
     transaction.on_commit(enqueue_snapshot_maintenance)
     row.refresh_from_db()

@@ -22,7 +22,6 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
-from clusters.models.destination import FOUND_DAMAGED
 from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import get_keys_in_use
 
@@ -90,7 +89,7 @@ class SnapshotCopier:
                 if error.code not in {*DAMAGED_COPY_CODES, "snapshot_damaged"}:
                     raise
                 log.warning("%s at %s: %s", row, self._destination, error.text)
-                pending.update(compared_at=FOUND_DAMAGED)
+                pending.update(is_damaged=True)
                 return
             if manifest.damaged:
                 self._catalog.clear_damage(row.key)

@@ -145,7 +145,7 @@ class CopyRepair:
             if not row.is_here:
                 raise _original_damaged_error(path)
             self._repair_data(manifest, path)
-            row.copies.filter(place=self._place).update(compared_at=None)
+            row.copies.filter(place=self._place).update(is_damaged=False)
         elif not is_manifest_intact(self._files.manifest(key), row):
             is_foreign = row.copies.filter(place=self._place, is_foreign=True).exists()
             panel = "" if is_foreign else Installation.mark()

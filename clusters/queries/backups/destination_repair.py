@@ -10,7 +10,6 @@ from django.db.models.functions import Now
 from clusters.core.backups.faulty_files import is_repairable
 from clusters.core.backups.key_file import KEY_FILE
 from clusters.models import ChangeSegment, Cluster, Place, Snapshot
-from clusters.models.destination import FOUND_DAMAGED
 from clusters.models.encryption import DecryptionError
 from clusters.models.key_files import load_key_files
 from clusters.queries.backups.destinations import find_destination
@@ -33,7 +32,7 @@ class DestinationRepair:
 def destination_repair(name: str) -> DestinationRepair:
     place = find_destination(name)
     faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
-    copies = place.copies.filter(compared_at=FOUND_DAMAGED, snapshot__deleted_at=None)
+    copies = place.copies.filter(is_damaged=True, snapshot__deleted_at=None)
     suffix = ".db.age" if place.is_encrypted else ".db"
     damaged = {key + suffix for key in copies.values_list("snapshot__key", flat=True)}
     files = damaged | {file.name for file in faulty if is_repairable(file)}
