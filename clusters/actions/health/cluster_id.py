@@ -68,7 +68,7 @@ def _accept(
     if found:
         Cluster.objects.filter(pk=cluster.pk).update(etcd_id=found)
         cluster.etcd_id = found
-    order = load_history(str(cluster.pk)).last_order
+    order = load_history(str(cluster.pk)).order_to_accept
     facts = observation.cluster_facts | reached.accepted(order).as_facts()
     Observation.objects.filter(pk=observation.pk).update(facts=facts)
 

@@ -29,7 +29,7 @@ class RunningState:
     since. That is `restored` if it is the cluster's own, and otherwise `origin`, as
     after a cut-over. Nothing else of the other cluster is part of this history.
 
-    A user has accepted the resets up to `accepted_order`, whatever the manifests say.
+    Resets up to `accepted_order` are accepted, even if their manifests say `in_doubt`.
     """
 
     etcd_id: str
@@ -111,6 +111,11 @@ class History:
     @property
     def last_order(self) -> float:
         return max((branch.snapshots[-1].order for branch in self._stored), default=0)
+
+    @property
+    def order_to_accept(self) -> float:
+        """Return an order that covers all resets, even one without a snapshot yet."""
+        return max(self.last_order, self.current.reset if self.current else 0)
 
     def find_branch(self, manifest: Manifest) -> Branch | None:
         """Return a snapshot's branch; a point-in-time snapshot has its source's."""
@@ -275,10 +280,15 @@ class History:
 
     def _find_before_resets(self, branch: Branch) -> Iterator[Branch]:
         """Yield the branches that ended with a reset that no user has accepted."""
+        own = [one for one in self.branches if one.etcd_id == branch.etcd_id]
+        limit = self.state.accepted_order if self.state else 0
+        resets = (one.reset for one in own if one is not self.current)
+        accepted = max((reset for reset in resets if reset <= limit), default=0)
         earlier = [
             one
-            for one in self._stored
-            if one.etcd_id == branch.etcd_id
+            for one in own
+            if one.snapshots
+            and one.start >= accepted
             and (one.start < branch.start or not branch.snapshots)
         ]
         while earlier and branch.reset and self._is_in_doubt(branch):
@@ -287,8 +297,6 @@ class History:
     def _is_in_doubt(self, branch: Branch) -> bool:
         if self.state and branch is self.current:
             return self.state.has_unaccepted_reset or self._awaits_check(branch)
-        if self.state and branch.start <= self.state.accepted_order:
-            return False
         recorded = branch.snapshots[-1].branch
         return recorded.in_doubt or recorded.reset is None
 

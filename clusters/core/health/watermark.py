@@ -27,7 +27,7 @@ class RevisionWatermark:
     `revision` and `seen_at` still describe the old data. `fell_to` is the revision at
     which a reset was detected; with a new Raft log, it can exceed `revision`.
 
-    `accepted_order` is the `Manifest.order` of the last snapshot before an acceptance.
+    A user has accepted the resets up to `accepted_order`, a `Manifest.order`.
     """
 
     revision: int = 0
@@ -51,7 +51,7 @@ class RevisionWatermark:
 
     @property
     def went_back(self) -> bool:
-        """Return whether the revision dropped and no user has accepted that yet."""
+        """Return whether a reset was detected and no user has accepted it yet."""
         return self.fell_to > 0 and self.revision > 0
 
     @property
@@ -92,9 +92,8 @@ class RevisionWatermark:
         """
         index, etcd_id = self._find_index(reports)
         known = self._get_known_index(etcd_id)
-        return (
-            index if known and 2 * index < max(known, revision - self.revision) else 0
-        )
+        has_fallen, has_jumped = 2 * index < known, 2 * index < revision - self.revision
+        return index if known and (has_fallen or has_jumped) else 0
 
     def _find_index(self, reports: Collection[MemberReport]) -> tuple[int, str]:
         serving = ((r.raft_index, as_hex(r.cluster_id)) for r in reports if r.serves)
@@ -104,7 +103,7 @@ class RevisionWatermark:
         return self.index if self.revision and etcd_id == self.etcd_id else 0
 
     def with_later_revision(self, revision: int) -> Self:
-        """Record a revision that was seen after the Raft index fell, if it did."""
+        """Record the highest revision of the data that has a new Raft log, if any."""
         is_higher = self.low_index and revision > self.later_revision
         return replace(self, later_revision=revision) if is_higher else self
 

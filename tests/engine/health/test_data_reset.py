@@ -136,6 +136,26 @@ def test_a_restore_with_a_bumped_revision_begins_a_lineage(
     assert [get_health(written).state for _ in range(3)] == ["healthy"] * 3
 
 
+@pytest.mark.parametrize("snapshots_between", [0, 1])
+def test_a_second_reset_does_not_offer_the_data_that_was_given_up(
+    written, world, finish, snapshots_between
+):
+    finish(actions.take_snapshot(ACTOR, "a"))
+    restart_empty(world)
+    assert get_health(written).code == "data_anew"
+    actions.accept_cluster_id(ACTOR, "a")
+    world.write(endpoint(written))
+    assert get_health(written).state == "healthy"
+    for _ in range(snapshots_between):
+        finish(actions.take_snapshot(ACTOR, "a"))
+    restart_empty(world)
+    assert get_health(written).code == "data_anew"
+
+    branches = load_history(str(written.pk)).before_resets
+    revisions = [one.revision for branch in branches for one in branch.snapshots]
+    assert revisions == [2] * snapshots_between
+
+
 @pytest.fixture
 def indexes(written, finish, monkeypatch):
     """Take a snapshot, and return the next probes' Raft indexes; the last repeats."""
