@@ -82,7 +82,8 @@ def find_cut_over_of(
 def count_writes(cluster: Cluster, revision: int, reached: int) -> int | None:
     """Count the writes between two revisions, without the bumps of restores.
 
-    Return None if there is a bump that no operation has recorded.
+    Return None if a restore has abandoned `revision`, or if the count is so high that
+    it must include an unrecorded bump.
     """
     count = 0
     for commit in _list_commits(cluster):
@@ -91,6 +92,8 @@ def count_writes(cluster: Cluster, revision: int, reached: int) -> int | None:
         if is_raised and revision < start <= reached and commit.result.get("revision"):
             count += reached - start
             reached = commit.result["revision"]
+            if reached < revision:
+                return None
     count += max(reached - revision, 0)
     return count if count < MARGIN / 2 else None
 

@@ -205,6 +205,8 @@ def preview_recovery(
     )
     problems += tuple(added_name_problems(spec, target, "hosts"))
     reached = RevisionWatermark.from_facts(observed_facts(cluster))
+    if reached.went_back:  # its revision belongs to the data before the reset
+        reached = RevisionWatermark()
     request = _build_request(relocation, target, members, reached, snapshot)
     request |= _build_source_request(history, snapshot, newest, request["found"])
     is_ahead = (

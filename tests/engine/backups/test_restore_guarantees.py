@@ -18,6 +18,7 @@ from clusters.engine.steps import restore_state
 from clusters.engine.steps.health import AwaitHealth
 from clusters.engine.steps.writes import VerifyWrites
 from clusters.models import Cluster, Observation, Operation, Snapshot, SnapshotSchedule
+from clusters.models.restores import count_writes
 from clusters.queries import ChangeRequest
 from clusters.queries.lookup import find_snapshot
 from tests.engine.backups.test_restore import (
@@ -374,3 +375,12 @@ def test_a_recovery_counts_no_bump_as_writes(
     assert queries.preview_recovery("a").lost.startswith(lost)
     succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["from_snapshot"]))
     assert queries.recovery_report("a").lost.startswith(lost)
+
+
+def test_no_count_of_writes_is_given_for_a_revision_that_a_restore_abandoned(
+    taken, succeed, bumps
+):
+    succeed(restore(taken))
+    cluster, reached = Cluster.objects.get(name="a"), taken.revision + bumps[-1] + 2
+    assert count_writes(cluster, taken.revision, reached) == 2
+    assert count_writes(cluster, taken.revision + 1, reached) is None
