@@ -30,16 +30,16 @@ from clusters.queries.migration.views import get_migration, uncopied_write_warni
 
 def warn_of_uncopied_writes(actor: Actor, name: str, accept: Collection[str]) -> None:
     """Read the source for a last time, and warn of writes that the target lacks."""
-    row, is_unread, of_users = get_migration(name), False, []
+    row, is_unread, user_warnings = get_migration(name), False, []
     if row.source and row.switched_at:
         try:
             check_source(name)
         except PanelError:
             is_unread = True
         else:
-            of_users = _list_user_warnings(row.source, row.target)
+            user_warnings = _list_user_warnings(row.source, row.target)
     warnings = uncopied_write_warnings(name, is_unread=is_unread)
-    require_accepted(actor, [*warnings, *of_users], accept)
+    require_accepted(actor, [*warnings, *user_warnings], accept)
 
 
 def _list_user_warnings(source: Cluster, target: Cluster) -> list[Problem]:

@@ -115,8 +115,8 @@ def find_data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue
 def _describe_reset(watermark: RevisionWatermark) -> Text:
     if watermark.has_new_raft_log and 2 * watermark.low_index >= watermark.index:
         return say(
-            "The revision rose from {before} to {after} ({then} UTC) without that many "
-            "writes: the data was restored outside the panel.",
+            "The revision rose from {before} to {after} ({then} UTC), which is more "
+            "than writes can explain: the data was restored outside the panel.",
             before=watermark.revision,
             after=watermark.fell_to,
             then=_minute(watermark.fell_at),

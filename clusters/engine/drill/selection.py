@@ -63,7 +63,8 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
         text = say(
             "The destination has several histories, so a new panel would ask you to "
             "choose. The drill used revision {revision}, from the history of snapshot "
-            "{id}. If you have accepted a reset, take a snapshot to record that.",
+            "{id}. If you have accepted a reset, take a snapshot, so that the "
+            "destination shows which history is current.",
             revision=revision,
             id=str(Snapshot.id_of(source.key))[:8],
         )

@@ -81,10 +81,8 @@ class Command(PanelCommand):
             skipped: obsolete,
             lost: set(repair.lost),
         }
-        if set(paths) - {
-            *repair.files,
-            *repair.lost,
-        }:  # only the passphrase has added it
+        has_added_key_file = set(paths) - {*repair.files, *repair.lost}
+        if has_added_key_file:
             self.print_line(_("The passphrase opens the key file."))
         for heading, names in groups.items():
             if names:
