@@ -142,8 +142,9 @@ def test_full_database_is_reported_with_working_commands(
     assert "No writes: the database is full" in browser("/")
     whole = browser(f"/clusters/{name}/")
     assert health["what"] in whole
+    # The page's fix also raises the quota, which etcdctl cannot do.
+    assert page(watched, name)["next_act"]["request"]["command"] in whole
     for command in health["commands"]:
-        assert command in whole
         run(line, command)
     wait_for_health(name, lambda v: v["state"] == "healthy")
 
