@@ -78,6 +78,8 @@ def test_two_voters_have_no_partition_and_can_add_a_member(tmp_path, line):
             return find_broken_links(SPEC, probes.reports, probes.active_peers)
 
         def add_learner():
+            # In the same second, the same URL would get the ID of the removed learner.
+            new_url = f"http://127.0.0.1:{free_ports(1)[0]}"
             observed = membership.fetch_membership(job, 30)
             try:
                 membership._choose_voter(job, observed).add_learner(new_url)
@@ -85,7 +87,6 @@ def test_two_voters_have_no_partition_and_can_add_a_member(tmp_path, line):
                 return str(error)
             return "added"
 
-        new_url = f"http://127.0.0.1:{free_ports(1)[0]}"
         restarted.kill()
         with delaying_proxy(restarted) as proxy:
             until(proxy.held.is_set)
