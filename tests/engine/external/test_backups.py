@@ -113,14 +113,14 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
         "compared on 2 of 3 members; not reachable from here: 三"
     )
     assert find_divergent_members(cluster) == ()
-    for refused in (
-        lambda: actions.restore_in_place(ACTOR, row.pk, confirm="prod"),
-        lambda: actions.recover_cluster(ACTOR, "prod", confirm="prod"),
+    for verb, refused in (
+        ("restore", lambda: actions.restore_in_place(ACTOR, row.pk, confirm="prod")),
+        ("repair", lambda: actions.recover_cluster(ACTOR, "prod", confirm="prod")),
     ):
         with pytest.raises(ConflictError) as raised:
             refused()
         assert raised.value.code == "cluster_not_managed"
-        assert "cluster restore-commands" in str(raised.value.advice)
+        assert f"cluster {verb}-commands" in str(raised.value.advice)
     with pytest.raises(ConflictError) as raised:
         actions.undo_restore(ACTOR, "prod", confirm="prod")
     assert raised.value.code == "cluster_not_managed"
