@@ -14,6 +14,7 @@ URL, PEER_URL = (
     f"http://127.0.0.1:{FIRST_PORT + 71}",
 )
 SOURCE_URL, SOURCE_PEER_URL = (f"http://127.0.0.1:{FIRST_PORT + n}" for n in (72, 73))
+METRICS_URL = f"http://127.0.0.1:{FIRST_PORT + 68}"
 
 
 @contextmanager
@@ -24,6 +25,7 @@ def running_external(folder: Path) -> Iterator[ClientFiles]:
         *("--client-cert-auth", f"--trusted-ca-file={files.ca}"),
         f"--cert-file={files.folder}/server.crt",
         f"--key-file={files.folder}/server.key",
+        f"--listen-metrics-urls={METRICS_URL}",
     ]
     with _running("legacy", URL, PEER_URL, folder, flags):
         until(lambda: _answers(URL, *files.etcdctl_flags))
@@ -41,7 +43,7 @@ def running_source(folder: Path) -> Iterator[None]:
 
 @contextmanager
 def _running(
-    name: str, url: str, peer_url: str, folder: Path, tls_flags: Sequence[str] = ()
+    name: str, url: str, peer_url: str, folder: Path, more_flags: Sequence[str] = ()
 ) -> Iterator[None]:
     flags = [
         *(f"--name={name}", f"--data-dir={folder}/data", "--bcrypt-cost=4"),
@@ -49,7 +51,7 @@ def _running(
         f"--listen-peer-urls={peer_url}",
         f"--initial-advertise-peer-urls={peer_url}",
         f"--initial-cluster={name}={peer_url}",
-        *tls_flags,
+        *more_flags,
     ]
     member = EtcdProcess(name, url, peer_url, packaged_program("etcd"), folder, flags)
     member.start()
