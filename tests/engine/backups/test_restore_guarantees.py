@@ -384,3 +384,15 @@ def test_no_count_of_writes_is_given_for_a_revision_that_a_restore_abandoned(
     cluster, reached = Cluster.objects.get(name="a"), taken.revision + bumps[-1] + 2
     assert count_writes(cluster, taken.revision, reached) == 2
     assert count_writes(cluster, taken.revision + 1, reached) is None
+
+
+def test_a_recovery_after_an_unaccepted_reset_promises_no_writes(taken, world):
+    lose_members(world, *MEMBERS)
+    for volume in world.things()["volumes"]:
+        world.remove(volume)
+    sweep.check_clusters()
+    seen = Observation.objects.get(cluster__name="a")
+    reached = RevisionWatermark(revision=taken.revision, fell_to=1)
+    Observation.objects.filter(pk=seen.pk).update(facts=seen.facts | reached.as_facts())
+
+    assert queries.preview_recovery("a").lost.startswith("Writes made just")
