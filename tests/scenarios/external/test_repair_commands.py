@@ -74,6 +74,7 @@ class Operator:
 
     def join(self, name):
         """Ask the panel again before each step, as after an interruption."""
+        earlier = []
         for step in ("add-1", "add-1", "promote"):
             notes = self.await_step(None)["verdict"]["notes"]
             command = f"etcdpanel cluster repair-commands {self.name}"
@@ -81,10 +82,12 @@ class Operator:
             self.show("not_joined")
             printed = self.run(step, on=name).split()
             flags = [word for word in printed if word.startswith("--initial-cluster")]
-            if flags and self.members[name].flags[-2:] == flags:
+            if flags and earlier:
+                assert flags == earlier
+                self.members[name].flags += flags
                 self.members[name].start()
                 self.panel.await_check(self.name, have_all_started)
-            self.members[name].flags += flags
+            earlier = flags
 
     def finish(self, keys):
         self.members["node-1"].start()
