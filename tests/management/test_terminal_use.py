@@ -34,7 +34,6 @@ EXCEPTIONS = {
     "commands/diagnose.py": {"absolute"},  # only local
     # These read the panel's own files, at paths that no argument chooses.
     "files.py": {"open", "stat"},
-    "commands/save_snapshot.py": {"open"},
     "commands/export_prometheus.py": {"iterdir", "read_text"},
 }
 
