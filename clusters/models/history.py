@@ -15,6 +15,7 @@ from clusters.models.observation import Observation
 from clusters.models.operation import IS_DRILL, Operation, OperationKind
 from clusters.models.revision_time import RevisionTime
 from clusters.models.snapshot import Snapshot
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.models.step import StepRecord, StepState
 
 _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
@@ -42,6 +43,7 @@ def load_history(cluster_uuid: str) -> History:
             accepted_order=reached.accepted_order,
         )
     history = History(stored, load_window(cluster_uuid), times, state)
+    history.lost = find_lost_keys(cluster_uuid)
     history.remote = {row.key for row in rows if not row.is_here}
     history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
     if cluster:

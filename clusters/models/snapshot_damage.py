@@ -4,6 +4,7 @@ import hashlib
 from pathlib import Path
 
 from django.db import transaction
+from django.db.models import Q
 
 from clusters.core.backups.manifest import FILE_DAMAGED
 from clusters.core.errors import ConflictError
@@ -22,6 +23,15 @@ def record_damage(key: str) -> None:
     if row := rows.select_for_update().first():
         manifest = row.manifest | {"damaged": True}
         rows.update(manifest=manifest, proven_at=None, is_settled=False)
+
+
+def find_lost_keys(cluster_uuid: str) -> set[str]:
+    """Return a cluster's snapshots of which every file is known to be damaged."""
+    is_damaged = Q(is_here=True, manifest__damaged=True) | Q(
+        is_here=False, copies__is_damaged=True
+    )
+    rows = Snapshot.objects.filter(is_damaged, cluster_uuid=cluster_uuid)
+    return set(rows.exclude(copies__is_damaged=False).values_list("key", flat=True))
 
 
 def confirm_damage(root: Path, key: str) -> ConflictError | None:

@@ -142,7 +142,8 @@ class _Chooser:
     def find_newest(self, branch: Branch, wanted: Wanted) -> Choice | None:
         failed = self._history.failed_revisions
         runs = (run for run in branch.runs if (branch.etcd_id, run.last) not in failed)
-        run = max(runs, key=lambda run: (run.last, run.log), default=None)
+        intact = map(self._without_lost_bases, runs)
+        run = max(intact, key=lambda run: (run.last, run.log), default=None)
         seen = (s for s in self._times.sightings if s.lineage in branch.lineages)
         ends = (max(one.last, one.lost_to) for one in branch.runs)
         reached = max((0, *(s.revision for s in seen), *ends))
@@ -325,12 +326,14 @@ class _Chooser:
         return max(map(self._times.first_revision, branch.lineages), default=0)
 
     def _usable(self, branch: Branch) -> list[Manifest]:
-        """Return the snapshots that no test has failed, the best source first."""
+        """Return the snapshots that are not known to be bad, the best source first."""
         history = self._history
         usable = (
             one
             for one in branch.snapshots[::-1]
-            if one.key not in history.failed and (one.is_verified or not one.proof)
+            if one.key not in history.failed
+            and one.key not in history.lost
+            and (one.is_verified or not one.proof)
         )
         return sorted(
             usable, key=lambda one: (not one.is_consistent, one.key in history.remote)
@@ -356,10 +359,16 @@ class _Chooser:
     def _from_log(
         self, branch: Branch, run: Run, revision: int, at: float
     ) -> Choice | None:
-        base = run.find_base(revision, at)
+        # If only a lost base fits, reading it fails with the advice that applies.
+        intact = self._without_lost_bases(run)
+        base = intact.find_base(revision, at) or run.find_base(revision, at)
         source = next((s for s in branch.snapshots if base and s.key == base.key), None)
         timing = messages.describe_log_end(revision, at)
         return self._build(branch, revision, at, source, timing) if source else None
+
+    def _without_lost_bases(self, run: Run) -> Run:
+        lost = self._history.lost
+        return replace(run, bases=[base for base in run.bases if base.key not in lost])
 
     def _build(
         self,

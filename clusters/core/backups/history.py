@@ -79,8 +79,8 @@ class History:
     `current` is the branch that the panel's database has the cluster on. `live` are
     those that may have the data that clients last used; with more than one, only a user
     can choose. Snapshots in `failed` did not pass a test restore, nor did the cluster
-    IDs and revisions in `failed_revisions`. `remote` ones are only at a destination,
-    and `local` ones are never copied to one.
+    IDs and revisions in `failed_revisions`. Of `lost` ones, no intact file is left.
+    `remote` ones are only at a destination, and `local` ones are never copied to one.
     """
 
     def __init__(
@@ -93,6 +93,7 @@ class History:
         self.window, self.times, self.state = window, times, state
         self.failed: Collection[str] = ()
         self.failed_revisions: Collection[tuple[str, int]] = ()
+        self.lost: Collection[str] = ()
         self.remote: Collection[str] = ()
         self.local: Collection[str] = ()
         self.branches: list[Branch] = []

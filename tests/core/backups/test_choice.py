@@ -181,6 +181,23 @@ def recorded(writes=3):
     return model
 
 
+def test_a_lost_base_is_passed_over_for_an_earlier_one():
+    model = recorded()
+    model.take_snapshot()
+    model.write()
+    model.wait()
+    *_, first, second = model.snapshots
+    history = model.history()
+    assert choose(history).source == second
+
+    history.lost = {second.key}
+
+    assert choose(history).source == first
+    assert model.read(choose(history)) == model.data
+    history.lost = {one.key for one in model.snapshots}
+    assert choose(history).has_failed_test
+
+
 def test_a_time_that_occurred_twice_is_refused_with_both_revisions():
     model = recorded(12)
     first, repeated = model.moments[-12], model.moments[-3]

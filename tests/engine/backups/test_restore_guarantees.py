@@ -19,6 +19,7 @@ from clusters.engine.steps.health import AwaitHealth
 from clusters.engine.steps.writes import VerifyWrites
 from clusters.models import Cluster, Observation, Operation, Snapshot, SnapshotSchedule
 from clusters.models.restores import count_writes
+from clusters.models.snapshot_damage import confirm_damage
 from clusters.queries import ChangeRequest
 from clusters.queries.lookup import find_snapshot
 from tests.engine.backups.test_restore import (
@@ -338,8 +339,9 @@ def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monke
     assert get_revision("a") == taken.revision
 
 
+@pytest.mark.parametrize("found_by", ["test restore", "download"])
 def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
-    taken, world, finish, succeed, snapshot_dir
+    taken, world, finish, succeed, snapshot_dir, found_by
 ):
     succeed(actions.take_snapshot(ACTOR, "a"))
     newer = Snapshot.objects.exclude(pk=taken.pk).get()
@@ -347,7 +349,10 @@ def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
     shown = queries.preview_recovery("a").fingerprint
     assert shown == str(newer.pk)
     (snapshot_dir / f"{newer.key}.db").write_bytes(bytes(newer.size))
-    assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
+    if found_by == "download":
+        assert confirm_damage(snapshot_dir, newer.key)
+    else:
+        assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
     assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
     with pytest.raises(ConflictError, match="has changed"):
         actions.recover_cluster(
