@@ -13,6 +13,7 @@ from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.errors import BackendError
 from clusters.engine.backups.copier import DAMAGED_COPY_CODES
+from clusters.engine.backups.copy_inspection import open_read_only
 from clusters.engine.snapshot_catalog.change_logs import removable_segments
 from clusters.models import ChangeRecorder, ChangeSegment, Place
 from clusters.models.change_log import discard_damaged, mark_damaged
@@ -84,11 +85,23 @@ class SegmentCopier:
         for row, error in failures.items():
             if error.code == "copy_missing":
                 self._forget([row.pk])
-            elif error.code in _BAD_FILE_CODES and row.places.count() == 1:
+            elif error.code in _BAD_FILE_CODES and not self._may_have_other_copy(row):
                 mark_damaged(row.cluster_uuid, [row.segment])
-            else:  # another destination may have a good copy
+            else:
                 raise error
         return bool(rows)
+
+    def _may_have_other_copy(self, row: ChangeSegment) -> bool:
+        """Return whether another destination has an intact copy, or is unreachable."""
+        for other in row.places.exclude(pk=self._destination.pk):
+            try:
+                chunks = open_read_only(other).read_segment(row.cluster_uuid, row.name)
+                self._folder(row).receive(row.segment, chunks)
+            except BackendError as error:
+                if error.code in {*_BAD_FILE_CODES, "copy_missing"}:
+                    continue
+            return True
+        return False
 
     def _transfer(
         self, call: Callable[[ChangeSegment], None], rows: Sequence[ChangeSegment]

@@ -306,6 +306,33 @@ def test_a_damaged_segment_is_no_fault_once_its_merged_file_is_there(vault):
     assert inspector().find_segment_fault(middle, damaged) is None
 
 
+@pytest.mark.parametrize("damaged", [1, 2])
+def test_a_segment_is_given_up_only_if_every_copy_is_damaged(vault, damaged):
+    (other := vault.with_name("other")).mkdir()
+    where, secrets = DestinationAddress(address=str(other)), DestinationSecrets()
+    actions.add_destination(
+        ACTOR, DestinationRequest(name="other", where=where, secrets=secrets)
+    )
+    last = ChangeSegment.objects.latest("until")
+    cluster, segment = last.cluster_uuid, replace(last.segment, first=4)  # empty
+    log = ChangeLogFolder(wiring.get_snapshot_catalog().folder.root, cluster)
+    size, _ = log.receive(segment, [pack_records(())])
+    ChangeSegment.add(cluster, segment, size=size)
+    sync_destinations()
+    for folder in (vault, other)[:damaged]:
+        next(folder.glob(f"*/changes/{segment.name}*")).write_bytes(b"damaged")
+    log.remove(segment.name)
+    ChangeSegment.of(cluster, [segment]).update(is_here=False, wanted_here=True)
+
+    sync_destinations()
+
+    row = ChangeSegment.of(cluster, [segment]).get()
+    assert (row.is_here, row.is_damaged) == (damaged == 1, damaged == 2)
+    assert not row.wanted_here
+    if row.is_damaged:
+        assert not Place.objects.exclude(code="").exists()
+
+
 def test_a_destination_before_its_first_sync_has_no_faults(vault):
     where, secrets = Place.objects.get().address, DestinationSecrets(passphrase=OTHER)
     Place.objects.all().delete()
