@@ -23,9 +23,9 @@ class RevisionWatermark:
     the old revision. Accepting it resets `revision` to 0.
 
     `index` is the highest Raft index of the cluster ID `etcd_id`, and `low_index` a
-    later one that is too low. From then on, revisions go to `later_revision`, and
-    `revision` and `seen_at` still describe the old data. `fell_to` is the revision at
-    which a reset was detected; with a new Raft log, it can exceed `revision`.
+    later one that is too low. After that or a drop, revisions go to `later_revision`,
+    and `revision` and `seen_at` still describe the old data. `fell_to` is the revision
+    at which a reset was detected; with a new Raft log, it can exceed `revision`.
 
     A user has accepted the resets up to `accepted_order`, a `Manifest.order`.
     """
@@ -103,8 +103,11 @@ class RevisionWatermark:
         return self.index if self.revision and etcd_id == self.etcd_id else 0
 
     def with_later_revision(self, revision: int) -> Self:
-        """Record the highest revision of the data that has a new Raft log, if any."""
-        is_higher = self.low_index and revision > self.later_revision
+        """Record the highest revision of the data that follows a reset, if any."""
+        if self.low_index:
+            is_higher = revision > self.later_revision
+        else:
+            is_higher = self.went_back and revision > self.highest_revision
         return replace(self, later_revision=revision) if is_higher else self
 
     def accepted(self, order: float = 0) -> Self:

@@ -1,5 +1,7 @@
 """Detection of revision regressions with the revision watermark."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters.core.health.watermark import RevisionWatermark
@@ -31,7 +33,10 @@ def test_regression_persists_despite_later_writes():
     assert not BEFORE.went_back
     assert BEFORE.advance(12, "14:05") == FELL
     assert FELL.went_back
-    assert FELL.advance(9000, "15:00") == FELL
+    assert FELL.advance(4000, "15:00") == FELL
+    later = FELL.advance(9000, "15:00")
+    assert later == replace(FELL, later_revision=9000)
+    assert (later.went_back, later.highest_revision) == (True, 9000)
 
 
 def test_accepting_a_regression_resets_the_watermark():
@@ -55,7 +60,7 @@ def test_accepting_a_regression_resets_the_watermark():
             RevisionWatermark(revision=4800),
             RevisionWatermark(revision=4800),
         ),
-        (RevisionWatermark(revision=4800), FELL, FELL),
+        (RevisionWatermark(revision=4800), FELL, replace(FELL, later_revision=4800)),
         (FELL, BEFORE, FELL),
         (FELL, FELL.accepted(), FELL.accepted()),
         (FELL, RevisionWatermark(revision=13), RevisionWatermark(revision=13)),
