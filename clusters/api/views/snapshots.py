@@ -4,9 +4,10 @@ import asyncio
 import uuid
 from collections.abc import AsyncGenerator
 from dataclasses import asdict
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from django.http import StreamingHttpResponse
+from django.shortcuts import render
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework import status
@@ -57,7 +58,7 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
-from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
 from clusters.models.cluster_scope import ClusterScope
 from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
@@ -377,14 +378,29 @@ class Download(ApiView):
     )
     def get(self, request: Request, snapshot_id: uuid.UUID) -> StreamingHttpResponse:
         parse_query(request, NoQuery)
-        found = actions.open_snapshot(self.get_actor(), snapshot_id)
+        # The slot also limits how many files are read for their checksums at once.
+        slot = DOWNLOADS.acquire(request.user.pk)
+        try:
+            found = actions.open_snapshot(self.get_actor(), snapshot_id)
+        except Exception:
+            slot.release()
+            raise
         headers = {
             "Content-Disposition": f'attachment; filename="{found.name}"',
             "Content-Length": str(found.size),
         }
         content = "application/octet-stream"
-        slot = DOWNLOADS.acquire(request.user.pk)
         return stream_response(slot, _read_chunks(found), content, headers)
+
+    def handle_exception(self, exc: Exception) -> Any:
+        """Show an error page to a user who followed the Download link of a page."""
+        response, headers = super().handle_exception(exc), self.request.headers
+        is_link = "text/html" in headers.get("Accept", "")
+        if not (is_link and isinstance(exc, PanelError)) or "Authorization" in headers:
+            return response
+        code, problem = response.status_code, response.data
+        context = {"status": code, "what": problem["detail"], "do": problem["advice"]}
+        return render(self.request, "error.html", context, status=code)
 
 
 async def _read_chunks(found: SnapshotFile) -> AsyncGenerator[bytes, None]:

@@ -16,6 +16,8 @@ from clusters.engine.backups import key_comparison
 from clusters.engine.backups.key_comparison import find_snapshot_file
 from clusters.management.commands import save_snapshot
 from clusters.models import Place, Snapshot
+from clusters.models.history import load_history
+from clusters.models.snapshot_damage import confirm_damage
 from clusters.queries.backups.destination_repair import destination_repair
 from tests.engine.backups import test_destination_sync as syncing
 from tests.engine.backups.test_destination_sync import row, sync_destinations
@@ -101,6 +103,39 @@ def test_a_reader_records_a_damaged_file_and_names_its_copy(
     lose_original(home)
     fetch()
     assert (row().is_here, row().proof_failed) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("accept", "answer"),
+    [("text/html,*/*;q=0.8", "text/html"), ("*/*", "application/problem+json")],
+)
+def test_a_refused_download_is_a_page_only_in_a_browser(
+    take, home, admin_client, accept, answer
+):
+    url = f"/api/v1/snapshots/{take().pk}/file/"
+    flip_byte(data_file(home))
+
+    for _ in range(10):  # more than a user has slots
+        response = admin_client.get(url, HTTP_ACCEPT=accept)
+
+    assert response.status_code == 409
+    assert response["Content-Type"].startswith(answer)
+    assert "Use another snapshot." in response.text
+
+
+def test_a_snapshot_is_lost_once_every_file_is_damaged(take, add, home):
+    folder, taken = add(), take()
+    sync_destinations()
+    flip_byte(data_file(home))
+    assert confirm_damage(home, taken.key)
+    assert not load_history(taken.cluster_uuid).lost
+    lose_original(home)
+    flip_byte(data_file(folder))
+    assert not load_history(taken.cluster_uuid).lost
+
+    fetch()
+
+    assert load_history(taken.cluster_uuid).lost == {taken.key}
 
 
 @pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
