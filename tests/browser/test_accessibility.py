@@ -22,7 +22,7 @@ from clusters.core.text import say
 from clusters.models import ApiToken, Check, Cluster, Place, Rollout
 from clusters.models.authorities import create_authority
 from clusters.queries.exports import FORMATS
-from tests import builders
+from tests import builders, drill_results
 from tests.browser.conftest import Tab
 from tests.browser.fake_operation import FakeOperation
 from tests.routes import CALLS, OLD_PATHS
@@ -101,6 +101,10 @@ def samples(root, docker, tmp_path):
         "member": ["etcd1"],
         "operation_id": [running.operation.pk, failed.pk],
         "check_id": [Check.objects.create(spec={}).pk],
+        "drill_id": [
+            drill_results.drilled(cluster, report).pk
+            for report in (drill_results.PASSED, drill_results.FAULTY)
+        ],
         "serial": ["1f"],
         "channel_id": [store_failing_channel().pk],
         "rule": ["slow_disk"],
