@@ -29,6 +29,7 @@ from clusters.etcd.request_limits import probe_request_limits
 from clusters.models import (
     AuditEntry,
     Cluster,
+    Observation,
     Operation,
     PortLease,
     Snapshot,
@@ -510,6 +511,12 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
     (old / "tests").symlink_to(ROOT / "tests")  # for the settings
     del operation.request["options"]
     operation.save(update_fields=["request"])
+    for seen in Observation.objects.filter(facts__has_key="reached"):
+        reached = seen.facts["reached"]  # that release refuses the later fields
+        seen.facts["reached"] = {
+            name: reached[name] for name in ("revision", "seen_at")
+        }
+        seen.save(update_fields=["facts"])
 
     move.kill_worker(operation, f"{step}.after_record", old)
 
