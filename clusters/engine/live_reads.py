@@ -1,7 +1,7 @@
 """The kinds of live reads, and the job that answers them in the monitor process."""
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
 
@@ -28,7 +28,8 @@ _TWO_CLUSTERS = (
     *(KeyRequest.PREVIEW_COPY, KeyRequest.COPY),
     *(KeyRequest.CONFLICT, KeyRequest.OVERWRITE),
 )
-# Each function may use the database; the call that it returns must not.
+# Each function may use the database. The call that it returns does so only to record a
+# fault, since each running call would hold a connection.
 KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     READ_LOG: prepare_log_read,
     **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
@@ -50,10 +51,15 @@ class WorkerReads:
 
     def prepare(self, kind: str, params: Mapping[str, Any]) -> Call:
         with _reconnect_after_error():
-            return KINDS[kind](params)
+            return partial(_call_and_disconnect, KINDS[kind](params))
 
     def release(self) -> None:
         connection.close()
+
+
+def _call_and_disconnect(call: Call) -> Any:
+    with closing(connection):  # that of the call's own thread
+        return call()
 
 
 @contextmanager

@@ -1,5 +1,6 @@
 """Comparing a snapshot with real etcd, and restoring single keys."""
 
+import gc
 import os
 import random
 from dataclasses import asdict, replace
@@ -257,6 +258,7 @@ def test_damaged_snapshot_is_neither_compared_nor_restored(keys):
         assert "No destination has a copy" in str(raised.value.advice)
     assert keys.restore(compared).error_code == "snapshot_damaged"
     assert keys.values() == {}
+    gc.collect()  # psycopg warns of a connection that a read has left open
 
 
 @pytest.mark.guarantee
