@@ -202,7 +202,7 @@ def test_a_metrics_url_survives_each_step_until_it_is_cleared(visitor, tmp_path)
     with running_etcd(tmp_path, 2, tls=True, metrics="http") as k3s:
         first, second = k3s.members
         page = review(visitor, k3s, metrics_urls=second.metrics_url)
-        assert "another member" in page.root.id("notes-metrics_urls").text
+        assert f"member {second.name}." in page.root.id("notes-metrics_urls").text
         page = submit(visitor, page, metrics_urls="me:planted@127.0.0.1")
         assert "planted" not in page.root.id("connection-form").text
         page = submit(visitor, page, metrics_urls=first.metrics_url)
