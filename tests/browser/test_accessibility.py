@@ -167,7 +167,6 @@ def findings(tab, address):
                 yield f"{found['id']}: {node['html']}", address
 
 
-@pytest.mark.timeout(1800)  # it takes 12 minutes beside two other suites
 @pytest.mark.parametrize(
     "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
 )
