@@ -98,7 +98,8 @@ class SegmentCopier:
                 chunks = open_read_only(other).read_segment(row.cluster_uuid, row.name)
                 self._folder(row).receive(row.segment, chunks)
             except BackendError as error:
-                if error.code in {*_BAD_FILE_CODES, "copy_missing"}:
+                # A file may be missing only because its disk is not mounted.
+                if error.code in _BAD_FILE_CODES and error.code != "copy_missing":
                     continue
             return True
         return False

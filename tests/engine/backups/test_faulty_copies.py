@@ -306,8 +306,10 @@ def test_a_damaged_segment_is_no_fault_once_its_merged_file_is_there(vault):
     assert inspector().find_segment_fault(middle, damaged) is None
 
 
-@pytest.mark.parametrize("damaged", [1, 2])
-def test_a_segment_is_given_up_only_if_every_copy_is_damaged(vault, damaged):
+@pytest.mark.parametrize(("damaged", "is_unmounted"), [(1, 0), (2, 0), (1, 1)])
+def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
+    vault, damaged, is_unmounted
+):
     (other := vault.with_name("other")).mkdir()
     where, secrets = DestinationAddress(address=str(other)), DestinationSecrets()
     actions.add_destination(
@@ -323,6 +325,13 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(vault, damaged):
         next(folder.glob(f"*/changes/{segment.name}*")).write_bytes(b"damaged")
     log.remove(segment.name)
     ChangeSegment.of(cluster, [segment]).update(is_here=False, wanted_here=True)
+    if is_unmounted:
+        disk = other.rename(other.with_name("disk"))
+        other.mkdir()
+        sync_destinations()
+        assert not ChangeSegment.objects.filter(is_damaged=True).exists()
+        disk.replace(other)
+        Place.objects.update(failures=0, next_try_at=None)
 
     sync_destinations()
 
