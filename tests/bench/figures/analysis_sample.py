@@ -25,7 +25,7 @@ from tests.external_etcd import ExternalEtcd
 
 def measure(count: int) -> list[Outcome]:
     pairs, rates = [], []
-    with scratch("sample") as folder, change_log._etcd(folder) as (etcd, client):
+    with scratch("sample") as folder, change_log.started_etcd(folder) as (etcd, client):
         sides = (partial(_sampler, etcd), partial(change_log._etcdctl, etcd))
         for number in range(count):
             p99 = {}
