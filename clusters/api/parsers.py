@@ -42,6 +42,7 @@ class JsonParser(parsers.JSONParser):
             data: Any = super().parse(io.BytesIO(body), media_type, parser_context)
             if isinstance(data, dict) and "options" in data:
                 # DRF has no hook for repeated keys, which only etcd options refuse.
+                del data  # or both results would be in memory at once
                 decoder = json.JSONDecoder(object_pairs_hook=_build_object)
                 data = decoder.raw_decode(text.lstrip())[0]
         except RecursionError as error:
