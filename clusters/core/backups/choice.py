@@ -51,7 +51,7 @@ class Choice:
     `uncertain_seconds` before a requested time may have later revisions. If it
     `is_replaced`, the cluster has been restored or reset since. The newest data lacks
     `missing` revisions that the cluster is known to have had. A source that
-    `has_failed_test` is chosen only if there is no other.
+    `has_failed_test`, or is damaged, is chosen only if there is no other.
     """
 
     etcd_id: str
@@ -142,7 +142,7 @@ class _Chooser:
     def find_newest(self, branch: Branch, wanted: Wanted) -> Choice | None:
         failed = self._history.failed_revisions
         runs = (run for run in branch.runs if (branch.etcd_id, run.last) not in failed)
-        intact = map(self._without_lost_bases, runs)
+        intact = (run for run in map(self._without_lost_bases, runs) if run.bases)
         run = max(intact, key=lambda run: (run.last, run.log), default=None)
         seen = (s for s in self._times.sightings if s.lineage in branch.lineages)
         ends = (max(one.last, one.lost_to) for one in branch.runs)
@@ -297,6 +297,7 @@ class _Chooser:
         return next(filter(None, (self._find_on(b, revision) for b in owners)), None)
 
     def _find_on(self, branch: Branch, revision: int) -> Choice | None:
+        from_lost_base = None
         for run in (run for run in branch.runs[::-1] if run.find_base(revision)):
             start, end = None, run.segments[0].timed_from
             for one in run.select(max(revision - 1, run.start), revision):
@@ -305,13 +306,15 @@ class _Chooser:
                 start = min(one.since, end - 1) if end <= one.timed_from else end - 1
             if found := self._from_log(branch, run, revision, end):
                 timing = messages.describe_revision(revision, start, end)
-                return replace(found, timing=timing)
+                if self._without_lost_bases(run).find_base(revision):
+                    return replace(found, timing=timing)
+                from_lost_base = replace(found, timing=timing)
         source = self._find_source(branch, revision)
         after, before = self._written_between(branch, revision)
         # A restore that raised the revision has compacted all lower ones.
         is_reached = before and self._first_revision(branch) - revision < MARGIN
         if not (source or (is_reached and self._may_be_live(branch, revision))):
-            return None
+            return from_lost_base
         before = min(before or self._now, source.timestamp + 1 if source else math.inf)
         timing = messages.describe_revision(revision, after, before)
         return self._build(branch, revision, before, source, timing)

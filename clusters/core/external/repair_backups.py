@@ -52,7 +52,7 @@ class KnownData:
             return
         yield self.backup.timing
         if self.backup.has_failed_test:
-            yield say("It has failed its test restore.")
+            yield say("It is damaged, or has failed its test restore.")
 
     def steps(self) -> Iterator[ManualStep]:
         """Yield a step that stores the most advanced data, if no snapshot has it."""

@@ -287,7 +287,9 @@ def _warnings(point: Choice) -> Iterator[Text]:
             "The cluster had reached {count} later revisions, which are not stored.",
         )
     if point.has_failed_test:
-        yield say("The only snapshot failed its test restore, so this may fail too.")
+        yield say(
+            "The only snapshot is damaged or failed its test restore, so this may fail."
+        )
     if point.is_replaced:
         yield say("This data is from before the cluster was restored or reset.")
     if point.source and DataComparison.OTHER in point.source.members.values():

@@ -198,6 +198,34 @@ def test_a_lost_base_is_passed_over_for_an_earlier_one():
     assert choose(history).has_failed_test
 
 
+def test_a_log_without_an_intact_base_does_not_hide_an_earlier_one():
+    model = recorded()
+    model.toggle_recording()
+    logged = model.data
+    model.write()
+    model.record()
+    model.write()
+    model.wait()
+    history = model.history()
+    history.lost = {model.snapshots[-1].key}
+
+    assert model.read(choose(history)) == logged
+
+
+def test_a_later_snapshot_has_a_revision_whose_base_is_lost():
+    model = recorded()
+    base, wanted = model.snapshots[-1], Wanted(revision=model.revision)
+    model.toggle_recording()
+    model.write()
+    later = model.take_snapshot()
+    history = model.history()
+    assert choose(history, wanted, model.now, model.read_times).source == base
+
+    history.lost = {base.key}
+
+    assert choose(history, wanted, model.now, model.read_times).source == later
+
+
 def test_a_time_that_occurred_twice_is_refused_with_both_revisions():
     model = recorded(12)
     first, repeated = model.moments[-12], model.moments[-3]
