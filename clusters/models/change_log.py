@@ -27,6 +27,7 @@ from clusters.core.text import Text, say
 from clusters.models.destination import Place
 from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.models.snapshot_schedule import SnapshotSchedule
 
 
@@ -203,9 +204,11 @@ def load_window(cluster_uuid: str) -> RestoreWindow:
     current = recorders.first() or ("", 0, 0)
     names = ChangeSegment.intact(cluster_uuid).values_list("name", flat=True)
     segments = list(filter(None, map(Segment.parse, names)))
-    return RestoreWindow(
-        segments, load_bases(cluster_uuid) if segments else (), *current
-    )
+    bases = load_bases(cluster_uuid) if segments else ()
+    window = RestoreWindow(segments, bases, *current)
+    if len(bases) > 1:
+        window.lost = find_lost_keys(cluster_uuid)
+    return window
 
 
 def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:

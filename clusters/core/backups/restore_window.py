@@ -140,6 +140,7 @@ class RestoreWindow:
     """One cluster's runs and ranges, oldest first.
 
     The recorder has confirmed that `log` ended with `revision` at `confirmed_at`.
+    `lost` has the keys of the snapshots that have no intact file.
     """
 
     def __init__(
@@ -150,6 +151,7 @@ class RestoreWindow:
         revision: int = 0,
         confirmed_at: float = 0,
     ) -> None:
+        self.lost: Collection[str] = ()
         files = list(segments)
         mismatches = [one for one in files if one.is_mismatch]
         self.runs = _join(s for s in files if not any(map(s.overlaps, mismatches)))
@@ -170,8 +172,10 @@ class RestoreWindow:
 
     @property
     def base_keys(self) -> set[str]:
-        """Return the snapshots with which the runs begin, which retention must keep."""
-        return {base.key for run in self.runs for base in run.bases[:1]}
+        """Return what retention must keep: each run's first and first intact base."""
+        keys = [[base.key for base in run.bases] for run in self.runs]
+        intact = [[key for key in own if key not in self.lost] for own in keys]
+        return {own[0] for own in keys + intact if own}
 
     def find_run(self, log: str, revision: int) -> Run | None:
         own = (run for run in self.runs if run.log == log)

@@ -11,7 +11,7 @@ from django.utils import timezone
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.core.backups.change_log import GRACE_SECONDS, SEGMENT_FOLDER
 from clusters.core.backups.choice import list_needed, list_newest
-from clusters.core.backups.restore_window import select_before
+from clusters.core.backups.restore_window import BaseSnapshot, select_before
 from clusters.core.clock import MAX_SKEW, find_latest_times
 from clusters.models import (
     ChangeRecorder,
@@ -24,6 +24,7 @@ from clusters.models.change_log import find_segments, load_bases, load_window
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.snapshot_capacity import get_capped_clusters
+from clusters.models.snapshot_damage import find_lost_keys
 
 # A page may still be reading a segment that was just merged.
 READ_GRACE = timedelta(minutes=1)
@@ -81,6 +82,12 @@ def _delete(cluster_uuid: str, rows: QuerySet[ChangeSegment]) -> None:
     rows.update(deleted_at=timezone.now())
 
 
+def _load_starts(cluster_uuid: str) -> list[BaseSnapshot]:
+    """Return the log's first base, and the later ones that have an intact file."""
+    bases, lost = load_bases(cluster_uuid), find_lost_keys(cluster_uuid)
+    return bases[:1] + [base for base in bases[1:] if base.key not in lost]
+
+
 class LogRetention:
     """One pass over the change logs that this panel recorded."""
 
@@ -88,7 +95,7 @@ class LogRetention:
         self._root = root
         self._own = ChangeSegment.objects.filter(deleted_at=None, is_foreign=False)
         clusters = set(self._own.values_list("cluster_uuid", flat=True).distinct())
-        self._bases = {cluster: load_bases(cluster) for cluster in clusters}
+        self._bases = {cluster: _load_starts(cluster) for cluster in clusters}
         # As for snapshots, a cluster without a current schedule loses nothing.
         self._deletable = clusters & get_capped_clusters() if clusters else set()
 

@@ -79,7 +79,7 @@ def apply_retention(
 
 def _remove(expired: set[str], over: set[str]) -> set[str]:
     """Mark the rows; return those `over` the cap that were deleted without a copy."""
-    copies = PlaceCopy.objects.filter(snapshot__key__in=over)
+    copies = PlaceCopy.usable().filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
     lost, now = spare_newest_data(over - copied), timezone.now()
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
@@ -99,7 +99,7 @@ def spare_newest_data(keys: set[str]) -> set[str]:
 def _find_room_for_logs(clusters: SnapshotsByCluster, max_bytes: int) -> int:
     """Logs may displace snapshots that have a copy, and always get a tenth."""
     now = timezone.now().timestamp()
-    copied = set(PlaceCopy.objects.values_list("snapshot__key", flat=True))
+    copied = set(PlaceCopy.usable().values_list("snapshot__key", flat=True))
     spare = (one for own in clusters.values() for one in select_expendable(own, now))
     used = sum(map(total_size, clusters.values()))
     used -= total_size(one for one in spare if one.key in copied)

@@ -12,7 +12,15 @@ from clusters.backups import folder
 from clusters.core.errors import ConflictError, SpecError
 from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
-from clusters.models import Cluster, Installation, Operation, Snapshot, SnapshotSchedule
+from clusters.models import (
+    Cluster,
+    Installation,
+    Operation,
+    Place,
+    Snapshot,
+    SnapshotSchedule,
+)
+from clusters.models.snapshot_damage import record_damage
 from clusters.queries.lookup import find_snapshot
 from tests.engine.conftest import ACTOR
 from tests.manifests import manifest
@@ -90,6 +98,24 @@ def test_a_drop_in_keys_is_remembered_after_the_empty_snapshot_is_gone(stored):
     assert after_retention() == {good, newest}
     Snapshot.objects.filter(pk=good.pk).update(manifest=good.manifest)  # an older row
     assert after_retention(cap=0) == {good, newest}
+
+
+def test_the_earlier_snapshot_is_kept_if_the_newest_is_damaged(stored):
+    keep_only_the_newest()
+    _, earlier, newest = (stored(2 - n, revision=n + 1) for n in range(3))
+    record_damage(newest.key)
+    assert after_retention(cap=0) == {earlier, newest}
+
+
+def test_a_damaged_copy_does_not_replace_the_file_at_the_cap(stored):
+    older, _ = stored(2), stored(0)
+    place = Place.objects.create(name="nas", where={"address": "/mnt/nas"})
+    older.copies.create(place=place, is_damaged=True)
+    catalog = wiring.get_snapshot_catalog()
+    catalog.max_bytes = 0
+    catalog.maintain()
+    assert not Snapshot.objects.filter(is_here=False, deleted_at=None).exists()
+    assert "snapshots_capped" in warnings()
 
 
 @pytest.mark.parametrize("step", ["", "/rescue_data"])

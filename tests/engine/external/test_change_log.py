@@ -43,6 +43,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.history import load_history
+from clusters.models.snapshot_damage import record_damage
 from clusters.queries.backups import recorded_changes
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
@@ -511,6 +512,27 @@ def test_the_window_keeps_its_base_and_shortens_at_the_cap(
     for _ in range(3):
         log.catalog.maintain()
     assert (log.folder.list_names(), ChangeSegment.objects.count()) == (set(), 0)
+
+
+@pytest.mark.parametrize("lost", [0, -1])
+def test_retention_keeps_the_log_and_an_intact_base(log, keys, monkeypatch, lost):
+    monkeypatch.setattr(retention, "READ_GRACE", timedelta())
+    with log.recording():
+        log.take_base()
+        for number in range(4):
+            last = log.reach(put(keys, a=str(number)))
+            second = int(timezone.now().timestamp())
+            until(lambda end=second + 1: timezone.now().timestamp() > end)
+            if number == 2:
+                log.take_snapshot()
+    bases = log.window.runs[0].bases
+    record_damage(bases.pop(lost).key)
+    assert bases[0].key in log.window.base_keys
+
+    log.catalog.max_bytes = 1
+    log.catalog.maintain()
+
+    assert choose(load_history(str(log.cluster.pk))).revision == last
 
 
 def test_the_lost_end_of_a_log_is_not_shown_as_restorable(log, keys):
