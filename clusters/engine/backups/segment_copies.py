@@ -1,5 +1,6 @@
 """Index, upload, download and delete the segments of change logs at a destination."""
 
+import logging
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -18,10 +19,13 @@ from clusters.engine.snapshot_catalog.change_logs import removable_segments
 from clusters.models import ChangeRecorder, ChangeSegment, Place
 from clusters.models.change_log import discard_damaged, mark_damaged
 
+log = logging.getLogger(__name__)
+
 # Segments are small, so a transfer takes about one round trip.
 _THREADS, _BATCH = 8, 64
 
-_BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED)
+_BAD_FILE_CODES = {*DAMAGED_COPY_CODES, LOG_DAMAGED}
+_DAMAGED_CODES = _BAD_FILE_CODES - {"copy_missing"}
 _Copy = ChangeSegment.places.through
 
 
@@ -53,7 +57,11 @@ class SegmentCopier:
             names = (key for key in new if (key[0] not in recorded) == is_foreign)
             ChangeSegment.add_names(names, is_here=False, is_foreign=is_foreign)
         rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "pk")
-        self._remember([pk for uuid, name, pk in rows if (uuid, name) in new])
+        self._remember(ids := [pk for uuid, name, pk in rows if (uuid, name) in new])
+        # A new copy may be intact, where all earlier ones were damaged.
+        given_up = ChangeSegment.objects.filter(is_damaged=True, is_here=False)
+        retried = set(given_up.values_list("pk", flat=True)).intersection(ids)
+        given_up.filter(pk__in=retried).update(is_damaged=False)
 
     def update(self) -> bool:
         """Upload a batch, or else delete one; return whether there was any.
@@ -85,24 +93,33 @@ class SegmentCopier:
         for row, error in failures.items():
             if error.code == "copy_missing":
                 self._forget([row.pk])
-            elif error.code in _BAD_FILE_CODES and not self._may_have_other_copy(row):
-                mark_damaged(row.cluster_uuid, [row.segment])
+            elif error.code in _DAMAGED_CODES:
+                self._download_elsewhere(row, error)
             else:
                 raise error
         return bool(rows)
 
-    def _may_have_other_copy(self, row: ChangeSegment) -> bool:
-        """Return whether another destination has an intact copy, or is unreachable."""
+    def _download_elsewhere(self, row: ChangeSegment, damage: BackendError) -> None:
+        """Use another destination's copy, or give up a segment that has no intact one.
+
+        Raise `damage` while a copy cannot be read. One that is missing counts as such,
+        since its disk may not be mounted.
+        """
+        is_undecided = False
         for other in row.places.exclude(pk=self._destination.pk):
             try:
                 chunks = open_read_only(other).read_segment(row.cluster_uuid, row.name)
-                self._folder(row).receive(row.segment, chunks)
+                size, activity = self._folder(row).receive(row.segment, chunks)
             except BackendError as error:
-                # A file may be missing only because its disk is not mounted.
-                if error.code in _BAD_FILE_CODES and error.code != "copy_missing":
-                    continue
-            return True
-        return False
+                is_undecided |= error.code not in _DAMAGED_CODES
+                continue
+            log.warning("%s at %s: %s", row, self._destination, damage.text)
+            fields = {"size": size, "activity": activity.as_json()}
+            ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
+            return
+        if is_undecided:
+            raise damage
+        mark_damaged(row.cluster_uuid, [row.segment])
 
     def _transfer(
         self, call: Callable[[ChangeSegment], None], rows: Sequence[ChangeSegment]

@@ -321,6 +321,7 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
     size, _ = log.receive(segment, [pack_records(())])
     ChangeSegment.add(cluster, segment, size=size)
     sync_destinations()
+    spare = shutil.copytree(other, other.with_name("spare"))
     for folder in (vault, other)[:damaged]:
         next(folder.glob(f"*/changes/{segment.name}*")).write_bytes(b"damaged")
     log.remove(segment.name)
@@ -338,8 +339,15 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
     row = ChangeSegment.of(cluster, [segment]).get()
     assert (row.is_here, row.is_damaged) == (damaged == 1, damaged == 2)
     assert not row.wanted_here
-    if row.is_damaged:
+    if not is_unmounted:
         assert not Place.objects.exclude(code="").exists()
+    if row.is_damaged:
+        address = DestinationAddress(address=str(spare))
+        actions.add_destination(
+            ACTOR, DestinationRequest(name="spare", where=address, secrets=secrets)
+        )
+        sync_destinations()
+        assert ChangeSegment.intact(cluster).filter(pk=row.pk).exists()
 
 
 def test_a_destination_before_its_first_sync_has_no_faults(vault):
