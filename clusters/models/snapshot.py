@@ -115,6 +115,13 @@ class Snapshot(models.Model):
             verified=self.proven_at is not None,
         )
 
+    @classmethod
+    def copyable(cls) -> models.QuerySet[Self]:
+        """Select the local files that every destination should have."""
+        rows = cls._default_manager.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
+        # A plain exclude() would also drop the manifests that lack the key.
+        return rows.exclude(manifest__has_key="damaged", manifest__damaged=True)
+
     @staticmethod
     def id_of(key: str) -> uuid.UUID:
         return get_snapshot_id(key)

@@ -22,8 +22,8 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
-from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import get_keys_in_use
+from clusters.models.snapshot_damage import record_damage
 
 log = logging.getLogger(__name__)
 
@@ -36,8 +36,7 @@ DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 
 def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
     """Return local snapshots that the destination lacks, newest first."""
-    local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    return local_snapshots.exclude(STAYS_LOCAL).exclude(copies__place=destination)
+    return Snapshot.copyable().exclude(copies__place=destination)
 
 
 def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
@@ -107,7 +106,7 @@ class SnapshotCopier:
                 copy.delete()
 
     def upload(self, row: Snapshot) -> bool:
-        """Upload one snapshot; False if it was deleted meanwhile."""
+        """Upload one snapshot; False if it was deleted meanwhile, or is damaged."""
         self._pace.check()
         manifest = self._catalog.folder.manifest(row.key)
         if manifest is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
@@ -121,9 +120,13 @@ class SnapshotCopier:
             )
         if manifest is None:
             return False
-        self._files.save(
-            manifest, self._pace.wrap(self._read(row.key)), Installation.mark()
-        )
+        chunks = verify_checksum(self._read(row.key), manifest.sha256)
+        try:
+            self._files.save(manifest, self._pace.wrap(chunks), Installation.mark())
+        except ChecksumError:
+            log.warning("%s is damaged, so it is not copied", row)
+            record_damage(row.key)
+            return False
         if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
             self._files.remove(row.key)  # or it would be indexed as new
             return False
@@ -182,8 +185,12 @@ def _lock_folder(folder: Path) -> Iterator[None]:
         os.close(handle)
 
 
+class ChecksumError(BackendError):
+    """The data's SHA-256 differs from that in its manifest."""
+
+
 def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
-    """Yield the chunks, then raise BackendError if their SHA-256 differs."""
+    """Yield the chunks, then raise ChecksumError if their SHA-256 differs."""
     digest = hashlib.sha256()
     for chunk in chunks:
         digest.update(chunk)
@@ -192,4 +199,4 @@ def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
         text = say(
             "The data read back from the destination differs from the data written."
         )
-        raise BackendError(text, code="copy_altered")
+        raise ChecksumError(text, code="copy_altered")

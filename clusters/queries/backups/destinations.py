@@ -14,7 +14,6 @@ from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
 from clusters.models.machines import machine_key
-from clusters.models.snapshot import STAYS_LOCAL
 from clusters.queries.texts import translate, translate_stored
 
 
@@ -162,7 +161,6 @@ def _row(destination: Place) -> DestinationRow:
     totals = Snapshot.objects.filter(
         copies__place=destination, deleted_at=None
     ).aggregate(count=Count("pk"), size=Sum("size"))
-    local = Snapshot.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
     location, creator = destination.address, destination.created_by
     expiry = sas_expiry(destination.sas_token)
     is_s3 = location.is_bucket and not location.is_azure
@@ -193,7 +191,7 @@ def _row(destination: Place) -> DestinationRow:
         cure=translate_stored(destination.cure),
         copies=totals["count"],
         size=totals["size"] or 0,
-        waiting=local.exclude(copies__place=destination).count()
+        waiting=Snapshot.copyable().exclude(copies__place=destination).count()
         + len(destination.files_to_repair or ()),
         looked_at=destination.looked_at,
         created_at=destination.created_at,

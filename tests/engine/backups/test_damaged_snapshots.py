@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
+from clusters.api.streaming import DOWNLOADS
 from clusters.core.backups.key_comparison import COMPARE_KEYS, ComparisonQuery
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.wire import to_wire
@@ -110,12 +111,13 @@ def test_a_reader_records_a_damaged_file_and_names_its_copy(
     [("text/html,*/*;q=0.8", "text/html"), ("*/*", "application/problem+json")],
 )
 def test_a_refused_download_is_a_page_only_in_a_browser(
-    take, home, admin_client, accept, answer
+    take, home, admin_client, accept, answer, monkeypatch
 ):
+    monkeypatch.setattr(DOWNLOADS, "per_user", 1)
     url = f"/api/v1/snapshots/{take().pk}/file/"
     flip_byte(data_file(home))
 
-    for _ in range(10):  # more than a user has slots
+    for _ in range(2):  # a refusal frees its slot
         response = admin_client.get(url, HTTP_ACCEPT=accept)
 
     assert response.status_code == 409
@@ -136,6 +138,20 @@ def test_a_snapshot_is_lost_once_every_file_is_damaged(take, add, home):
     fetch()
 
     assert load_history(taken.cluster_uuid).lost == {taken.key}
+
+
+@pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
+def test_a_damaged_file_is_not_copied(take, add, home, passphrase):
+    taken = take()
+    flip_byte(data_file(home))
+    folder = add(passphrase=passphrase)
+
+    sync_destinations()
+
+    assert load_history(taken.cluster_uuid).lost == {taken.key}
+    assert not list(folder.glob("*/*.db*"))
+    shown = queries.destination_row("nas")
+    assert (shown.usable, shown.copies, shown.waiting) == (True, 0, 0)
 
 
 @pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
