@@ -97,6 +97,11 @@ def test_plan_updates_while_typing(page):
     assert not Cluster.objects.exists()
 
 
+def test_the_plan_has_each_option_on_its_own_line(page):
+    option = plan(page).get_by_text("auto_compaction_mode=")
+    expect(option).to_have_css("display", "block")
+
+
 def test_field_error_appears_while_typing(page):
     page.fill("#id_name", "Not Good")
     notes = page.locator("#notes-name")

@@ -7,6 +7,7 @@ from clusters.core.text import say
 from clusters.models import Operation
 from tests.alert_evaluation import checked_cluster
 from tests.browser.test_cluster import PHONE, WIDE
+from tests.stored_alerts import store_alert
 from tests.web.health.test_cluster_warnings import backup_failed
 
 
@@ -25,3 +26,11 @@ def test_details_stay_open_and_the_button_leads_to_the_remedy(tab_with, viewport
     finding.get_by_role("link", name="Open the Backups tab").click()
     expect(finding.locator("a.button")).to_have_count(0)
     expect(remedy).to_be_visible()
+
+
+def test_an_alert_keeps_the_line_breaks_of_its_commands(tab):
+    backup_failed(checked_cluster())
+    store_alert("backup_overdue", "a")
+    page = tab.open("/alerts/")
+    page.locator(".alert-details summary").click()
+    expect(page.get_by_label("Commands")).to_have_css("white-space", "pre")

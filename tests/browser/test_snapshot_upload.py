@@ -34,6 +34,14 @@ def test_upload_redirects_to_the_restore_page(tab, file):
     expect(page.get_by_label("Name")).to_have_value("shop")
 
 
+def test_an_uploaded_snapshot_has_a_menu_in_the_list(tab, file):
+    send(page := tab.open(PATH), file)
+    expect(page).to_have_url(re.compile(r"/restore/$"))
+    (button := tab.open("/snapshots/").get_by_role("button", name="Actions")).click()
+    first = page.get_by_role("link", name="Compare…")
+    assert abs(first.bounding_box()["y"] - button.bounding_box()["y"]) < 60
+
+
 def test_upload_works_without_javascript(tab_with, file):
     page = tab_with(java_script_enabled=False).open(PATH)
     send(page, file)
