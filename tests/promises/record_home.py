@@ -191,6 +191,9 @@ def _resized_and_restored(driven: PanelClient) -> dict[str, Any]:
     _operate(driven, f"/snapshots/{manual}/restore/", body)
     driven.started("orders")
     etcdctl(endpoint, "put", "/orders/3", "after the restore")
+    # Until this snapshot exists, a drill finds only the replaced data.
+    path = "/clusters/orders/snapshots/"
+    until(lambda: driven.get(path)["results"][0]["reason"] == "after_restore")
     return {"scheduled": scheduled, "manual": manual}
 
 
