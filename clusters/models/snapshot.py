@@ -116,9 +116,9 @@ class Snapshot(models.Model):
         )
 
     @classmethod
-    def copyable(cls) -> models.QuerySet[Self]:
+    def copyable(cls) -> models.QuerySet["Snapshot"]:
         """Select the local files that every destination should have."""
-        rows = cls._default_manager.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
+        rows = cls.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
         # A plain exclude() would also drop the manifests that lack the key.
         return rows.exclude(manifest__has_key="damaged", manifest__damaged=True)
 
