@@ -34,11 +34,16 @@ class PasswordClient:
             self.token = etcdrpc.AuthStub(client.channel).Authenticate(login, 30).token
 
     def put(self, key):
-        """Write over a new connection; return the name of the gRPC status."""
+        """Write over a new connection; return the gRPC status's name, or HANGS.
+
+        The call has no deadline: etcd would reject the token when that has passed.
+        """
         request, metadata = etcdrpc.PutRequest(key=key), (("token", self.token),)
         with closing(open_client(*self.address, 30)) as client:
             try:
-                client.kvstub.Put(request, timeout=4, metadata=metadata)
+                client.kvstub.Put.future(request, metadata=metadata).result(4)
+            except grpc.FutureTimeoutError:
+                return "HANGS"
             except grpc.RpcError as error:
                 return error.code().name
         return "OK"
@@ -183,7 +188,7 @@ def test_a_password_client_hangs_until_it_is_restarted_as_advised(
     metrics = requests.get(f"http://{endpoint}/metrics", timeout=30).text
     assert "etcd_debugging_mvcc_keys_total 21\n" in metrics
     assert without_bump_entry(parse_page(metrics)).gauges[Series.KEYS] == 20
-    assert client.put(b"hangs") in {"DEADLINE_EXCEEDED", "UNAVAILABLE"}
+    assert client.put(b"hangs") == "HANGS"
     assert PasswordClient(endpoint).put(b"key-0") == "OK"
 
     lines = driven.manage(
