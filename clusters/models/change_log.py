@@ -205,20 +205,19 @@ def load_window(cluster_uuid: str) -> RestoreWindow:
     names = ChangeSegment.intact(cluster_uuid).values_list("name", flat=True)
     segments = list(filter(None, map(Segment.parse, names)))
     bases = load_bases(cluster_uuid) if segments else ()
-    window = RestoreWindow(segments, bases, *current)
-    if len(bases) > 1:
-        window.lost = find_lost_keys(cluster_uuid)
-    return window
+    return RestoreWindow(segments, bases, *current)
 
 
 def load_bases(cluster_uuid: str) -> list[BaseSnapshot]:
     rows = Snapshot.taken.filter(
         cluster_uuid=cluster_uuid, deleted_at=None, manifest__has_key="change_log"
     )
-    return select_bases(rows)
+    return select_bases(rows, find_lost_keys(rows))
 
 
-def select_bases(rows: Iterable[Snapshot]) -> list[BaseSnapshot]:
+def select_bases(
+    rows: Iterable[Snapshot], lost: Collection[str] = ()
+) -> list[BaseSnapshot]:
     """Return the base snapshots, oldest first, except those that failed their test."""
     return sorted(
         BaseSnapshot(
@@ -228,6 +227,7 @@ def select_bases(rows: Iterable[Snapshot]) -> list[BaseSnapshot]:
             row.taken_at.timestamp(),
             row.key,
             Manifest.from_json(row.manifest).history_start,
+            row.key in lost,
         )
         for row in rows
         if "change_log" in row.manifest and not row.is_for_analysis

@@ -43,7 +43,7 @@ def load_history(cluster_uuid: str) -> History:
             accepted_order=reached.accepted_order,
         )
     history = History(stored, load_window(cluster_uuid), times, state)
-    history.lost = find_lost_keys(cluster_uuid)
+    history.lost = find_lost_keys(rows)
     history.remote = {row.key for row in rows if not row.is_here}
     history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
     if cluster:

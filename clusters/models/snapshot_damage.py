@@ -1,6 +1,7 @@
 """Confirm, record and explain damage to a snapshot's file or to its copies."""
 
 import hashlib
+from collections.abc import Iterable
 from pathlib import Path
 
 from django.db import transaction
@@ -25,13 +26,12 @@ def record_damage(key: str) -> None:
         rows.update(manifest=manifest, proven_at=None, is_settled=False)
 
 
-def find_lost_keys(cluster_uuid: str) -> set[str]:
-    """Return a cluster's snapshots of which every file is known to be damaged."""
-    is_damaged = Q(is_here=True, manifest__damaged=True) | Q(
-        is_here=False, copies__is_damaged=True
-    )
-    rows = Snapshot.objects.filter(is_damaged, cluster_uuid=cluster_uuid)
-    return set(rows.exclude(copies__is_damaged=False).values_list("key", flat=True))
+def find_lost_keys(rows: Iterable[Snapshot]) -> set[str]:
+    """Return the snapshots of which every file is known to be damaged."""
+    ids = [row.pk for row in rows if not row.is_here or row.manifest.get("damaged")]
+    is_damaged = Q(is_here=True) | Q(copies__is_damaged=True)
+    lost = Snapshot.objects.filter(is_damaged, pk__in=ids)
+    return set(lost.exclude(copies__is_damaged=False).values_list("key", flat=True))
 
 
 def confirm_damage(root: Path, key: str) -> ConflictError | None:

@@ -142,7 +142,7 @@ class _Chooser:
     def find_newest(self, branch: Branch, wanted: Wanted) -> Choice | None:
         failed = self._history.failed_revisions
         runs = (run for run in branch.runs if (branch.etcd_id, run.last) not in failed)
-        intact = (run for run in map(self._without_lost_bases, runs) if run.bases)
+        intact = (run for run in map(_without_lost_bases, runs) if run.bases)
         run = max(intact, key=lambda run: (run.last, run.log), default=None)
         seen = (s for s in self._times.sightings if s.lineage in branch.lineages)
         ends = (max(one.last, one.lost_to) for one in branch.runs)
@@ -190,16 +190,15 @@ class _Chooser:
         branches = self._history.branches
         if self._chosen:
             branches = [branch for branch, _ in _iter_ancestors(self._chosen)]
-        ranges = [
-            (branch, one)
-            for one in self._history.window.ranges
-            for branch in branches
-            if one.run in branch.runs and one.since <= self._now
-        ]
-        within = (self._from_range(*pair, at) for pair in ranges if pair[1].has(at))
-        found = list(filter(None, within))
-        if not found:
-            self._refuse_gap([one for _, one in ranges], at)
+        window, owners = self._history.window, {r: b for b in branches for r in b.runs}
+
+        def select(ranges: Iterable[Range]) -> list[Range]:
+            return [r for r in ranges if r.run in owners and r.since <= self._now]
+
+        within = (one for one in select(window.recorded) if one.has(at))
+        choices = (self._from_range(owners[one.run], one, at) for one in within)
+        if not (found := list(filter(None, choices))):
+            self._refuse_gap(select(window.ranges), at)
             found = [self._from_sighting(seen, at) for seen in self._find_seen(at)]
         if len({(one.etcd_id, one.is_replaced, one.revision) for one in found}) > 1:
             raise messages.repeated_time_error(at, map(describe_choice, found))
@@ -214,9 +213,14 @@ class _Chooser:
         # A time follows its write by less than a second, except after a short outage.
         seconds = math.ceil(at - part.since) if at < segment.timed_from else 0
         seconds = max(seconds, 1)
-        choice = self._from_log(branch, found.run, revision, at)
+        if _without_lost_bases(found.run).find_base(revision):
+            choice = self._from_log(branch, found.run, revision, at)
+        else:
+            choice = self._find_on(branch, revision)
         timing = messages.describe_time(at, revision, seconds)
-        return choice and replace(choice, timing=timing, uncertain_seconds=seconds)
+        return choice and replace(
+            choice, at=at, timing=timing, uncertain_seconds=seconds
+        )
 
     def _refuse_gap(self, ranges: Sequence[Range], at: float) -> None:
         earlier = (one for one in ranges if one.until < at)
@@ -306,7 +310,7 @@ class _Chooser:
                 start = min(one.since, end - 1) if end <= one.timed_from else end - 1
             if found := self._from_log(branch, run, revision, end):
                 timing = messages.describe_revision(revision, start, end)
-                if self._without_lost_bases(run).find_base(revision):
+                if _without_lost_bases(run).find_base(revision):
                     return replace(found, timing=timing)
                 from_lost_base = replace(found, timing=timing)
         source = self._find_source(branch, revision)
@@ -363,15 +367,11 @@ class _Chooser:
         self, branch: Branch, run: Run, revision: int, at: float
     ) -> Choice | None:
         # If only a lost base fits, reading it fails with the advice that applies.
-        intact = self._without_lost_bases(run)
+        intact = _without_lost_bases(run)
         base = intact.find_base(revision, at) or run.find_base(revision, at)
         source = next((s for s in branch.snapshots if base and s.key == base.key), None)
         timing = messages.describe_log_end(revision, at)
         return self._build(branch, revision, at, source, timing) if source else None
-
-    def _without_lost_bases(self, run: Run) -> Run:
-        lost = self._history.lost
-        return replace(run, bases=[base for base in run.bases if base.key not in lost])
 
     def _build(
         self,
@@ -396,6 +396,10 @@ class _Chooser:
         earlier = max((last for _, last in spans if last < revision), default=0)
         later = min((first for first, _ in spans if first > revision), default=0)
         return messages.compacted_error(field, revision, earlier, later)
+
+
+def _without_lost_bases(run: Run) -> Run:
+    return replace(run, bases=run.intact_bases)
 
 
 def _iter_ancestors(branch: Branch) -> Iterator[tuple[Branch, float]]:

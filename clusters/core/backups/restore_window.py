@@ -1,7 +1,7 @@
 """What can be restored from a cluster's change log and its base snapshots."""
 
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby, pairwise
 
@@ -10,6 +10,7 @@ from clusters.core.backups.change_log import (
     PERIOD_SECONDS,
     GapReason,
     Segment,
+    get_etcd_id,
     get_reason,
     get_start,
 )
@@ -22,7 +23,10 @@ _MAX_SILENCE_SECONDS = 2 * PERIOD_SECONDS
 
 @dataclass(frozen=True, slots=True, order=True)
 class BaseSnapshot:
-    """A snapshot that was taken while `log` was recorded."""
+    """A snapshot that was taken while `log` was recorded.
+
+    If it `is_lost`, its file and all of its copies are known to be damaged.
+    """
 
     log: str
     revision: int
@@ -30,6 +34,7 @@ class BaseSnapshot:
     at: float
     key: str
     history_start: int = 0
+    is_lost: bool = False
 
 
 @dataclass(eq=False, slots=True)
@@ -47,6 +52,10 @@ class Run:
     segments: list[Segment] = field(default_factory=list)
     bases: list[BaseSnapshot] = field(default_factory=list)
     lost_to: int = 0
+
+    @property
+    def intact_bases(self) -> list[BaseSnapshot]:
+        return [base for base in self.bases if not base.is_lost]
 
     def find_base(self, revision: int, at: float = 0) -> BaseSnapshot | None:
         """Return the last snapshot before a revision and time, for its users.
@@ -91,7 +100,8 @@ class Part:
 class Range:
     """A time, without a gap, in which each second can be restored.
 
-    `cause` separates it from the previous range of its run; None after a silence.
+    `cause` separates it from the previous range of its run; None after a silence. It is
+    DAMAGED after times that depend on a lost base, whatever their run.
     """
 
     run: Run
@@ -118,29 +128,27 @@ class Gap:
         earlier, later = self.before.run, self.after.run
         if earlier is later:
             return self.after.cause or GapReason.CLOCK
-        if earlier.lost_to:
+        if earlier.lost_to or self.after.cause == GapReason.DAMAGED:
             return GapReason.DAMAGED
         return get_reason(later.log)
 
     @property
     def has_revisions(self) -> bool:
         """Return whether each revision in it can be restored by its number."""
-        cause = (
-            self.reason
-            if self.before.run.log == self.after.run.log
-            else get_reason(self.after.run.log)
-        )
+        earlier, later = self.before.run, self.after.run
+        cause = self.reason if earlier.log == later.log else get_reason(later.log)
         is_continued = cause not in {GapReason.RESTORED, GapReason.RESET}
-        history = self.after.run.bases[0].history_start
+        is_continued &= get_etcd_id(earlier.log) == get_etcd_id(later.log)
+        history = later.intact_bases[0].history_start
         is_rewindable = is_continued and history <= self.before.last + 1
-        return self.before.run is self.after.run or is_rewindable
+        return earlier is later or is_rewindable
 
 
 class RestoreWindow:
     """One cluster's runs and ranges, oldest first.
 
     The recorder has confirmed that `log` ended with `revision` at `confirmed_at`.
-    `lost` has the keys of the snapshots that have no intact file.
+    `ranges` can be restored. `recorded` also has the times that depend on a lost base.
     """
 
     def __init__(
@@ -151,7 +159,6 @@ class RestoreWindow:
         revision: int = 0,
         confirmed_at: float = 0,
     ) -> None:
-        self.lost: Collection[str] = ()
         files = list(segments)
         mismatches = [one for one in files if one.is_mismatch]
         self.runs = _join(s for s in files if not any(map(s.overlaps, mismatches)))
@@ -164,7 +171,9 @@ class RestoreWindow:
         at = confirmed_at
         confirmed = Segment(log, revision + 1, at, revision, at, at)
         pieces = [one for run in self.runs for one in _split(run, confirmed)]
-        self.ranges = list(filter(None, map(_from_base, _join_silences(pieces))))
+        from_bases = (_from_base(one, one.run.bases) for one in _join_silences(pieces))
+        self.recorded = list(filter(None, from_bases))
+        self.ranges = list(_iter_restorable(self.recorded))
 
     @property
     def gaps(self) -> list[Gap]:
@@ -173,9 +182,8 @@ class RestoreWindow:
     @property
     def base_keys(self) -> set[str]:
         """Return what retention must keep: each run's first and first intact base."""
-        keys = [[base.key for base in run.bases] for run in self.runs]
-        intact = [[key for key in own if key not in self.lost] for own in keys]
-        return {own[0] for own in keys + intact if own}
+        firsts = (run.bases[:1] + run.intact_bases[:1] for run in self.runs)
+        return {base.key for own in firsts for base in own}
 
     def find_run(self, log: str, revision: int) -> Run | None:
         own = (run for run in self.runs if run.log == log)
@@ -288,9 +296,22 @@ def _join_silences(pieces: Sequence[Range]) -> list[Range]:
     return joined
 
 
-def _from_base(found: Range) -> Range | None:
-    """Leave out the revisions that precede the run's first base and its history."""
-    if not (bases := found.run.bases):
+def _iter_restorable(recorded: Iterable[Range]) -> Iterator[Range]:
+    """Leave out the times that depend on a lost base."""
+    follows_loss = False
+    for one in recorded:
+        found: Range | None = one
+        if one.run.bases[0].is_lost:
+            found = _from_base(one, one.run.intact_bases)
+        follows_loss |= found is not one
+        if found:
+            yield replace(found, cause=GapReason.DAMAGED) if follows_loss else found
+            follows_loss = False
+
+
+def _from_base(found: Range, bases: Sequence[BaseSnapshot]) -> Range | None:
+    """Leave out the revisions that precede the first base and its history."""
+    if not bases:
         return None
     base = bases[0]
     if base.history_start <= found.run.start or base.revision < found.first:

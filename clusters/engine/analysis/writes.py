@@ -128,7 +128,7 @@ def _read_log(
 
 def _find_current_range(cluster: Cluster) -> Range | None:
     """Return the last time for which the log has all changes, if it reaches to now."""
-    for span in load_window(str(cluster.pk)).ranges[-1:]:
+    for span in load_window(str(cluster.pk)).recorded[-1:]:
         is_current = abs(time.time() - span.until) <= _MAX_LOG_AGE_SECONDS
         if is_current and get_etcd_id(span.run.log) == cluster.etcd_id:
             return span

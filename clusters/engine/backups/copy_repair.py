@@ -19,7 +19,7 @@ from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.engine import epochs
-from clusters.engine.backups.copier import verify_checksum
+from clusters.engine.backups.copier import ChecksumError, verify_checksum
 from clusters.engine.backups.copy_inspection import has_own_files, is_manifest_intact
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupter
@@ -158,11 +158,9 @@ class CopyRepair:
             chunks = verify_checksum(read_chunks(file), manifest.sha256)
             try:
                 self._files.replace_data(manifest, self._pace.wrap(chunks))
-            except BackendError as error:
-                if error.code == "copy_altered":
-                    record_damage(manifest.key)
-                    raise _original_damaged_error(path) from error
-                raise
+            except ChecksumError as error:
+                record_damage(manifest.key)
+                raise _original_damaged_error(path) from error
 
     def _repair_key_file(self) -> None:
         place = Place.objects.get(pk=self._place.pk)

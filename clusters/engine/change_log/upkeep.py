@@ -152,12 +152,12 @@ class LogUpkeep:
             mark_damaged(self._cluster, segments)
 
     def _require_base(self) -> None:
-        """Ask for a snapshot if none precedes the newest changes, as after damage."""
+        """Ask for a snapshot if no intact one precedes the newest changes."""
         runs, log = load_window(self._cluster).runs, self._row.log
         if not runs or runs[-1].log != log:
             return
         bases = (base for base in load_bases(self._cluster) if base.log == log)
-        if all(base.revision < runs[-1].start for base in bases):
+        if all(base.is_lost or base.revision < runs[-1].start for base in bases):
             self._row.request_base()
 
 

@@ -24,7 +24,6 @@ from clusters.models.change_log import find_segments, load_bases, load_window
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.snapshot_capacity import get_capped_clusters
-from clusters.models.snapshot_damage import find_lost_keys
 
 # A page may still be reading a segment that was just merged.
 READ_GRACE = timedelta(minutes=1)
@@ -84,8 +83,8 @@ def _delete(cluster_uuid: str, rows: QuerySet[ChangeSegment]) -> None:
 
 def _load_starts(cluster_uuid: str) -> list[BaseSnapshot]:
     """Return the log's first base, and the later ones that have an intact file."""
-    bases, lost = load_bases(cluster_uuid), find_lost_keys(cluster_uuid)
-    return bases[:1] + [base for base in bases[1:] if base.key not in lost]
+    bases = load_bases(cluster_uuid)
+    return bases[:1] + [base for base in bases[1:] if not base.is_lost]
 
 
 class LogRetention:

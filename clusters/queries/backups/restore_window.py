@@ -2,7 +2,7 @@
 
 import math
 import statistics
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import groupby
@@ -13,7 +13,9 @@ from clusters.core.backups.change_log import (
     PERIOD_SECONDS,
     describe_lost_end,
 )
-from clusters.core.backups.restore_window import Range
+from clusters.core.backups.manifest import get_snapshot_id
+from clusters.core.backups.restore_window import Range, RestoreWindow
+from clusters.core.text import Text, say
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.change_log import load_window
 from clusters.queries.cluster_rows import find_cluster
@@ -106,19 +108,28 @@ def restore_window(name: str) -> RestoreWindowView:
         )
         for gap in window.gaps
     )
-    problem = translate_stored(recorder.reason) if recorder else ""
-    for run in (one.run for one in window.ranges[-1:] if one.run.lost_to):
-        problem = (
-            f"{translate(describe_lost_end(run.last, run.lost_to))} {problem}".strip()
-        )
+    problems = [translate(text) for text in _describe_damage(window)]
+    problems.append(translate_stored(recorder.reason) if recorder else "")
     return RestoreWindowView(
         continuous=recorder is not None,
-        problem=problem,
+        problem=" ".join(problems).strip(),
         verified_revision=max((row[1] for row in rows), default=0) or None,
         size=sum(row[0] for row in rows),
         ranges=tuple(map(_to_view, window.ranges)),
         gaps=tuple(gaps),
     )
+
+
+def _describe_damage(window: RestoreWindow) -> Iterator[Text]:
+    """Say which damaged files the newest changes depend on."""
+    for run in (one.run for one in window.recorded[-1:]):
+        if run.lost_to:
+            yield describe_lost_end(run.last, run.lost_to)
+        if not run.intact_bases:
+            yield say(
+                "The base snapshot {id} is damaged, and has no intact copy.",
+                id=str(get_snapshot_id(run.bases[-1].key))[:8],
+            )
 
 
 def _to_view(one: Range) -> RangeView:

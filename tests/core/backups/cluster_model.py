@@ -39,6 +39,7 @@ class Model:
         self.snapshots, self.segments, self.sightings, self.moments = [], [], [], []
         # The data of each snapshot by key, and the write of each log and revision.
         self.contents, self.writes = {}, {}
+        self.lost = set()  # the snapshots without an intact file
         self.live, self.log, self.last_log = {1: ()}, "", ""
         self.restored, self.replaced, self.before_resets = None, None, []
         self.origin, self.exists, self.has_accepted_reset = None, True, False
@@ -217,6 +218,7 @@ class Model:
                 s.timestamp,
                 s.key,
                 s.history_start,
+                s.key in self.lost,
             )
             for s in self.snapshots
             if s.change_log and s.reason != SnapshotReason.ANALYSIS
@@ -234,7 +236,7 @@ class Model:
             self.snapshots[::-1], window, times, state if self.exists else None
         )
         analyzed = (s for s in self.snapshots if s.reason == SnapshotReason.ANALYSIS)
-        history.local = {one.key for one in analyzed}
+        history.local, history.lost = {one.key for one in analyzed}, self.lost
         return history
 
     def read_times(self, segment):

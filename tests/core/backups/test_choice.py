@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.backups.change_log import GapReason
 from clusters.core.backups.choice import Wanted, choose, list_needed, list_newest
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
@@ -187,15 +188,14 @@ def test_a_lost_base_is_passed_over_for_an_earlier_one():
     model.write()
     model.wait()
     *_, first, second = model.snapshots
-    history = model.history()
-    assert choose(history).source == second
+    assert ask(model).source == second
 
-    history.lost = {second.key}
+    model.lost = {second.key}
 
-    assert choose(history).source == first
-    assert model.read(choose(history)) == model.data
-    history.lost = {one.key for one in model.snapshots}
-    assert choose(history).has_failed_test
+    assert ask(model).source == first
+    assert model.read(ask(model)) == model.data
+    model.lost = {one.key for one in model.snapshots}
+    assert ask(model).has_failed_test
 
 
 def test_a_log_without_an_intact_base_does_not_hide_an_earlier_one():
@@ -206,24 +206,76 @@ def test_a_log_without_an_intact_base_does_not_hide_an_earlier_one():
     model.record()
     model.write()
     model.wait()
-    history = model.history()
-    history.lost = {model.snapshots[-1].key}
+    model.lost = {model.snapshots[-1].key}
 
-    assert model.read(choose(history)) == logged
+    assert model.read(ask(model)) == logged
 
 
 def test_a_later_snapshot_has_a_revision_whose_base_is_lost():
     model = recorded()
-    base, wanted = model.snapshots[-1], Wanted(revision=model.revision)
+    base, revision, at = model.snapshots[-1], model.revision, model.moments[-1].label
     model.toggle_recording()
     model.write()
     later = model.take_snapshot()
-    history = model.history()
-    assert choose(history, wanted, model.now, model.read_times).source == base
+    assert ask(model, revision=revision).source == ask(model, at=at).source == base
 
-    history.lost = {base.key}
+    model.lost = {base.key}
 
-    assert choose(history, wanted, model.now, model.read_times).source == later
+    assert ask(model, revision=revision).source == ask(model, at=at).source == later
+    assert (ask(model, at=at).revision, ask(model, at=at).at) == (revision, at)
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+def test_the_window_has_only_the_times_that_an_intact_base_reaches(is_compacted):
+    model = recorded()
+    base, early = model.snapshots[-1], model.moments[-3]
+    (whole,) = model.history().window.ranges
+    model.lost = {base.key}
+    assert not model.history().window.ranges
+
+    if is_compacted:
+        model.compact()
+    later = model.take_snapshot()
+    model.write()
+
+    (found,) = model.history().window.ranges
+    assert found.first == (later.revision if is_compacted else whole.first)
+    assert found.has(early.label) != is_compacted
+    # Reading the lost base fails with an error that names its file.
+    assert ask(model, at=early.label).source == (base if is_compacted else later)
+
+
+def test_a_log_with_a_lost_base_is_a_gap_between_its_neighbors():
+    model = recorded()
+    for _ in range(2):
+        model.restore(model.snapshots[0], raises=False)
+        model.write()
+        model.wait()
+    window = model.history().window
+    assert [gap.reason for gap in window.gaps] == [GapReason.RESTORED] * 2
+
+    model.lost = {base.key for base in window.runs[1].bases}
+
+    (gap,) = model.history().window.gaps
+    assert (gap.reason, gap.has_revisions) == (GapReason.DAMAGED, False)
+    assert (gap.before.run.log, gap.after.run.log) == (
+        window.runs[0].log,
+        window.runs[2].log,
+    )
+
+
+def test_every_time_in_the_window_has_a_source_that_is_not_lost():
+    checked = 0
+    for seed in range(40):
+        *_, (model, _) = play(seed, is_old_format=False)
+        model.lost = {one.key for one in model.snapshots[seed % 2 :: 2]}
+        ranges = model.history().window.ranges
+        for moment in model.moments:
+            if any(one.has(moment.label) for one in ranges):
+                with suppress(SpecError):
+                    assert ask(model, at=moment.label).source.key not in model.lost
+                    checked += 1
+    assert checked > 100
 
 
 def test_a_time_that_occurred_twice_is_refused_with_both_revisions():

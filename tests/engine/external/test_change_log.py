@@ -43,7 +43,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.history import load_history
-from clusters.models.snapshot_damage import record_damage
+from clusters.models.snapshot_damage import confirm_damage, record_damage
 from clusters.queries.backups import recorded_changes
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
@@ -55,6 +55,7 @@ from tests.engine.external.change_logs import Log
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_routes import grpc_proxy
 from tests.external_etcd import running_etcd
+from tests.key_files import flip_byte
 from tests.management import conftest as commands
 from tests.samples import LINES
 from tests.up.panels import until
@@ -370,6 +371,27 @@ def test_damage_after_the_last_snapshot_leads_to_another(log, keys):
         assert scheduler.start_base_snapshot(log.row)
         log.take_base()
     assert log.gaps == ["damaged"]
+
+
+def test_a_damaged_base_leaves_the_window_and_leads_to_another(log, keys):
+    with log.recording():
+        log.take_base()
+        last = log.reach(put(keys, a="1"))
+        base, root = Snapshot.objects.get(), log.catalog.folder.root
+        flip_byte(root / f"{base.key}.db")
+        assert confirm_damage(root, base.key)
+        window = restore_window("prod")
+        assert not window.ranges
+        assert f"snapshot {str(base.id)[:8]} is damaged" in window.problem
+
+        log.keep_up()
+        assert scheduler.start_base_snapshot(log.row)
+        log.take_base()
+        log.keep_up()
+        assert not scheduler.start_base_snapshot(log.row)
+    window = restore_window("prod")
+    assert (window.problem, window.ranges[-1].last_revision) == ("", last)
+    assert log.write(revision=last).revision == last
 
 
 def add_destination(folder, **secrets):
