@@ -22,6 +22,9 @@ ORDER = Coalesce("ordered_at", "taken_at")
 IS_BACKUP = models.Q(is_point_in_time=False, is_for_analysis=False)
 # Those that are deleted soon, and therefore are not copied to destinations.
 STAYS_LOCAL = models.Q(is_for_analysis=True, pinned=False)
+# Without `has_key`, the negation would also drop the manifests that lack the key.
+_IS_DAMAGED = models.Q(manifest__has_key="damaged", manifest__damaged=True)
+IS_COPYABLE = models.Q(~STAYS_LOCAL, ~_IS_DAMAGED, is_here=True, deleted_at=None)
 
 
 class _TakenManager(models.Manager["Snapshot"]):
@@ -113,14 +116,13 @@ class Snapshot(models.Model):
             size=self.size if self.is_here and not is_uncapped else 0,
             pinned=self.pinned,
             verified=self.proven_at is not None,
+            is_damaged=bool(self.manifest.get("damaged")),
         )
 
     @classmethod
     def copyable(cls) -> models.QuerySet["Snapshot"]:
         """Select the local files that every destination should have."""
-        rows = cls.objects.filter(~STAYS_LOCAL, is_here=True, deleted_at=None)
-        # A plain exclude() would also drop the manifests that lack the key.
-        return rows.exclude(manifest__has_key="damaged", manifest__damaged=True)
+        return cls.objects.filter(IS_COPYABLE)
 
     @staticmethod
     def id_of(key: str) -> uuid.UUID:

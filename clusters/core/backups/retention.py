@@ -63,6 +63,7 @@ class RetentionEntry:
     in_use: bool = False
     order: float = 0
     expires_at: float = 0
+    is_damaged: bool = False
 
     @property
     def position(self) -> float:
@@ -246,10 +247,13 @@ def _period(at: float, seconds: int) -> int:
 def _newest_per_period(
     snapshots: Collection[RetentionEntry], seconds: int
 ) -> list[str]:
-    periods: dict[int, str] = {}
+    """A damaged snapshot is chosen only if its period has no other."""
+    periods: dict[int, RetentionEntry] = {}
     for snapshot in _scheduled(snapshots):
-        periods.setdefault(_period(snapshot.at, seconds), snapshot.key)
-    return list(periods.values())
+        period = _period(snapshot.at, seconds)
+        if periods.setdefault(period, snapshot).is_damaged and not snapshot.is_damaged:
+            periods[period] = snapshot
+    return [one.key for one in periods.values()]
 
 
 def _after_periods(due: float, interval: int, seconds: int, count: int) -> float:

@@ -38,6 +38,7 @@ from clusters.models.operation import (
     IS_DRILL,
     OperationKind,
 )
+from clusters.models.snapshot import IS_COPYABLE
 from clusters.queries.advice.drills import load_drills
 
 all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
@@ -69,7 +70,7 @@ def load_backups(
     recorded = [key for key, one in schedules.items() if one.continuous]
     newest = _newest(list(by_key if places else schedules), deleted_at=None)
     limit, keys = now - timedelta(seconds=COPY_GRACE), list(by_key) if places else []
-    due = _newest(keys, deleted_at=None, is_here=True, taken_at__lt=limit)
+    due = _newest(keys, IS_COPYABLE, taken_at__lt=limit)
     destinations = [_destination(one, by_key, list(due), recorded) for one in places]
     events: dict[str, dict[str, Any]] = defaultdict(dict)
     for pk, name, event in _events(clusters, recorded):
@@ -112,11 +113,11 @@ def find_near_sas_expiry(place: Place) -> float | None:
     return near_sas_expiry(place.sas_token, timezone.now().timestamp())
 
 
-def _newest(keys: Sequence[str], **where: object) -> dict[str, float]:
+def _newest(keys: Sequence[str], *tests: Q, **where: object) -> dict[str, float]:
     """Return when each cluster's newest matching snapshot was taken."""
     if not keys:
         return {}
-    rows = Snapshot.taken.plausible().filter(cluster_uuid__in=keys, **where)
+    rows = Snapshot.taken.plausible().filter(*tests, cluster_uuid__in=keys, **where)
     found = rows.values_list("cluster_uuid").annotate(Max("taken_at"))
     return {key: at.timestamp() for key, at in found}
 

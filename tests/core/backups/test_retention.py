@@ -54,6 +54,18 @@ def test_hourly_snapshots_thin_out_to_hourly_daily_weekly():
     assert min(one.at for one in stay) < NOW - 14 * DAY
 
 
+def test_a_damaged_snapshot_represents_only_a_day_without_another():
+    noon = NOW // DAY * DAY - DAY // 2
+    taken = [
+        Taken(key="newest", at=NOW),
+        Taken(key="damaged", at=noon, is_damaged=True),
+        Taken(key="intact", at=noon - HOUR),
+        Taken(key="alone", at=noon - DAY, is_damaged=True),
+    ]
+    expired = dropped(taken, RetentionRule(hourly=0, daily=3, weekly=0))
+    assert [one.key for one in expired] == ["damaged"]
+
+
 def test_pruning_every_hour_keeps_the_same_coverage():
     """Pruning never deletes a snapshot that a later run would keep."""
     kept = []

@@ -12,7 +12,15 @@ from django.utils import timezone
 from clusters import queries
 from clusters.core.text import say
 from clusters.core.tls_state import INITIAL_TLS
-from clusters.models import Cluster, Observation, Place, PlaceCopy, SnapshotSchedule
+from clusters.models import (
+    Cluster,
+    Observation,
+    Place,
+    PlaceCopy,
+    Snapshot,
+    SnapshotSchedule,
+)
+from clusters.models.snapshot_damage import record_damage
 from tests import builders
 from tests.alert_evaluation import checked_cluster
 from tests.size_trends import hot_key_facts
@@ -112,6 +120,12 @@ def test_a_failed_snapshot_is_shown_until_one_succeeds(cluster, visitor):
     assert "no space left" in page.root.id("checkup-no_offsite_backup").text
     assert f"/operations/{failed.pk}/" in page.html
     builders.snapshot_row(hours=0)
+    assert queries.cluster_page("a").warnings == ()
+
+
+def test_the_copy_of_a_damaged_snapshot_is_not_overdue(cluster):
+    copy_overdue(cluster)
+    record_damage(Snapshot.objects.get().key)
     assert queries.cluster_page("a").warnings == ()
 
 
