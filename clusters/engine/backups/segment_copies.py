@@ -59,9 +59,11 @@ class SegmentCopier:
         rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "pk")
         self._remember(ids := [pk for uuid, name, pk in rows if (uuid, name) in new])
         # A new copy may be intact, where all earlier ones were damaged.
-        given_up = ChangeSegment.objects.filter(is_damaged=True, is_here=False)
+        given_up = ChangeSegment.objects.filter(is_damaged=True)
         retried = set(given_up.values_list("pk", flat=True)).intersection(ids)
-        given_up.filter(pk__in=retried).update(is_damaged=False)
+        given_up.filter(pk__in=retried).update(
+            is_damaged=False, is_here=False, wanted_here=True
+        )
 
     def update(self) -> bool:
         """Upload a batch, or else delete one; return whether there was any.
@@ -102,7 +104,7 @@ class SegmentCopier:
     def _download_elsewhere(self, row: ChangeSegment, damage: BackendError) -> None:
         """Use another destination's copy, or give up a segment that has no intact one.
 
-        Raise `damage` while a copy cannot be read. One that is missing counts as such,
+        Raise `damage` while a copy cannot be read. A missing copy counts as unreadable,
         since its disk may not be mounted.
         """
         is_undecided = False

@@ -42,6 +42,7 @@ from clusters.models import (
     Place,
     Snapshot,
 )
+from clusters.models.change_log import discard_damaged
 from clusters.queries.backups.destination_repair import destination_repair
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
@@ -348,6 +349,26 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
         )
         sync_destinations()
         assert ChangeSegment.intact(cluster).filter(pk=row.pk).exists()
+
+
+def test_a_damaged_local_segment_is_replaced_once_a_copy_is_found(vault):
+    last = ChangeSegment.objects.latest("until")
+    cluster, segment = last.cluster_uuid, replace(last.segment, first=4)  # empty
+    log = ChangeLogFolder(wiring.get_snapshot_catalog().folder.root, cluster)
+    ChangeSegment.add(
+        cluster, segment, size=log.receive(segment, [pack_records(())])[0]
+    )
+    sync_destinations()
+    row = ChangeSegment.of(cluster, [segment]).get()
+    row.places.clear()  # as if the destination had been removed
+    (log.path / segment.name).write_bytes(b"damaged")
+    discard_damaged(cluster, segment)
+    Place.objects.update(listed_at=None)
+
+    sync_destinations()
+
+    assert ChangeSegment.intact(cluster).filter(pk=row.pk, is_here=True).exists()
+    assert log.read_bytes(segment) == pack_records(())
 
 
 def test_a_destination_before_its_first_sync_has_no_faults(vault):
