@@ -320,6 +320,11 @@ def discard_damaged(cluster_uuid: str, segment: Segment) -> None:
 @transaction.atomic
 def mark_damaged(cluster_uuid: str, segments: Iterable[Segment]) -> None:
     ChangeSegment.of(cluster_uuid, segments).update(is_damaged=True, wanted_here=False)
+    record_damage_gap(cluster_uuid)
+
+
+def record_damage_gap(cluster_uuid: str) -> None:
+    """Raise the warning `change_log_gap`."""
     ChangeRecorder.of(cluster_uuid).update(
         gap_at=timezone.now(), gap_reason=GapReason.DAMAGED
     )

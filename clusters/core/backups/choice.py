@@ -6,13 +6,14 @@ Branches and revisions decide what is newer. Times are Unix timestamps, and only
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Any
 
 from clusters.core.backups import choice_messages as messages
 from clusters.core.backups.change_log import GapReason, Segment, describe_lost_end
 from clusters.core.backups.history import Branch, History
 from clusters.core.backups.manifest import Manifest
-from clusters.core.backups.restore_window import Range, Run
+from clusters.core.backups.restore_window import Gap, Range, Run
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.health.revision_times import MAX_UNCERTAINTY, Sighting
 from clusters.core.text import Text
@@ -50,8 +51,8 @@ class Choice:
     `at` is the time of its data, as far as it is known. Writes in the last
     `uncertain_seconds` before a requested time may have later revisions. If it
     `is_replaced`, the cluster has been restored or reset since. The newest data lacks
-    `missing` revisions that the cluster is known to have had. A source that
-    `has_failed_test`, or is damaged, is chosen only if there is no other.
+    `missing` revisions that the cluster is known to have had. `has_failed_test` marks a
+    source that failed its test or is lost; it is chosen only if there is no other.
     """
 
     etcd_id: str
@@ -142,7 +143,7 @@ class _Chooser:
     def find_newest(self, branch: Branch, wanted: Wanted) -> Choice | None:
         failed = self._history.failed_revisions
         runs = (run for run in branch.runs if (branch.etcd_id, run.last) not in failed)
-        intact = (run for run in map(_without_lost_bases, runs) if run.bases)
+        intact = (run for run in runs if run.intact_bases)
         run = max(intact, key=lambda run: (run.last, run.log), default=None)
         seen = (s for s in self._times.sightings if s.lineage in branch.lineages)
         ends = (max(one.last, one.lost_to) for one in branch.runs)
@@ -198,7 +199,7 @@ class _Chooser:
         within = (one for one in select(window.recorded) if one.has(at))
         choices = (self._from_range(owners[one.run], one, at) for one in within)
         if not (found := list(filter(None, choices))):
-            self._refuse_gap(select(window.ranges), at)
+            self._refuse_gap(select(window.recorded), select(window.ranges), at)
             found = [self._from_sighting(seen, at) for seen in self._find_seen(at)]
         if len({(one.etcd_id, one.is_replaced, one.revision) for one in found}) > 1:
             raise messages.repeated_time_error(at, map(describe_choice, found))
@@ -213,25 +214,24 @@ class _Chooser:
         # A time follows its write by less than a second, except after a short outage.
         seconds = math.ceil(at - part.since) if at < segment.timed_from else 0
         seconds = max(seconds, 1)
-        if _without_lost_bases(found.run).find_base(revision):
-            choice = self._from_log(branch, found.run, revision, at)
-        else:
+        choice = self._from_log(branch, found.run, revision, at)
+        if choice and choice.has_failed_test:
             choice = self._find_on(branch, revision)
         timing = messages.describe_time(at, revision, seconds)
         return choice and replace(
             choice, at=at, timing=timing, uncertain_seconds=seconds
         )
 
-    def _refuse_gap(self, ranges: Sequence[Range], at: float) -> None:
-        earlier = (one for one in ranges if one.until < at)
-        later = (one for one in ranges if one.since > at)
-        before = max(earlier, key=lambda one: one.until, default=None)
-        after = min(later, key=lambda one: one.since, default=None)
+    def _refuse_gap(
+        self, recorded: Sequence[Range], restorable: Sequence[Range], at: float
+    ) -> None:
+        before, after = _find_neighbors(recorded, at)
         if before and after:
-            gaps = (gap for gap in self._history.window.gaps if gap.after is after)
-            reason = next((gap.reason for gap in gaps), GapReason.CLOCK)
-            if reason != GapReason.ENABLED:
-                raise messages.gap_error(reason, before, after)
+            pairs = pairwise(self._history.window.recorded)
+            reasons = (Gap(*pair).reason for pair in pairs if pair[1] is after)
+            if (reason := next(reasons, GapReason.CLOCK)) != GapReason.ENABLED:
+                earlier, later = _find_neighbors(restorable, at)
+                raise messages.gap_error(reason, earlier or before, later or after)
 
     def _find_seen(self, at: float) -> list[Sighting]:
         """Return the sightings before a time: several if it occurred more than once."""
@@ -289,7 +289,7 @@ class _Chooser:
             return replace(self._from_snapshot(branch, source), timing=timing)
         found = self.find_revision(revision)
         runs = (run for run in branch.runs if source.revision < revision <= run.last)
-        is_base = any(base.key == source.key for run in runs for base in run.bases)
+        is_base = any(b.key == source.key for run in runs for b in run.intact_bases)
         return replace(found, source=source) if is_base else found
 
     def _find_inherited(self, branch: Branch, revision: int) -> Choice | None:
@@ -310,7 +310,7 @@ class _Chooser:
                 start = min(one.since, end - 1) if end <= one.timed_from else end - 1
             if found := self._from_log(branch, run, revision, end):
                 timing = messages.describe_revision(revision, start, end)
-                if _without_lost_bases(run).find_base(revision):
+                if not found.has_failed_test:
                     return replace(found, timing=timing)
                 from_lost_base = replace(found, timing=timing)
         source = self._find_source(branch, revision)
@@ -366,12 +366,13 @@ class _Chooser:
     def _from_log(
         self, branch: Branch, run: Run, revision: int, at: float
     ) -> Choice | None:
-        # If only a lost base fits, reading it fails with the advice that applies.
-        intact = _without_lost_bases(run)
-        base = intact.find_base(revision, at) or run.find_base(revision, at)
+        base = run.find_base(revision, at)
         source = next((s for s in branch.snapshots if base and s.key == base.key), None)
+        if not (base and source):
+            return None
         timing = messages.describe_log_end(revision, at)
-        return self._build(branch, revision, at, source, timing) if source else None
+        found = self._build(branch, revision, at, source, timing)
+        return replace(found, has_failed_test=base.is_lost)
 
     def _build(
         self,
@@ -398,8 +399,13 @@ class _Chooser:
         return messages.compacted_error(field, revision, earlier, later)
 
 
-def _without_lost_bases(run: Run) -> Run:
-    return replace(run, bases=run.intact_bases)
+def _find_neighbors(
+    ranges: Sequence[Range], at: float
+) -> tuple[Range | None, Range | None]:
+    earlier = (one for one in ranges if one.until < at)
+    later = (one for one in ranges if one.since > at)
+    before = max(earlier, key=lambda one: one.until, default=None)
+    return before, min(later, key=lambda one: one.since, default=None)
 
 
 def _iter_ancestors(branch: Branch) -> Iterator[tuple[Branch, float]]:

@@ -60,14 +60,18 @@ class Run:
     def find_base(self, revision: int, at: float = 0) -> BaseSnapshot | None:
         """Return the last snapshot before a revision and time, for its users.
 
-        Without one, the first is used if its own history has the revision.
+        Without one, the first is used if its own history has the revision. A lost one
+        is the last resort: reading it fails with the advice that applies.
         """
         if not self.start <= revision <= self.last:
             return None
-        earlier = [base for base in self.bases if base.revision <= revision]
-        in_time = [base for base in earlier if not at or base.at <= at]
-        others = (base for base in self.bases if base.history_start <= revision)
-        return in_time[-1] if in_time else next(others, None)
+        for bases in (self.intact_bases, self.bases):
+            earlier = [base for base in bases if base.revision <= revision]
+            in_time = [base for base in earlier if not at or base.at <= at]
+            others = (base for base in bases if base.history_start <= revision)
+            if found := in_time[-1] if in_time else next(others, None):
+                return found
+        return None
 
     def select(self, after: int, last: int) -> list[Segment]:
         """Return the fewest segments that have the revisions in `(after, last]`."""
@@ -101,7 +105,7 @@ class Range:
     """A time, without a gap, in which each second can be restored.
 
     `cause` separates it from the previous range of its run; None after a silence. It is
-    DAMAGED after times that depend on a lost base, whatever their run.
+    DAMAGED if the preceding times were left out because their base is lost.
     """
 
     run: Run
@@ -135,6 +139,8 @@ class Gap:
     @property
     def has_revisions(self) -> bool:
         """Return whether each revision in it can be restored by its number."""
+        if self.after.cause == GapReason.DAMAGED:
+            return False
         earlier, later = self.before.run, self.after.run
         cause = self.reason if earlier.log == later.log else get_reason(later.log)
         is_continued = cause not in {GapReason.RESTORED, GapReason.RESET}
@@ -303,7 +309,7 @@ def _iter_restorable(recorded: Iterable[Range]) -> Iterator[Range]:
         found: Range | None = one
         if one.run.bases[0].is_lost:
             found = _from_base(one, one.run.intact_bases)
-        follows_loss |= found is not one
+        follows_loss |= found is None or found.since > one.since
         if found:
             yield replace(found, cause=GapReason.DAMAGED) if follows_loss else found
             follows_loss = False

@@ -32,7 +32,9 @@ from clusters.models.change_log import (
     load_bases,
     load_window,
     mark_damaged,
+    record_damage_gap,
 )
+from clusters.models.snapshot_damage import confirm_damage
 
 # A larger file would delay the uploads of new changes.
 _MAX_MERGED_BYTES = 8 << 20
@@ -115,7 +117,7 @@ class LogUpkeep:
             cluster_uuid=self._cluster, name__startswith=run.log, is_damaged=False
         )
         verified = rows.aggregate(last=Max("verified_revision"))["last"] or 0
-        for base, following in pairwise(run.bases):
+        for base, following in pairwise(run.intact_bases):
             is_due = following.revision > max(verified, base.revision)
             if is_due and following.key not in _incomparable:
                 self._compare(run, base, following)
@@ -134,7 +136,10 @@ class LogUpkeep:
                 found = compute_hash(data, *revisions, self._pace, changes)
         except DamagedSegmentError:
             raise
-        except (BackendError, CompactedError):  # its test restore reports a bad base
+        except BackendError:
+            confirm_damage(self._snapshots.root, base.key)
+            found = None
+        except CompactedError:
             found = None
         if found == expected.hash_kv:
             rows.update(verified_revision=expected.revision)
@@ -156,8 +161,11 @@ class LogUpkeep:
         runs, log = load_window(self._cluster).runs, self._row.log
         if not runs or runs[-1].log != log:
             return
-        bases = (base for base in load_bases(self._cluster) if base.log == log)
-        if all(base.is_lost or base.revision < runs[-1].start for base in bases):
+        own = (base for base in load_bases(self._cluster) if base.log == log)
+        bases = [base for base in own if base.revision >= runs[-1].start]
+        if all(base.is_lost for base in bases):
+            if bases and self._row.has_current_base():
+                record_damage_gap(self._cluster)
             self._row.request_base()
 
 

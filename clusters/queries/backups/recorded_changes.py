@@ -18,12 +18,13 @@ from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.change_log import Segment, get_etcd_id
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.restore_window import Run
-from clusters.core.errors import ConflictError
+from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.results import KeyValue
 from clusters.models import Cluster, Snapshot
 from clusters.models.change_log import discard_damaged, load_window, require_local
 from clusters.models.folder_identity import require_folder
+from clusters.models.snapshot_damage import confirm_damage
 from clusters.queries.backups.restore_window import to_datetime
 
 PAGE_SIZE = 100
@@ -119,10 +120,16 @@ def read_recorded_value(cluster: Cluster, key: bytes, revision: int) -> KeyValue
     )
     for run in runs:
         base = run.find_base(revision)
-        if base and (manifest := snapshots.manifest(base.key)):
-            changes = partial(read_events, uuid, run.select(base.revision, revision))
+        if not (base and (manifest := snapshots.manifest(base.key))):
+            continue
+        changes = partial(read_events, uuid, run.select(base.revision, revision))
+        try:
             with open_intact(snapshots, manifest) as data:
                 return find_key(data, key, revision, changes)
+        except BackendError as error:
+            if damage := confirm_damage(snapshots.root, base.key):
+                raise damage from error
+            raise
     return None
 
 

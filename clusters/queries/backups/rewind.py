@@ -288,7 +288,8 @@ def _warnings(point: Choice) -> Iterator[Text]:
         )
     if point.has_failed_test:
         yield say(
-            "The only snapshot is damaged or failed its test restore, so this may fail."
+            "The only snapshot with this data is damaged or failed its test restore, "
+            "so this may fail."
         )
     if point.is_replaced:
         yield say("This data is from before the cluster was restored or reset.")

@@ -194,6 +194,7 @@ def test_a_lost_base_is_passed_over_for_an_earlier_one():
 
     assert ask(model).source == first
     assert model.read(ask(model)) == model.data
+    assert ask(model, snapshot=second, revision=model.revision).source == first
     model.lost = {one.key for one in model.snapshots}
     assert ask(model).has_failed_test
 
@@ -242,7 +243,44 @@ def test_the_window_has_only_the_times_that_an_intact_base_reaches(is_compacted)
     assert found.first == (later.revision if is_compacted else whole.first)
     assert found.has(early.label) != is_compacted
     # Reading the lost base fails with an error that names its file.
-    assert ask(model, at=early.label).source == (base if is_compacted else later)
+    choice = ask(model, at=early.label)
+    assert choice.source == (base if is_compacted else later)
+    assert choice.has_failed_test == is_compacted
+
+
+def test_an_estimated_time_uses_an_earlier_base_if_the_last_one_is_lost():
+    model = recorded()
+    first, second = model.snapshots[-1], model.take_snapshot()
+    model.write()
+    model.toggle_recording()
+    model.wait()
+    model.check()
+    at, data = model.now, model.data
+    model.write()
+    model.compact()
+    model.take_snapshot()
+    model.lost = {second.key}
+
+    assert ask(model, at=at).source == first
+    assert model.read(ask(model, at=at)) == data
+
+
+def test_a_lost_base_does_not_refuse_the_time_before_its_log():
+    model = recorded()
+    model.toggle_recording()
+    model.write()
+    model.check()
+    at, source = model.now, model.take_snapshot()
+    model.write()
+    model.record()
+    model.lost = {model.snapshots[-1].key}
+    model.write()
+    model.compact()
+    model.take_snapshot()
+    model.write()
+
+    assert [gap.reason for gap in model.history().window.gaps] == [GapReason.DAMAGED]
+    assert ask(model, at=at).source == source
 
 
 def test_a_log_with_a_lost_base_is_a_gap_between_its_neighbors():

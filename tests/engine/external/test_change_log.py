@@ -45,6 +45,7 @@ from clusters.models import (
 from clusters.models.history import load_history
 from clusters.models.snapshot_damage import confirm_damage, record_damage
 from clusters.queries.backups import recorded_changes
+from clusters.queries.backups.recorded_changes import read_recorded_value
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
 from tests.backups import test_rewind as files
@@ -389,9 +390,31 @@ def test_a_damaged_base_leaves_the_window_and_leads_to_another(log, keys):
         log.take_base()
         log.keep_up()
         assert not scheduler.start_base_snapshot(log.row)
+    assert "change_log_gap" in warnings()
     window = restore_window("prod")
     assert (window.problem, window.ranges[-1].last_revision) == ("", last)
     assert log.write(revision=last).revision == last
+
+
+@pytest.mark.parametrize("reader", ["comparison", "value"])
+def test_a_reader_of_the_log_records_a_damaged_base(log, keys, reader):
+    with log.recording():
+        log.take_base()
+        base = Snapshot.objects.get()
+        revision = log.reach(put(keys, a="1"))
+        log.reach(put(keys, a="2"))
+        log.take_snapshot()
+    flip_byte(log.catalog.folder.data(base.key))
+    read = partial(read_recorded_value, log.cluster, keys.key("a"), revision)
+
+    if reader == "comparison":
+        log.keep_up()
+    else:
+        with pytest.raises(ConflictError, match="damaged"):
+            read()
+
+    assert load_history(log.uuid).lost == {base.key}
+    assert read().mod_revision == revision
 
 
 def add_destination(folder, **secrets):
