@@ -4,12 +4,12 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from django.db.models import QuerySet
+from django.db.models import Exists, OuterRef, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.backups.faulty_files import is_repairable
 from clusters.core.backups.key_file import KEY_FILE
-from clusters.models import ChangeSegment, Cluster, Place, Snapshot
+from clusters.models import ChangeSegment, Cluster, Place, PlaceCopy, Snapshot
 from clusters.models.encryption import DecryptionError
 from clusters.models.key_files import load_key_files
 from clusters.queries.backups.destinations import find_destination
@@ -19,8 +19,9 @@ from clusters.queries.backups.destinations import find_destination
 class DestinationRepair:
     """Damaged copies and the files of each cluster's last drill, by their paths.
 
-    The panel can copy `files` again, and no longer has the `lost` ones. A worker has
-    yet to write those that are `pending`.
+    The panel can copy `files` again, and no longer has the `lost` ones. A damaged copy
+    stops counting as lost once a newer snapshot is there. A worker has yet to write
+    the files that are `pending`.
     """
 
     files: tuple[str, ...]
@@ -34,15 +35,23 @@ def destination_repair(name: str) -> DestinationRepair:
     faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
     copies = place.copies.filter(is_damaged=True, snapshot__deleted_at=None)
     suffix = ".db.age" if place.is_encrypted else ".db"
-    damaged = {key + suffix for key in copies.values_list("snapshot__key", flat=True)}
-    files = damaged | {file.name for file in faulty if is_repairable(file)}
+    newer = PlaceCopy.usable().filter(
+        place=place,
+        snapshot__in=Snapshot.taken.filter(deleted_at=None),
+        snapshot__cluster_uuid=OuterRef("snapshot__cluster_uuid"),
+        snapshot__taken_at__gt=OuterRef("snapshot__taken_at"),
+    )
+    rows = copies.annotate(has_newer=Exists(newer))
+    damaged = {k + suffix: n for k, n in rows.values_list("snapshot__key", "has_newer")}
+    files = damaged.keys() | {file.name for file in faulty if is_repairable(file)}
     files = {path for path in files if not _is_original_lost(path)}
+    newest = {path for path, has_newer in damaged.items() if not has_newer}
     needs_passphrase = False
     with suppress(DecryptionError):  # the destination's status reports it
         needs_passphrase = KEY_FILE in files and load_key_files(place).needs_passphrase
     return DestinationRepair(
         files=tuple(sorted(files)),
-        lost=tuple(sorted(damaged.union(file.name for file in faulty) - files)),
+        lost=tuple(sorted(newest.union(file.name for file in faulty) - files)),
         pending=tuple(place.files_to_repair or ()),
         needs_passphrase=needs_passphrase,
     )
