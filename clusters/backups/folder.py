@@ -129,13 +129,24 @@ class SnapshotFolder:
     def change(self, key: str, **changes: Any) -> None:
         """Update fields of a manifest. The caller must exclude other writers."""
         found = self.manifest(key)
-        if found is None or replace(found, **changes) == found:
-            return
+        if found and replace(found, **changes) != found:
+            self.replace_manifest(key, replace(found, **changes))
+
+    def has_damaged_manifest(self, key: str) -> bool:
+        """Return whether the file can be read, but has no manifest."""
+        path = self._path(key, _MANIFEST_SUFFIX)
+        try:
+            Manifest.from_json(read_json(path))
+        except ValueError:
+            return os.access(path, os.R_OK)
+        return False
+
+    def replace_manifest(self, key: str, manifest: Manifest) -> None:
         manifest_path = self._path(key, _MANIFEST_SUFFIX)
         # Not a `.part`: cleanup would rename that while it is half written.
         part = manifest_path.with_name(f".{manifest_path.name}.new")
         with translate_os_errors(self._root):
-            _write_manifest(part, replace(found, **changes))
+            _write_manifest(part, manifest)
             part.rename(manifest_path)
 
     def remove(self, key: str) -> None:

@@ -5,11 +5,20 @@ import mmap
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from clusters.backups.bbolt import DamagedDatabaseError, map_file
+from clusters.backups.bbolt import map_file
 from clusters.backups.folder import SnapshotFolder
 from clusters.backups.snapshot_keys import translate_read_errors
-from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY, Manifest
+from clusters.core.errors import BackendError
 from clusters.disk import translate_os_errors
+
+
+class DamagedSnapshotError(BackendError):
+    """The file of the snapshot `key` does not have its manifest's checksum."""
+
+    def __init__(self, key: str) -> None:
+        super().__init__(FILE_DAMAGED, code="snapshot_damaged", advice=USE_A_COPY)
+        self.key = key
 
 
 @contextmanager
@@ -19,6 +28,6 @@ def open_intact(folder: SnapshotFolder, manifest: Manifest) -> Iterator[mmap.mma
     with translate_read_errors(), path.open("rb") as file:
         # Damaged values would otherwise get a valid checksum.
         if hashlib.file_digest(file, "sha256").hexdigest() != manifest.sha256:
-            raise DamagedDatabaseError
+            raise DamagedSnapshotError(manifest.key)
         with map_file(file) as data, translate_os_errors(path.parent):
             yield data

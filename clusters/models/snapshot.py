@@ -22,9 +22,13 @@ ORDER = Coalesce("ordered_at", "taken_at")
 IS_BACKUP = models.Q(is_point_in_time=False, is_for_analysis=False)
 # Those that are deleted soon, and therefore are not copied to destinations.
 STAYS_LOCAL = models.Q(is_for_analysis=True, pinned=False)
-# Without `has_key`, the negation would also drop the manifests that lack the key.
-_IS_DAMAGED = models.Q(manifest__has_key="damaged", manifest__damaged=True)
-IS_COPYABLE = models.Q(~STAYS_LOCAL, ~_IS_DAMAGED, is_here=True, deleted_at=None)
+# Without `has_key`, its negation would also drop the manifests that lack the key.
+IS_DAMAGED = models.Q(manifest__has_key="damaged", manifest__damaged=True)
+IS_COPYABLE = models.Q(~STAYS_LOCAL, ~IS_DAMAGED, is_here=True, deleted_at=None)
+# Those to download from a destination: on request, or to replace a damaged file.
+NEEDS_DOWNLOAD = models.Q(deleted_at=None) & (
+    models.Q(wanted_here=True, is_here=False) | models.Q(IS_DAMAGED, is_here=True)
+)
 
 
 class _TakenManager(models.Manager["Snapshot"]):

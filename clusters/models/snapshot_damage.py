@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable
+from datetime import datetime
 from pathlib import Path
 
 from django.db import transaction
@@ -11,14 +12,15 @@ from clusters.core.backups.manifest import FILE_DAMAGED
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models.destination import PlaceCopy
-from clusters.models.snapshot import Snapshot
+from clusters.models.snapshot import NEEDS_DOWNLOAD, Snapshot
 
 
 @transaction.atomic
 def record_damage(key: str) -> None:
     """Mark a file as damaged, until a download or a test restore succeeds.
 
-    The catalog's next maintenance copies the mark to the manifest.
+    The catalog's next maintenance copies the mark to the manifest, and the next sync
+    of a destination replaces the file with its copy.
     """
     rows = Snapshot.objects.filter(key=key)
     if row := rows.select_for_update().first():
@@ -55,15 +57,27 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
     if row.manifest.get("sha256", "") in {"", checksum}:
         return None
     record_damage(key)
-    advice = say("No destination has a copy. Use another snapshot.")
+    advice = say(
+        "No destination has an intact copy of snapshot {id}. Use another snapshot. If "
+        "the panel chose this one, try again: it now chooses other data.",
+        id=str(row.pk)[:8],
+    )
     if usable:
         advice = say(
-            "The destination {name} has a copy. Move {path} out of the snapshot folder "
-            "and retry: the panel then downloads the copy.",
+            "The destination {name} has a copy of snapshot {id}. Try again when the "
+            "panel has downloaded it.",
             name=usable[0].place.name,
-            path=str(path),
+            id=str(row.pk)[:8],
         )
     return ConflictError(FILE_DAMAGED, code="snapshot_damaged", advice=advice)
+
+
+def is_being_replaced(key: str, since: datetime) -> bool:
+    """Return whether a copy has replaced the file `since` then, or is about to."""
+    rows = Snapshot.objects.filter(key=key)
+    needed = rows.filter(NEEDS_DOWNLOAD)
+    copies = PlaceCopy.usable().filter(snapshot__in=needed, place__code="")
+    return copies.exists() or rows.filter(fetched_at__gte=since).exists()
 
 
 def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
@@ -74,7 +88,8 @@ def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
         ),
         code="copy_damaged",
         advice=say(
-            "Use another snapshot. If you can put an intact file back there, choose "
+            "Use another snapshot. If the panel chose this one, try again: it now "
+            "chooses other data. If you can put an intact file back there, choose "
             "Fetch on the Backups tab or run `etcdpanel snapshot download` afterwards."
         ),
     )

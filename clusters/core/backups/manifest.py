@@ -28,8 +28,8 @@ RECORDED_SNAPSHOT = "recorded"
 REWOUND_SNAPSHOT = "rewound"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
-    "If a destination has a copy, move the .db file out of the snapshot folder and "
-    "retry: the panel then downloads the copy. Otherwise restore another snapshot."
+    "Try again: if a destination has a copy, the panel downloads it. Otherwise use "
+    "another snapshot."
 )
 # IDs derive from the snapshot's key, so they stay the same in a new database.
 _ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")

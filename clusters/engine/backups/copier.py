@@ -22,6 +22,7 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
+from clusters.models.snapshot import NEEDS_DOWNLOAD
 from clusters.models.snapshot_capacity import get_keys_in_use
 from clusters.models.snapshot_damage import record_damage
 
@@ -47,9 +48,9 @@ def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
 
 
 def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
-    """Return the copies that were requested on the panel's disk."""
-    wanted = PlaceCopy.usable().filter(place=destination, snapshot__wanted_here=True)
-    return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
+    """Return the copies that are needed on the panel's disk."""
+    wanted = Snapshot.objects.filter(NEEDS_DOWNLOAD)
+    return PlaceCopy.usable().filter(place=destination, snapshot__in=wanted)
 
 
 class SnapshotCopier:
@@ -90,11 +91,12 @@ class SnapshotCopier:
                 log.warning("%s at %s: %s", row, self._destination, error.text)
                 pending.update(is_damaged=True)
                 return
-            if manifest.damaged:
-                self._catalog.clear_damage(row.key)
             Snapshot.objects.filter(pk=row.pk).update(
                 is_here=True, wanted_here=False, fetched_at=timezone.now()
             )
+            if manifest.damaged:
+                log.warning("%s was damaged; its copy has replaced it", row)
+                self._catalog.clear_damage(row.key)
 
     def delete_removed(self) -> None:
         """Delete the copies of deleted snapshots, unless another panel needs them."""
@@ -108,6 +110,7 @@ class SnapshotCopier:
     def upload(self, row: Snapshot) -> bool:
         """Upload one snapshot; False if it was deleted meanwhile, or is damaged."""
         self._pace.check()
+        self._catalog.repair_manifest(row.key)
         manifest = self._catalog.folder.manifest(row.key)
         if manifest is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
             raise BackendError(

@@ -128,7 +128,12 @@ class CopyInspector:
         own = rows.filter(copies__place=self._place, copies__is_foreign=False)
         if _is_missing(error) and not own.exists():
             return None
+        self.mark_copy(key, is_damaged=not _is_missing(error))
         return _build_fault(self._files.data_path(key), rows.first(), error)
+
+    def mark_copy(self, key: str, *, is_damaged: bool) -> None:
+        """Record what reading a copy showed, for the disk cap and for downloads."""
+        self._place.copies.filter(snapshot__key=key).update(is_damaged=is_damaged)
 
     def find_segment_fault(
         self, segment: Segment, error: BackendError

@@ -212,6 +212,7 @@ class _Download:
                     stored = iter(partial(file.read, _CHUNK_BYTES), b"")
                     chunks = verify_checksum(self._files.decrypt(stored), source.sha256)
                     work.folder.save(source, work.paced(chunks), work.pace)
+            self._inspector.mark_copy(source.key, is_damaged=False)
         except BackendError as error:
             work.pace()
             path.unlink(missing_ok=True)

@@ -1,7 +1,11 @@
 """Run one attempt at a step: observe, evaluate, check the fence, apply, verify."""
 
+from datetime import datetime
 from typing import Any
 
+from django.utils import timezone
+
+from clusters.backups.snapshot_files import DamagedSnapshotError
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.outcome import Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
@@ -156,6 +160,7 @@ def _execute(job: Job) -> Outcome:
     )
     if can_skip and lost_hosts.is_known_unusable(job):
         return lost_hosts.skipped_outcome(job)
+    began = timezone.now()
     try:
         return _attempt(handler, job)
     except BackendError as error:
@@ -167,17 +172,25 @@ def _execute(job: Job) -> Outcome:
             # An election ends quickly; a Docker restart takes longer.
             retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
             return NotYet(why=error.text, retry_in=retry_in)
-        return _build_failure(job, error)
+        return _handle_error(job, error, began)
 
 
-def _build_failure(job: Job, error: BackendError) -> Failed:
-    source = get_source_snapshot(job) if error.code in _DAMAGE_CODES else None
-    if source and (
-        found := confirm_damage(job.backends.catalog.folder.root, source.key)
-    ):
-        return Failed(code=error.code, why=found.text, advice=found.advice)
+def _handle_error(job: Job, error: BackendError, began: datetime) -> Outcome:
+    if key := _find_suspect_snapshot(job, error):
+        found = confirm_damage(job.backends.catalog.folder.root, key)
+        if waiting := restore.await_replacement(key, began):
+            return waiting
+        if found:
+            return Failed(code=error.code, why=found.text, advice=found.advice)
     advice = error.advice if job.spec.is_managed else external_advice(error)
     return Failed(code=error.code, why=error.text, advice=advice)
+
+
+def _find_suspect_snapshot(job: Job, error: BackendError) -> str:
+    if isinstance(error, DamagedSnapshotError):
+        return error.key
+    source = get_source_snapshot(job) if error.code in _DAMAGE_CODES else None
+    return source.key if source else ""
 
 
 def _attempt(handler: StepHandler, job: Job) -> Outcome:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from django.db import transaction
+from django.db.models import Q
 from django.utils import timezone
 
 from clusters.backups.folder import SnapshotFolder
@@ -35,12 +36,13 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
+from clusters.models.change_log import load_window, record_damage_gap
 from clusters.models.clock_guard import check_clock
 from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.panel_state import may_make_changes
-from clusters.models.snapshot import STAYS_LOCAL
+from clusters.models.snapshot import NEEDS_DOWNLOAD, STAYS_LOCAL
 from clusters.models.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
@@ -152,6 +154,7 @@ class SnapshotCatalog:
         Returns None if no destination has a usable copy.
         """
         require_folder(self.folder.root)
+        self.repair_manifest(key)
         remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
         copies = PlaceCopy.usable().filter(snapshot__in=remote)
         destinations = list(Place.objects.filter(copies__in=copies))
@@ -165,6 +168,17 @@ class SnapshotCatalog:
                 why=Text.from_json(destinations[0].reason),
             )
         return say("The snapshot is being copied to the panel's disk.")
+
+    def repair_manifest(self, key: str) -> None:
+        """Write a manifest again from its row, if the file is damaged."""
+        if not self.folder.has_damaged_manifest(key):
+            return
+        with transaction.atomic():
+            rows = Snapshot.objects.filter(key=key, is_here=True, deleted_at=None)
+            if row := rows.select_for_update().first():
+                log.warning("The manifest of %s was damaged; writing it again", row)
+                manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
+                self.folder.replace_manifest(key, manifest)
 
     def record_verification(self, key: str, verification: Mapping[str, Any]) -> None:
         """Store a verification result in the manifest and in the database."""
@@ -274,6 +288,9 @@ class SnapshotCatalog:
         without_files = Snapshot.objects.filter(
             is_here=False, is_settled=True, copies=None
         )
+        for row in without_files.filter(deleted_at=None):
+            if row.key in load_window(row.cluster_uuid).base_keys:
+                record_damage_gap(row.cluster_uuid)
         without_files.delete()
 
     def _apply_pending_changes(self) -> None:
@@ -317,10 +334,8 @@ class SnapshotCatalog:
         }
         migrations = ClusterMigration.objects.filter(operation__in=running)
         busy |= set(map(str, migrations.values_list("source", flat=True)))
-        downloading = Snapshot.objects.filter(wanted_here=True).values_list(
-            "key", flat=True
-        )
-        for key in unfinished - set(downloading):
+        downloading = Snapshot.objects.filter(Q(wanted_here=True) | NEEDS_DOWNLOAD)
+        for key in unfinished - set(downloading.values_list("key", flat=True)):
             if key.partition("/")[0] not in busy:
                 with _logging_failure(key):
                     self.folder.clean_up(key)

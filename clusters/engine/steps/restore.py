@@ -8,6 +8,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from django.utils import timezone
+
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.lease_remainders import (
     copy_without_remainders,
@@ -43,7 +45,7 @@ from clusters.engine.steps.restore_state import (
 )
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
-from clusters.models.snapshot_damage import confirm_damage
+from clusters.models.snapshot_damage import confirm_damage, is_being_replaced
 
 _RESTORED, _PREPARED, _HAS_REMAINDERS = "restored", "prepared", "has_remainders"
 
@@ -275,17 +277,28 @@ def _build_restore_request(
     )
 
 
+def await_replacement(key: str, since: datetime) -> NotYet | None:
+    """Wait while a copy replaces a file that was found damaged after `since`."""
+    if not is_being_replaced(key, since):
+        return None
+    start_downloads()
+    why = say("The snapshot's file is damaged, and is being replaced with its copy.")
+    # Each attempt reads the whole file.
+    return NotYet(why=why, retry_in=3)
+
+
 def await_download(job: Job) -> Outcome:
     """Wait for the snapshot's download from a destination; fail if none has it."""
-    reason = job.backends.catalog.request_download(job.spec.snapshot)
+    began, catalog = timezone.now(), job.backends.catalog
+    reason = catalog.request_download(job.spec.snapshot)
     start_downloads()
     if reason is None and get_source_snapshot(job) is not None:
         # The download ended after the step had looked for the file.
         reason = say("The snapshot is being copied to the panel's disk.")
     if reason:
         return NotYet(why=reason, retry_in=1)
-    if found := confirm_damage(job.backends.catalog.folder.root, job.spec.snapshot):
-        return Failed(
+    if found := confirm_damage(catalog.folder.root, job.spec.snapshot):
+        return await_replacement(job.spec.snapshot, began) or Failed(
             code=found.code, why=found.text, advice=found.advice, touched=False
         )
     return Failed(

@@ -59,8 +59,8 @@ def require_stored(name: str, revision: int, row: Snapshot | None) -> Snapshot:
     if row:
         return row
     text = say(
-        "Only the running cluster has revision {revision}. Take a snapshot of {name}, "
-        "then try again.",
+        "No backup has revision {revision}. Unless etcd has compacted it, a new "
+        "snapshot will: take one of {name}, then try again.",
         revision=revision,
         name=name,
     )

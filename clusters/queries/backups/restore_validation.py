@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from clusters.core.auth.state import AuthState
 from clusters.core.backups.manifest import Manifest
-from clusters.core.errors import NotFoundError, Problem
+from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.quantities import format_in_unit, get_unit_name
@@ -15,6 +15,7 @@ from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, Snapshot
 from clusters.models.auth import AuthObservation
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.queries.backups.restored_users import restored_user_warnings
 from clusters.queries.cluster_rows import observed_facts
 
@@ -63,7 +64,14 @@ def in_place_problems(
 def in_place_warnings(
     cluster: Cluster, spec: ClusterSpec, row: Snapshot
 ) -> Iterator[Problem]:
-    """Yield the warnings about the quota and the users; this reads the file."""
+    """Yield the warnings about damage, the quota and users; this reads the file."""
+    if find_lost_keys([row]):
+        text = say(
+            "The snapshot {id} is damaged and has no intact copy, so the restore will "
+            "probably fail. Choose other data.",
+            id=str(row.pk)[:8],
+        )
+        yield advisory_problem("accept", "snapshot_damaged", text)
     manifest = Manifest.from_json(row.manifest)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
     if 0 < quota <= manifest.size:

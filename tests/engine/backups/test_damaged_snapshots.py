@@ -1,5 +1,7 @@
 """Damage that a reader finds in a snapshot's file or copy is recorded and explained."""
 
+import json
+from datetime import timedelta
 from unittest.mock import MagicMock
 
 import pytest
@@ -15,11 +17,14 @@ from clusters.engine import wiring
 from clusters.engine.analysis.history import read_history
 from clusters.engine.backups import key_comparison
 from clusters.engine.backups.key_comparison import find_snapshot_file
+from clusters.engine.steps import restore
 from clusters.management.commands import save_snapshot
-from clusters.models import Place, Snapshot
+from clusters.models import Cluster, Place, Snapshot
 from clusters.models.history import load_history
 from clusters.models.snapshot_damage import confirm_damage
 from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.backups.restore_validation import in_place_problems
+from clusters.queries.backups.snapshots import get_snapshot
 from tests.engine.backups import test_destination_sync as syncing
 from tests.engine.backups.test_destination_sync import row, sync_destinations
 from tests.engine.conftest import ACTOR
@@ -85,25 +90,82 @@ def read(request, manage, admin_client, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("spoil", [flip_byte, truncate])
-def test_a_reader_records_a_damaged_file_and_names_its_copy(
+def test_a_reader_records_a_damaged_file_and_its_copy_replaces_it(
     take, add, home, read, spoil
 ):
     add()
     taken = take()
     sync_destinations()
     Snapshot.objects.update(proven_at=timezone.now())
-    spoil(file := data_file(home))
+    intact, catalog = (
+        (file := data_file(home)).read_bytes(),
+        wiring.get_snapshot_catalog(),
+    )
+    spoil(file)
 
     told = read(taken)
 
-    assert f"The destination nas has a copy. Move {file} " in told
-    sync_destinations()
+    assert f"The destination nas has a copy of snapshot {str(taken.pk)[:8]}." in told
+    catalog.maintain()
     assert (row().proof_failed, row().proven_at) == (True, None)
     if spoil is flip_byte:
-        assert wiring.get_snapshot_catalog().folder.manifest(taken.key).damaged
+        assert catalog.folder.manifest(taken.key).damaged
+    sync_destinations()
+    assert (file.read_bytes(), row().proof_failed) == (intact, False)
+    assert not catalog.folder.manifest(taken.key).damaged
+
+
+@pytest.mark.parametrize("is_copy_damaged", [False, True])
+@pytest.mark.parametrize("spoil", [flip_byte, truncate])
+def test_a_restore_waits_for_the_copy_of_a_damaged_file(
+    take, add, finish, monkeypatch, spoil, is_copy_damaged
+):
+    folder, taken = add(), take()
+    sync_destinations()
+    spoil(file := wiring.get_snapshot_catalog().folder.data(taken.key))
+    damaged = file.read_bytes()
+    if is_copy_damaged:
+        flip_byte(data_file(folder))
+    monkeypatch.setattr(restore, "start_downloads", sync_destinations)
+
+    done = finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+
+    assert (done.state == "succeeded") != is_copy_damaged
+    if is_copy_damaged:
+        assert file.read_bytes() == damaged  # most of it may still be readable
+        problems = in_place_problems(Cluster.objects.get(), get_snapshot(taken.pk))
+        assert [(p.code, p.is_advisory) for p in problems] == [
+            ("snapshot_damaged", True)
+        ]
+
+
+@pytest.mark.parametrize("is_copied_first", [False, True])
+def test_a_damaged_manifest_is_written_again(take, add, home, finish, is_copied_first):
+    taken = take()
+    (manifest := data_file(home).with_suffix(".json")).write_text('{"cluster": ')
+    if is_copied_first:
+        add()
+        sync_destinations()
+        assert row().places == ("nas",)
+
+    done = finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+
+    assert done.state == "succeeded"
+    assert json.loads(manifest.read_text())["sha256"] == taken.manifest["sha256"]
+
+
+def test_a_lost_copy_counts_until_a_newer_snapshot_is_copied(take, add, home):
+    folder, taken = add(), take()
     lose_original(home)
+    flip_byte(data_file(folder))
     fetch()
-    assert (row().is_here, row().proof_failed) == (True, False)
+    Snapshot.objects.update(taken_at=taken.taken_at - timedelta(minutes=1))
+    assert destination_repair("nas").lost
+
+    take()
+    sync_destinations()
+
+    assert not destination_repair("nas").lost
 
 
 @pytest.mark.parametrize(

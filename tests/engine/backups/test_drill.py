@@ -401,6 +401,16 @@ def test_one_repair_replaces_a_missing_manifest_and_damaged_data(nas, drill):
     assert drill().passed
 
 
+def test_a_drill_records_whether_the_copy_is_damaged(nas, drill):
+    intact = (file := next(nas.glob("*/*.db"))).read_bytes()
+    flip_byte(file)
+    assert not drill().passed
+    assert syncs.row().damaged_places == ("nas",)
+    file.write_bytes(intact)
+    assert drill().passed
+    assert syncs.row().damaged_places == ()
+
+
 def test_a_large_archive_is_read_in_slices(take, add, drill, monkeypatch):
     monkeypatch.setattr(destination, "lock_identity", lock_quickly)
     folder = add(passphrase=syncs.PASSPHRASE)

@@ -569,25 +569,22 @@ def run_repair(manage, monkeypatch):
 
 def damage_original():
     Snapshot.objects.update(proven_at=timezone.now())
-    flip_byte(file := max(wiring.get_snapshot_catalog().folder.root.glob(SNAPSHOT)))
-    return file
+    flip_byte(max(wiring.get_snapshot_catalog().folder.root.glob(SNAPSHOT)))
 
 
 def test_a_snapshot_is_listed_as_damaged_until_its_copy_replaces_it(
     vault, finish, manage
 ):
-    file, row = damage_original(), Snapshot.objects.get()
+    damage_original()
+    row = Snapshot.objects.get()
+    Place.objects.update(code="place_unreachable")  # or the restore would wait
     done = finish(actions.restore_in_place(ACTOR, row.pk, confirm="a"))
     listed = manage("list_snapshots").out
     assert "verification failed" in listed
     assert Snapshot.objects.get(pk=row.pk).proven_at is None
-    assert str(file) in str(done.advice)
-    assert "vault" in str(done.advice)
+    assert f"vault has a copy of snapshot {str(row.pk)[:8]}." in done.advice
     assert not drill()
 
-    file.unlink()
-    wiring.get_snapshot_catalog().index()
-    actions.fetch_snapshot(ACTOR, row.pk)
     sync_destinations()
     assert "verification failed" not in manage("list_snapshots").out
 

@@ -13,6 +13,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions.backups.restore_past import restore_past_keys
 from clusters.actions.backups.rewind import preview_past_snapshot, take_past_snapshot
 from clusters.backups.change_log import CHANGES, pack_records
 from clusters.backups.folder import SnapshotFolder
@@ -25,6 +26,7 @@ from clusters.core.backups.destinations import (
     DestinationRequest,
     DestinationSecrets,
 )
+from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import ConflictError, SpecError
 from clusters.engine.backups import scheduler
 from clusters.engine.change_log import recording, upkeep
@@ -32,6 +34,7 @@ from clusters.engine.change_log.recorder import Recorder
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog import change_logs as retention
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.engine.steps import restore as restore_steps
 from clusters.etcd.compat import etcdrpc
 from clusters.models import (
     ChangeRecorder,
@@ -45,6 +48,7 @@ from clusters.models import (
 from clusters.models.history import load_history
 from clusters.models.snapshot_damage import confirm_damage, record_damage
 from clusters.queries.backups import recorded_changes
+from clusters.queries.backups.past_checks import Moment
 from clusters.queries.backups.recorded_changes import read_recorded_value
 from clusters.queries.backups.restore_window import restore_window
 from tests import dependencies
@@ -415,6 +419,42 @@ def test_a_reader_of_the_log_records_a_damaged_base(log, keys, reader):
 
     assert load_history(log.uuid).lost == {base.key}
     assert read().mod_revision == revision
+
+
+@pytest.mark.parametrize("has_copy", [False, True])
+def test_a_restore_of_the_latest_data_gets_past_a_damaged_base(
+    log, keys, finish, tmp_path, monkeypatch, has_copy
+):
+    if has_copy:
+        add_destination(tmp_path / "nas")
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+        log.take_snapshot()
+        last = log.reach(put(keys, a="2"))
+    sync()
+    monkeypatch.setattr(restore_steps, "start_downloads", sync)
+    damaged = Snapshot.objects.first()
+    flip_byte(log.catalog.folder.data(damaged.key))
+
+    if not has_copy:
+        selection = KeySelection(prefix=keys.prefix)
+        restore = restore_past_keys(ACTOR, "prod", Moment(at="latest"), selection)
+        assert "try again" in finish(restore).advice
+        assert load_history(log.uuid).lost == {damaged.key}
+
+    assert log.write(at="latest").revision == last
+
+
+def test_the_loss_of_a_base_snapshots_files_is_a_gap(log, keys):
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+    log.catalog.folder.data(Snapshot.objects.get().key).unlink()
+
+    log.catalog.maintain()
+
+    assert "change_log_gap" in warnings()
 
 
 def add_destination(folder, **secrets):
