@@ -1,12 +1,14 @@
 """Confirm, record and explain damage to a snapshot's file or to its copies."""
 
 import hashlib
+import os
 from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
 
 from django.db import transaction
 from django.db.models import Q
+from django.utils import timezone
 
 from clusters.core.backups.manifest import FILE_DAMAGED
 from clusters.core.errors import ConflictError
@@ -52,22 +54,23 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
     try:
         with path.open("rb") as file:
             checksum = hashlib.file_digest(file, "sha256").hexdigest()
+            is_replaced = not os.path.samestat(os.fstat(file.fileno()), path.stat())
     except OSError:
         return None
-    if row.manifest.get("sha256", "") in {"", checksum}:
+    if is_replaced or row.manifest.get("sha256", "") in {"", checksum}:
         return None
     record_damage(key)
     advice = say(
         "No destination has an intact copy of snapshot {id}. Use another snapshot. If "
-        "the panel chose this one, try again: it now chooses other data.",
+        "the panel chose this one, try again: it now prefers any other.",
         id=str(row.pk)[:8],
     )
     if usable:
         advice = say(
-            "The destination {name} has a copy of snapshot {id}. Try again when the "
-            "panel has downloaded it.",
+            "The destination {name} has a copy. Try again when the panel has replaced "
+            "{path} with it.",
             name=usable[0].place.name,
-            id=str(row.pk)[:8],
+            path=str(path),
         )
     return ConflictError(FILE_DAMAGED, code="snapshot_damaged", advice=advice)
 
@@ -77,7 +80,9 @@ def is_being_replaced(key: str, since: datetime) -> bool:
     rows = Snapshot.objects.filter(key=key)
     needed = rows.filter(NEEDS_DOWNLOAD)
     copies = PlaceCopy.usable().filter(snapshot__in=needed, place__code="")
-    return copies.exists() or rows.filter(fetched_at__gte=since).exists()
+    if copies.exists():
+        return True
+    return rows.filter(fetched_at__range=(since, timezone.now())).exists()
 
 
 def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
@@ -89,7 +94,7 @@ def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
         code="copy_damaged",
         advice=say(
             "Use another snapshot. If the panel chose this one, try again: it now "
-            "chooses other data. If you can put an intact file back there, choose "
+            "prefers any other. If you can put an intact file back there, choose "
             "Fetch on the Backups tab or run `etcdpanel snapshot download` afterwards."
         ),
     )

@@ -190,9 +190,9 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
 
 @atomic_action("snapshot.fetch", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
 def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
-    """Download a snapshot that exists only at a destination."""
+    """Download a snapshot that exists only at a destination, or is damaged here."""
     row = get_snapshot(snapshot_id)
-    if row.is_here:
+    if row.is_here and not (row.manifest.get("damaged") and row.copies.exists()):
         return row
     if not row.copies.exists():
         text = say("No backup destination has this snapshot anymore.")

@@ -91,9 +91,9 @@ class SnapshotCopier:
                 log.warning("%s at %s: %s", row, self._destination, error.text)
                 pending.update(is_damaged=True)
                 return
-            Snapshot.objects.filter(pk=row.pk).update(
-                is_here=True, wanted_here=False, fetched_at=timezone.now()
-            )
+            rows = Snapshot.objects.filter(pk=row.pk)
+            rows.update(is_here=True, wanted_here=False, fetched_at=timezone.now())
+            rows.exclude(deleted_at=None).update(is_settled=False)  # deleted meanwhile
             if manifest.damaged:
                 log.warning("%s was damaged; its copy has replaced it", row)
                 self._catalog.clear_damage(row.key)

@@ -128,7 +128,8 @@ class CopyInspector:
         own = rows.filter(copies__place=self._place, copies__is_foreign=False)
         if _is_missing(error) and not own.exists():
             return None
-        self.mark_copy(key, is_damaged=not _is_missing(error))
+        if not _is_missing(error):  # the next listing forgets a missing copy
+            self.mark_copy(key, is_damaged=True)
         return _build_fault(self._files.data_path(key), rows.first(), error)
 
     def mark_copy(self, key: str, *, is_damaged: bool) -> None:

@@ -42,7 +42,7 @@ from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.panel_state import may_make_changes
-from clusters.models.snapshot import NEEDS_DOWNLOAD, STAYS_LOCAL
+from clusters.models.snapshot import IS_DAMAGED, NEEDS_DOWNLOAD, STAYS_LOCAL
 from clusters.models.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
@@ -148,14 +148,21 @@ class SnapshotCatalog:
         )
         return max((int(s) + 1 if s.isdecimal() else 1 for s in suffixes), default=0)
 
+    def find_local(self, key: str) -> Manifest | None:
+        """Return a snapshot's manifest, unless its file must be downloaded first."""
+        damaged = Snapshot.objects.filter(IS_DAMAGED, key=key, deleted_at=None)
+        has_copy = PlaceCopy.usable().filter(snapshot__in=damaged).exists()
+        return None if has_copy else self.folder.manifest(key)
+
     def request_download(self, key: str) -> Text | None:
-        """Request a remote-only snapshot and return the download's status.
+        """Request a remote-only or damaged snapshot and return the download's status.
 
         Returns None if no destination has a usable copy.
         """
         require_folder(self.folder.root)
         self.repair_manifest(key)
-        remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
+        rows = Snapshot.objects.filter(key=key, deleted_at=None)
+        remote = rows.filter(Q(is_here=False) | IS_DAMAGED)
         copies = PlaceCopy.usable().filter(snapshot__in=remote)
         destinations = list(Place.objects.filter(copies__in=copies))
         if not destinations:

@@ -278,7 +278,7 @@ def _build_restore_request(
 
 
 def await_replacement(key: str, since: datetime) -> NotYet | None:
-    """Wait while a copy replaces a file that was found damaged after `since`."""
+    """Retry if a copy is replacing the damaged file, or has done so after `since`."""
     if not is_being_replaced(key, since):
         return None
     start_downloads()

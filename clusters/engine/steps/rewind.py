@@ -149,7 +149,7 @@ class RewindSnapshot(StepHandler):
         key = point["snapshot"] or get_step_result(job, StepKind.SAVE_HISTORY)["key"]
         # A source that has arrived just now must be compared before it is used.
         awaits_source = any(isinstance(file, Manifest) for file in awaited)
-        source = None if awaits_source else catalog.folder.manifest(key)
+        source = None if awaits_source else catalog.find_local(key)
         names = ("cluster_id", "revision", "data_time", "uncertain_seconds")
         owner = point.get("owner", {})
         folder = owner.get("cluster_uuid", key.partition("/")[0])
@@ -213,11 +213,11 @@ def _compare(
     last = survivors.find_last_segments(history, rival)
     if ChangeSegment.of(survivor.cluster_uuid, last).filter(is_here=False).exists():
         return rival, last
-    folder, pace = job.backends.catalog.folder, partial(_check_stop, job)
-    if not last and rival.source and folder.manifest(rival.source.key) is None:
+    catalog, pace = job.backends.catalog, partial(_check_stop, job)
+    if not last and rival.source and catalog.find_local(rival.source.key) is None:
         return rival, [rival.source]
     with _discarding_damage(survivor):
-        if survivors.has_all_writes(folder, survivor, rival, last, pace):
+        if survivors.has_all_writes(catalog.folder, survivor, rival, last, pace):
             return None, ()
     job.scratch[_LACKS] = str(rival.revision)
     return rival, ()

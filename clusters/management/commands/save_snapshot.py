@@ -46,7 +46,8 @@ class Command(PanelCommand):
         if self.stderr.isatty() and not args.json:  # a name selects the newest one
             for line in snapshot_table([queries.snapshot_row(snapshot_id)]):
                 self.stderr.write(line, style_func=str)
-        if not actions.fetch_snapshot(self.actor, snapshot_id).is_here:
+        actions.fetch_snapshot(self.actor, snapshot_id)
+        if queries.snapshot_row(snapshot_id).is_coming:
             if not args.json:
                 self.print_line(_("Copying it to the panel's disk first."))
             wait_until(

@@ -310,6 +310,7 @@ def _row(
         verification = say("verification failed: {why}", why=reason)
     copies = sorted(row.copies.all(), key=lambda copy: copy.place.name)
     has_usable_copy = not all(copy.is_damaged for copy in copies)
+    is_needed = manifest.damaged if row.is_here else row.wanted_here
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,
@@ -340,7 +341,7 @@ def _row(
         uploaded=manifest.uploaded,
         is_external=bool(manifest.external),
         is_here=row.is_here,
-        is_coming=row.wanted_here and not row.is_here and has_usable_copy,
+        is_coming=is_needed and has_usable_copy,
         places=tuple(copy.place.name for copy in copies),
         damaged_places=tuple(copy.place.name for copy in copies if copy.is_damaged),
     )

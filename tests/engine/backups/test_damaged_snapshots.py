@@ -1,6 +1,8 @@
 """Damage that a reader finds in a snapshot's file or copy is recorded and explained."""
 
+import hashlib
 import json
+import shutil
 from datetime import timedelta
 from unittest.mock import MagicMock
 
@@ -105,9 +107,9 @@ def test_a_reader_records_a_damaged_file_and_its_copy_replaces_it(
 
     told = read(taken)
 
-    assert f"The destination nas has a copy of snapshot {str(taken.pk)[:8]}." in told
+    assert f"nas has a copy. Try again when the panel has replaced {file} " in told
     catalog.maintain()
-    assert (row().proof_failed, row().proven_at) == (True, None)
+    assert (row().proof_failed, row().proven_at, row().is_coming) == (True, None, True)
     if spoil is flip_byte:
         assert catalog.folder.manifest(taken.key).damaged
     sync_destinations()
@@ -137,6 +139,9 @@ def test_a_restore_waits_for_the_copy_of_a_damaged_file(
         assert [(p.code, p.is_advisory) for p in problems] == [
             ("snapshot_damaged", True)
         ]
+        flip_byte(data_file(folder))  # back to what it was
+        fetch()
+        assert not row().proof_failed
 
 
 @pytest.mark.parametrize("is_copied_first", [False, True])
@@ -152,6 +157,20 @@ def test_a_damaged_manifest_is_written_again(take, add, home, finish, is_copied_
 
     assert done.state == "succeeded"
     assert json.loads(manifest.read_text())["sha256"] == taken.manifest["sha256"]
+
+
+def test_a_file_that_is_replaced_while_it_is_checked_is_not_marked(
+    take, home, monkeypatch
+):
+    taken, digest = take(), hashlib.file_digest
+    intact = shutil.copy(file := data_file(home), home / "intact")
+    flip_byte(file)
+    monkeypatch.setattr(
+        hashlib, "file_digest", lambda *given: intact.replace(file) and digest(*given)
+    )
+
+    assert confirm_damage(wiring.get_snapshot_catalog().folder.root, taken.key) is None
+    assert not row().proof_failed
 
 
 def test_a_lost_copy_counts_until_a_newer_snapshot_is_copied(take, add, home):

@@ -582,7 +582,8 @@ def test_a_snapshot_is_listed_as_damaged_until_its_copy_replaces_it(
     listed = manage("list_snapshots").out
     assert "verification failed" in listed
     assert Snapshot.objects.get(pk=row.pk).proven_at is None
-    assert f"vault has a copy of snapshot {str(row.pk)[:8]}." in done.advice
+    assert "vault has a copy" in done.advice
+    assert row.key in done.advice
     assert not drill()
 
     sync_destinations()

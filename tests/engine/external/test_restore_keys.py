@@ -255,7 +255,7 @@ def test_damaged_snapshot_is_neither_compared_nor_restored(keys):
         with pytest.raises(ConflictError) as raised:
             keys.compare()
         assert raised.value.code == "snapshot_damaged"
-        assert "No destination has a copy" in str(raised.value.advice)
+        assert "No destination has an intact copy" in str(raised.value.advice)
     assert keys.restore(compared).error_code == "snapshot_damaged"
     assert keys.values() == {}
     gc.collect()  # psycopg warns of a connection that a read has left open
