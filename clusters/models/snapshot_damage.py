@@ -46,10 +46,10 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
     """
     if (row := Snapshot.objects.filter(key=key).first()) is None:
         return None
-    copies = list(row.copies.select_related("place").order_by("place__name"))
-    usable = [copy for copy in copies if not copy.is_damaged]
+    copies = row.copies.select_related("place").order_by("is_damaged", "place__name")
     if not row.is_here:
-        return _copy_damaged_error(copies[0]) if copies and not usable else None
+        best = copies.first()
+        return _copy_damaged_error(best) if best and best.is_damaged else None
     path = root / f"{key}.db"
     try:
         with path.open("rb") as file:
@@ -65,11 +65,12 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
         "the panel chose this one, try again: it now prefers any other.",
         id=str(row.pk)[:8],
     )
-    if usable:
+    # Only now: a download may have failed while the file was read.
+    if usable := copies.filter(is_damaged=False).first():
         advice = say(
             "The destination {name} has a copy. Try again when the panel has replaced "
             "{path} with it.",
-            name=usable[0].place.name,
+            name=usable.place.name,
             path=str(path),
         )
     return ConflictError(FILE_DAMAGED, code="snapshot_damaged", advice=advice)
