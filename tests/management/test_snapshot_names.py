@@ -13,6 +13,7 @@ from clusters.engine.backups import scheduler
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.history import load_history
 from clusters.models.snapshot_capacity import get_keys_in_use
+from clusters.models.snapshot_damage import record_damage
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.lookup import find_snapshot
 from tests import builders
@@ -80,6 +81,15 @@ def test_a_point_in_time_that_was_just_restored_counts_as_newer_data(store):
     assert choose(load_history(old.cluster_uuid)).source.key == restored.key
     (warning,) = newer_data_warnings(old)
     assert "`a --at latest`" in str(warning.text)
+
+
+def test_the_restored_data_is_not_newer_than_a_damaged_snapshot_after_it(moved, store):
+    empty, copied = moved
+    damaged = store_after_cut_over(store, empty)
+    record_damage(damaged.key)
+
+    assert choose(load_history(empty.cluster_uuid)).source.key == copied.key
+    assert not list(newer_data_warnings(damaged))
 
 
 def test_that_snapshot_stays_until_the_target_has_its_own(moved, store):

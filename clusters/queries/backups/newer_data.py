@@ -35,6 +35,8 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
             )
             if count <= 0:
                 continue
+        elif wanted.snapshot:  # its branch has no usable data, so the source is older
+            continue
         text = say(
             "{what} For the data of {when} UTC, choose the newest data on the Restore "
             "page, or give `etcdpanel cluster restore` the arguments `{id} --at "
