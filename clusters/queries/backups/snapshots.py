@@ -88,6 +88,10 @@ class SnapshotRow:
     damaged_places: tuple[str, ...] = ()
 
     @property
+    def intact_places(self) -> list[str]:
+        return [name for name in self.places if name not in self.damaged_places]
+
+    @property
     def keys_told(self) -> str:
         """Return the key count with thousands separators."""
         return f"{self.keys:,}"

@@ -81,6 +81,18 @@ def test_removal_requires_the_name_as_confirmation(visitor, db):
     assert not Place.objects.exists()
 
 
+def test_a_damaged_copy_is_listed_only_as_damaged(visitor, db, settings, tmp_path):
+    settings.PANEL_HOME = tmp_path
+    visitor.post("/destinations/new/", **FOLDER)
+    row = store_snapshot(tmp_path)
+    PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row, is_damaged=True)
+
+    text = visitor.get("/snapshots/").text
+
+    assert "damaged at nas" in text
+    assert "also at" not in text
+
+
 def test_remote_snapshot_is_fetched_before_a_download(visitor, db, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     visitor.post("/destinations/new/", **FOLDER)
