@@ -25,6 +25,17 @@ def find_stored_rival(history: History, survivor: Manifest) -> Choice | None:
     return found[0] if len(found) == 1 else None
 
 
+def find_lost_rival(history: History, survivor: Manifest) -> Manifest | None:
+    """Return the snapshot that would be the rival if it had an intact file."""
+    branch, rival = history.find_branch(survivor), find_stored_rival(history, survivor)
+    later = (
+        one
+        for one in (branch.snapshots if branch else ())
+        if one.key in history.lost and (not rival or one.revision > rival.revision)
+    )
+    return max(later, key=lambda one: one.revision, default=None)
+
+
 def find_last_segments(history: History, rival: Choice) -> list[Segment]:
     """Return the segment that has the rival's last change, if there is one."""
     log = get_log(rival.source.change_log) if rival.source else ""

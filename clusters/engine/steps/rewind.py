@@ -22,6 +22,7 @@ from clusters.core.backups.change_log import (
 )
 from clusters.core.backups.choice import Choice
 from clusters.core.backups.manifest import (
+    FILE_DAMAGED,
     REWOUND_SNAPSHOT,
     BranchPosition,
     Manifest,
@@ -173,18 +174,10 @@ class RewindSnapshot(StepHandler):
             result = {name: getattr(written, name) for name in names}
             return Done(message=_describe_written(written), result=result)
         if observed is None:
-            return Done(
-                message=say("not needed: no stored data is ahead of the survivor")
-            )
+            return Done(message=_describe_no_rival(job))
         outcome = _check_source(job, observed)
         if observed.survivor and (why := _find_obstacle(job, observed, outcome)):
-            text = say(
-                "The survivor's data is used. It has revision {own}, and the stored "
-                "data has revision {revision}. {why}",
-                own=observed.survivor.revision,
-                revision=observed.revision,
-                why=why,
-            )
+            text = _describe_survivor(observed.survivor, observed.revision, why)
             return Done(message=text)
         return outcome
 
@@ -221,6 +214,24 @@ def _compare(
             return None, ()
     job.scratch[_LACKS] = str(rival.revision)
     return rival, ()
+
+
+def _describe_no_rival(job: Job) -> Text:
+    if survivor := get_saved_snapshot(job, StepKind.TAKE_OFFLINE_SNAPSHOT):
+        history = load_history(survivor.cluster_uuid)
+        if lost := survivors.find_lost_rival(history, survivor):
+            return _describe_survivor(survivor, lost.revision, FILE_DAMAGED)
+    return say("not needed: no stored data is ahead of the survivor")
+
+
+def _describe_survivor(survivor: Manifest, stored_revision: int, why: Text) -> Text:
+    return say(
+        "The survivor's data is used. It has revision {own}, and the stored "
+        "data has revision {revision}. {why}",
+        own=survivor.revision,
+        revision=stored_revision,
+        why=why,
+    )
 
 
 def _find_obstacle(job: Job, observed: RewindState, outcome: Outcome | None) -> Text:

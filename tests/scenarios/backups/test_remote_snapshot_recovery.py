@@ -89,20 +89,24 @@ def test_it_replaces_a_deposed_leaders_unacknowledged_writes(driven, nas):
     assert "key-kept" in str(key)
 
 
-@pytest.mark.parametrize("copy", ["intact", "damaged", "deleted"])
+@pytest.mark.parametrize("copy", ["intact", "damaged", "known as damaged", "deleted"])
 def test_a_survivor_keeps_its_later_writes(driven, nas, copy):
     *followers, leader = create(driven, nas)
     assert put(leader, "key-before")
     take_remote_snapshot(driven)
     assert put(leader, "key-after")
     (file,) = nas.glob("*/*.db")
-    if copy == "damaged":
+    if "damaged" in copy:
         file.write_bytes(file.read_bytes()[::-1])
     elif copy == "deleted":
         file.unlink()
+    if copy == "known as damaged":
+        path = f"/snapshots/{driven.get('/snapshots/')['results'][0]['id']}/"
+        driven.ask("POST", f"{path}fetch/")
+        until(lambda: driven.get(path)["damaged_places"])
 
     report = recover_without(driven, followers)
 
     assert len(keys(driven, "a")) == 2
     if copy != "deleted":  # a sync may have noticed that first
-        assert ("The survivor's data is used." in report) == (copy == "damaged")
+        assert ("The survivor's data is used." in report) == ("damaged" in copy)
