@@ -7,7 +7,7 @@ UP := $(PYTHON) -m etcdpanel.up
 PRODUCT := $(VENV)/.installed-requirements
 TOOLS := $(VENV)/.installed-requirements-dev
 
-.PHONY: help run demo stop demo-clean test test-ci test-all check bench soak soak-panel screenshots docs lock translations
+.PHONY: help run demo stop demo-clean test test-ci test-all check shell bench soak soak-panel screenshots docs lock translations
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s%s\n", $$1, $$2 }' Makefile
@@ -39,6 +39,9 @@ test-ci: $(TOOLS) ## the other in-process tests and the real core tests; needs t
 
 test-all: $(TOOLS) ## every test; needs the test bed; all three take SUBJECT and RESUME
 	@$(RUN_TIER) all $(SUBJECT)
+
+shell: $(TOOLS) ## open a shell that, like the tests, cannot reach other machines
+	@exec $(PYTHON) -m tests.isolation
 
 # Cheapest first, so that a typo is reported within a second.
 check: $(TOOLS) ## lint, types, import contracts, templates, migrations

@@ -4,11 +4,10 @@ A missing dependency skips the test, naming the command that installs it, or fai
 when CI=true. Environment variables override the test bed's `env` file.
 """
 
-import ctypes
 import os
 import shutil
 import socket
-import threading
+import struct
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -17,13 +16,14 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from tests.isolation import is_isolated, namespaces
+from tests.isolation.leaks import find_default_routes
 from tests.machines.bed import IMAGE, Bed
 from tests.tiers import require_real_mark
 
 Dependency = TypeVar("Dependency")
 
 UP = "tests/testbed/up"
-CLONE_NEWNET = 0x40000000
 COREDNS = "coredns/coredns:1.15.0"
 
 
@@ -53,11 +53,25 @@ def etcd_dir(line: str) -> Path:
 def engine(name: str) -> str:
     """Return the URL of a Docker engine: "old" is Debian's, "new" the newest."""
     url = _setting(f"ETCDPANEL_TEST_ENGINE_{name.upper()}")
-    return require(
+    found = require(
         url if url and _listens(url) else None,
         f"the {name} Docker engine does not answer",
         _install_command(f"engine-{name} images"),
     )
+    if leaks := _find_leaks_of(found):
+        reason = f"{found} is outside the test bed's namespace: {'; '.join(leaks)}"
+        pytest.fail(f"{reason}. Restart it with tests/testbed/down", pytrace=False)
+    return found
+
+
+def _find_leaks_of(url: str) -> list[str]:
+    """Check the engine's own routes: a Unix socket can lead to any namespace."""
+    if not is_isolated() or not url.startswith("unix://"):
+        return []
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(urlsplit(url).path)
+        peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4)
+    return find_default_routes(*struct.unpack("i", peer))
 
 
 @contextmanager
@@ -71,7 +85,7 @@ def network_of(name: str) -> Iterator[None]:
     if namespace is None:
         yield
         return
-    with Path(f"/proc/self/task/{threading.get_native_id()}/ns/net").open() as home:
+    with namespaces.NETWORK.open() as home:
         with Path(f"/var/run/netns/{namespace}").open() as away:
             _enter(away.fileno())
         try:
@@ -246,10 +260,15 @@ def nginx_image() -> str:
     return _image("old", "nginx:stable", "production")
 
 
-def wheels_dir() -> Path:
-    """Return the folder with a wheel for each line of requirements.txt."""
-    found = _testbed_file("wheels/.built")
-    return require(found, "no wheels", _install_command("production")).parent
+def wheels_dir(kind: str = "locked") -> Path:
+    """Return the "locked" packages with their build tools, or the "newest" ones."""
+    found = _testbed_file(f"wheels/{kind}/.built")
+    return require(found, "no wheels", _install_command("wheels")).parent
+
+
+def base_image() -> str:
+    """Return the image on which the panel's own is built without a package index."""
+    return _image("old", "etcdpanel/base-with-wheels:bookworm", "stack-images")
 
 
 def _testbed_file(name: str) -> Path | None:
@@ -313,7 +332,4 @@ def _listens(url: str) -> bool:
 
 
 def _enter(namespace: int) -> None:
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.setns(namespace, CLONE_NEWNET) != 0:
-        number = ctypes.get_errno()
-        raise OSError(number, f"setns: {os.strerror(number)}")
+    namespaces.call("setns", namespace, namespaces.CLONE_NEWNET)

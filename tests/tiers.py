@@ -16,6 +16,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.isolation import REFUSAL, is_isolated
+
 VARIABLE = "ETCDPANEL_TEST_TIER"
 CORE_FILE = Path("tests/data/core_tests.txt")
 # All tests in these folders are real, and need no mark.
@@ -160,6 +162,12 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     )
     _in_process_test = item.nodeid if current_tier() and not may_use_test_bed else ""
     return (yield)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    if item.get_closest_marker("real") and not is_isolated():
+        pytest.fail(f"{REFUSAL}.", pytrace=False)
 
 
 def _check_extended(case: pytest.Item, mark: pytest.Mark) -> None:

@@ -1,6 +1,5 @@
 """A private resolv.conf for local processes, which have no --dns option."""
 
-import ctypes
 import errno
 import os
 import tempfile
@@ -9,9 +8,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from tests.isolation.namespaces import CLONE_NEWNS, call
 from tests.up.panels import until
 
-CLONE_NEWNS = 0x00020000
 MS_BIND = 4096
 MS_REC = 16384
 MS_PRIVATE = 1 << 18
@@ -33,11 +32,11 @@ def resolver_of(*name_servers: str) -> Iterator[None]:
         file.writelines(f"nameserver {address}\n" for address in name_servers)
         file.flush()
         Path(file.name).chmod(0o644)
-        _call("unshare", CLONE_NEWNS)
+        call("unshare", CLONE_NEWNS)
         try:
-            _call("mount", b"none", b"/", None, MS_REC | MS_PRIVATE, None)
+            call("mount", b"none", b"/", None, MS_REC | MS_PRIVATE, None)
             target = str(RESOLV_CONF.resolve()).encode()
-            _call("mount", file.name.encode(), target, None, MS_BIND, None)
+            call("mount", file.name.encode(), target, None, MS_BIND, None)
             yield
         finally:
             until(lambda: _try_enter_namespace(home.fileno()))
@@ -51,16 +50,9 @@ def _try_enter_namespace(namespace: int) -> bool:
     they are joined.
     """
     try:
-        _call("setns", namespace, CLONE_NEWNS)
+        call("setns", namespace, CLONE_NEWNS)
     except OSError as error:
         if error.errno != errno.EINVAL:
             raise
         return False
     return True
-
-
-def _call(name: str, *arguments: int | bytes | None) -> None:
-    libc = ctypes.CDLL(None, use_errno=True)
-    if getattr(libc, name)(*arguments) != 0:
-        number = ctypes.get_errno()
-        raise OSError(number, f"{name}: {os.strerror(number)}")

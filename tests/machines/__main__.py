@@ -11,7 +11,6 @@ from tests.machines.machine_set import (
     remove_unowned_sets,
     run_set,
 )
-from tests.machines.switch import remove_range_route
 
 # By file name: the kind, number and name prefix of the machines.
 KEPT_SETS = {
@@ -42,8 +41,6 @@ def down(bed: Bed) -> None:
     for file in KEPT_SETS:
         (bed.folder / file).unlink(missing_ok=True)
     remove_unowned_sets(bed, kept_too=True)
-    if not any(bed.sets.iterdir()):
-        remove_range_route()
 
 
 def exists(bed: Bed) -> bool:

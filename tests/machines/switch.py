@@ -11,7 +11,6 @@ from dataclasses import dataclass
 
 from tests.machines.bed import execute
 
-RANGE = "10.97.0.0/16"
 NUMBERS = range(1, 255)
 
 
@@ -46,8 +45,6 @@ class Switch:
         ).stdout
 
     def create(self) -> None:
-        # Without it, packets to a removed set would leave by the default route.
-        execute("ip", "route", "replace", "unreachable", RANGE)
         execute("ip", "netns", "add", self.namespace)
         _batch(
             (),
@@ -119,10 +116,6 @@ class Switch:
     def _apply(self, changes: Iterable[str]) -> None:
         table = "\n".join(("*filter", *changes, "COMMIT", ""))
         execute(*self._inside, "iptables-restore", "--noflush", stdin=table)
-
-
-def remove_range_route() -> None:
-    execute("ip", "route", "delete", "unreachable", RANGE, check=False)
 
 
 def _batch(prefix: tuple[str, ...], *commands: str) -> None:

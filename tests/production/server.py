@@ -1,17 +1,16 @@
 """A machine with systemd, on which the guide's commands install the panel."""
 
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.machines.bed import Bed
 from tests.machines.credentials import Credentials
 from tests.machines.machine import Machine
 from tests.machines.machine_set import run_set
 from tests.offline import OFFLINE
+from tests.packages import build_wheel
 from tests.production import guide
 from tests.production.client import ProxiedPanel
 from tests.scenarios.panels import NEW_TOKEN
@@ -25,7 +24,7 @@ PROCESSES = (*WORKERS, *WEBS, "etcdpanel.scheduler")
 _ENVIRONMENT = OFFLINE | {
     "ETCDPANEL_ETCD_DIRS": ":".join(f"/opt/etcd-{line}" for line in RELEASES),
     "CURL_CA_BUNDLE": "/opt/given/ca.pem",
-    "UV_FIND_LINKS": "/opt/wheels",
+    "UV_FIND_LINKS": "/opt/wheels/locked,/opt/wheels/newest",
     "UV_OFFLINE": "1",
 }
 
@@ -73,8 +72,7 @@ class Server:
 @contextmanager
 def install_server(folder: Path) -> Iterator[Server]:
     bed = dependencies.server_bed()
-    build = [dependencies.uv(), "build", "--quiet", "--wheel", "--out-dir", folder]
-    subprocess.run([*build, ROOT], check=True)
+    build_wheel(folder)
     with run_set(bed, "systemd", 1, prefix="server") as machines:
         (machine,) = machines
         Credentials(machines.folder).issue_server_certificate(folder, machine.address)
@@ -90,7 +88,7 @@ def _provide_offline(bed: Bed, machine: Machine, folder: Path) -> None:
     """Copy what a server with a network would download."""
     copies = {
         folder: "/opt/given",
-        dependencies.wheels_dir(): "/opt/wheels",
+        dependencies.wheels_dir().parent: "/opt/wheels",
         dependencies.uv().resolve(): "/usr/local/bin/uv",
         **{dependencies.etcd_dir(line): f"/opt/etcd-{line}" for line in RELEASES},
     }

@@ -61,9 +61,9 @@ def cluster_name():
 
 
 @pytest.fixture
-def compose(tmp_path, cluster_name):
+def compose(cluster_name):
     """A project whose image is built. It is removed before the cluster's network."""
-    project = stack.Compose(tmp_path)
+    project = stack.Compose()
     project.build()
     return project
 

@@ -18,9 +18,10 @@ START, USE, DIAGNOSE = re.findall(r"```sh\n(.*?)```", TEXT, re.DOTALL)
 @pytest.fixture
 def shell(tmp_path):
     """Return a function that runs a script with this test's names, port and image."""
-    project = stack.Compose(tmp_path)
+    project = stack.Compose()
     project.build()
     in_folder = partial(run, tmp_path, project.environment)
+    assert "127.0.0.1:8000" in START
     offline = " ".join(f"--env {name}" for name in OFFLINE)
 
     def run_script(script):
@@ -55,6 +56,7 @@ def test_a_cluster_returns_in_a_new_container_and_can_be_diagnosed(shell):
         until(partial(shell, read), holds=lambda output: "world" in output)
 
     # The members are in the panel's network. The user has no name and no home there.
+    assert all(part in DIAGNOSE for part in ("--network host", "127.0.0.1:2379"))
     script = DIAGNOSE.replace("--network host", "--network container:panel")
     script = script.replace("$(id -u)", "4321").replace(":2379", ":23791").rstrip()
     report = shell(f"chmod 755 .; {script} --cluster --analyze || [ $? = 5 ]")

@@ -7,6 +7,8 @@ is configured.
 import os
 from pathlib import Path
 
+from tests import isolation
+
 SYSTEM = ("/usr/bin", "/bin", "/usr/sbin", "/sbin")
 # Name prefixes of the programs that belong to test dependencies.
 DEPENDENCY_PREFIXES = (
@@ -24,6 +26,7 @@ def bare_environment(folder: Path) -> dict[str, str]:
     for program in _programs():
         (programs / program.name).symlink_to(program)
     return {
+        isolation.VARIABLE: os.environ[isolation.VARIABLE],
         "PATH": str(programs),
         "HOME": str(home),
         "ETCDPANEL_TESTBED": str(bed),

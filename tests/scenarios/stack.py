@@ -4,9 +4,7 @@ import fcntl
 import json
 import os
 import subprocess
-import sys
 from contextlib import suppress
-from pathlib import Path
 from types import SimpleNamespace
 
 import docker.errors
@@ -17,29 +15,21 @@ from tests.offline import OFFLINE
 from tests.ports import free_port
 from tests.scenarios.panels import CLUSTER_FACTS, PanelClient, engine_client, unique
 
-BASE = "etcdpanel/base:bookworm"
 # Kept on the engine between runs, so that the next build reuses its layers.
 IMAGE = "etcdpanel:scenarios"
 BUILD_SECONDS = 900
 SECONDS = 300
 LOG_LINES = "200"
-PIP = {
-    "index-url": "PIP_INDEX_URL",
-    "extra-index-url": "PIP_EXTRA_INDEX_URL",
-    "trusted-host": "PIP_TRUSTED_HOST",
-}
 
 
 class Compose:
     """One Compose project on the old engine."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self) -> None:
         engine = dependencies.engine("old")
         self.project = unique("stack")
         self._filter = {"label": f"com.docker.compose.project={self.project}"}
         self.port = free_port()
-        self.override = folder / "build.json"
-        self.override.write_text(json.dumps(_build_override()))
         foreign = ("ETCDPANEL_", "COMPOSE_", "DOCKER_")
         inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         self.environment = {
@@ -48,14 +38,14 @@ class Compose:
             "DOCKER_HOST": engine,
             # Use the legacy builder; BuildKit would need a plugin on this engine.
             "DOCKER_BUILDKIT": "0",
-            "BASE_IMAGE": BASE,
+            "BASE_IMAGE": dependencies.base_image(),
             "ETCDPANEL_IMAGE": IMAGE,
             "ETCDPANEL_PORT": str(self.port),
             "ETCDPANEL_DOCKER_SOCKET": engine.removeprefix("unix://"),
         }
 
     def __call__(self, *arguments: str, seconds: float = SECONDS) -> str:
-        files = ("-f", "docker-compose.dev.yml", "-f", str(self.override))
+        files = ("-f", "docker-compose.dev.yml")
         done = subprocess.run(
             [dependencies.compose_binary(), "-p", self.project, *files, *arguments],
             env=self.environment,
@@ -142,30 +132,6 @@ class Stack(PanelClient):
         psql = ("exec", "-T", "postgres", "psql", "--username=etcdpanel", "-At")
         facts = self.compose(*psql, "--command", CLUSTER_FACTS % f"'{name}'")
         return json.loads(facts.strip() or "{}").get("probed_at", 0)
-
-
-def _build_override() -> dict:
-    """Return a Compose override that builds with this machine's package index."""
-    build = {"network": "host", "args": _package_index()}
-    services = ("migrate", "web", "worker", "beat")
-    return {"services": {name: {"build": build} for name in services}}
-
-
-def _package_index() -> dict[str, str]:
-    listed = subprocess.run(
-        [sys.executable, "-m", "pip", "config", "list"],
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,  # without pip there is no configuration
-    )
-    found = {}
-    for line in listed.stdout.splitlines():
-        name, _, value = line.partition("=")
-        option = name.rpartition(".")[2]
-        if option in PIP:
-            found[PIP[option]] = value.strip("'")
-    return found
 
 
 def _image_id() -> str | None:

@@ -21,13 +21,13 @@ LINE = "3.6"
 
 
 @pytest.fixture(scope="module")
-def compose(tmp_path_factory):
+def compose():
     client = engine_client()
     found = client.images.list("postgres:15")  # the last one that the part builds
     client.close()
     command = "tests/testbed/up stack-images"
     dependencies.require(found or None, "no images for the Compose stack", command)
-    compose = Compose(tmp_path_factory.mktemp("compose"))
+    compose = Compose()
     compose.build()
     try:
         compose.up()

@@ -11,6 +11,7 @@ import pytest
 from etcdpanel.home import ROOT, Home
 from tests import dependencies
 from tests.offline import OFFLINE
+from tests.packages import build_wheel, uv_environment
 from tests.ports import free_port
 from tests.scenarios.panels import PanelClient, home_of, ports, remove_members
 from tests.up.panels import Panel
@@ -18,46 +19,37 @@ from tests.up.panels import Panel
 pytestmark = pytest.mark.real
 
 STARTED = re.compile(r"^etcd\d +[0-9a-f]+ +started ", re.MULTILINE)
-NO_INDEX = re.compile(
-    "Failed to fetch|Could not connect|Connection error|NewConnection"
-)
 
 
 def run(*command, where, **environment):
-    """Run a command in the given empty folder; a package index is required."""
+    """Run a command in the given empty folder."""
     foreign = ("ETCDPANEL_", "DJANGO_", "PYTEST_", "PYTHON", "XDG_", "VIRTUAL_ENV")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
     where.mkdir(exist_ok=True)
     done = subprocess.run(
         [str(word) for word in command],
-        env={**inherited, **OFFLINE, **environment},
+        env={**inherited, **OFFLINE, **uv_environment(), **environment},
         cwd=where,
         capture_output=True,
         text=True,
         timeout=600,
         check=False,
     )
-    output = done.stdout + done.stderr
-    if done.returncode and NO_INDEX.search(output):
-        dependencies.require(
-            None, "no package index answers", "a connection to PyPI or a mirror"
-        )
-    assert done.returncode == 0, output
+    assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("wheel")
-    run(dependencies.uv(), "build", "--wheel", "--out-dir", folder, ROOT, where=folder)
-    return next(folder.glob("*.whl"))
+    return build_wheel(tmp_path_factory.mktemp("wheel"))
 
 
 def test_wheel_contains_all_assets_and_nothing_else(wheel):
     names = set(zipfile.ZipFile(wheel).namelist())
 
     version = wheel.name.split("-")[1]
-    own = {"clusters", "etcdpanel", f"etcdpanel-{version}.dist-info"}
+    own = {"clusters", "etcdpanel"}
+    own |= {f"etcdpanel-{version}.{kind}" for kind in ("data", "dist-info")}
     assert {name.split("/")[0] for name in names} == own
     for path in (*ROOT.glob("templates/**/*.html"), *ROOT.glob("docs/**/*.*")):
         assert f"etcdpanel/{path.relative_to(ROOT)}" in names

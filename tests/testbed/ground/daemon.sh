@@ -21,9 +21,9 @@ start_daemon() { # name, command…
   local name=$1 pid
   shift
   mkdir -p "$run" "$bed/log"
-  # The locks of this script (8 and 9) must not live on in the daemon, and its temporary
-  # folder is deleted before the daemon exits.
-  env -u TMPDIR setsid "$@" >"$bed/log/$name.log" 2>&1 </dev/null 8>&- 9>&- &
+  # The host's namespace (7) and the locks of this script (8 and 9) must not live on in
+  # the daemon, and its temporary folder is deleted before the daemon exits.
+  env -u TMPDIR setsid "$@" >"$bed/log/$name.log" 2>&1 </dev/null 7<&- 8>&- 9>&- &
   pid=$!
   echo "$pid $(started_at "$pid")" >"$run/$name.pid"
   [ -z "${started_list:-}" ] || echo "$name" >>"$started_list"

@@ -27,7 +27,7 @@ go_build() { # folder of go.mod, folder of the programs, NAME=PACKAGE…
   mkdir -p "$out"
   for pair in "$@"; do
     (cd "$module" && CGO_ENABLED=${CGO_ENABLED:-0} GOFLAGS=-mod=readonly GOGC=400 \
-      go build -buildvcs=false -trimpath -ldflags "-s -w ${go_ldflags:-}" -tags "${go_tags:-}" \
+      outside go build -buildvcs=false -trimpath -ldflags "-s -w ${go_ldflags:-}" -tags "${go_tags:-}" \
       -gcflags "all=-dwarf=false ${go_gcflags:-}" -gcflags std=-dwarf=false \
       -o "$out/${pair%%=*}" "${pair#*=}") >"$bed/log/go-${pair%%=*}.log" 2>&1 ||
       die "go build ${pair#*=} failed: $(tail -n 5 "$bed/log/go-${pair%%=*}.log")"

@@ -11,7 +11,7 @@ need_packages() {
     [ ${#missing[@]} -gt 0 ] || exit 0
     say "apt-get install ${missing[*]}"
     hold_services
-    DEBIAN_FRONTEND=noninteractive apt-get install --yes \
+    DEBIAN_FRONTEND=noninteractive outside apt-get install --yes \
       --no-install-recommends "${missing[@]}" >"$bed/log/apt.log" 2>&1 8>&- 9>&- ||
       die "apt-get install failed (stale lists? apt-get update): $(tail -n 5 "$bed/log/apt.log")"
   ) 8>"$bed/apt.lock"
@@ -41,6 +41,6 @@ conda_install() { # folder, NAME=VERSION, a program that it puts there
   [ -x "$1/$3" ] && return
   say "installing $2"
   rm -rf "$1"
-  micromamba create --yes --quiet --prefix "$1" --channel conda-forge --override-channels "$2" \
+  outside micromamba create --yes --quiet --prefix "$1" --channel conda-forge --override-channels "$2" \
     >"$log" 2>&1 || die "see $log"
 }

@@ -8,5 +8,5 @@ up_ansible() {
   [ -x "$home/bin/ansible-playbook" ] && return
   say "pip install ansible-core $ansible_version"
   /usr/bin/python3 -m venv "$home"
-  "$home/bin/pip" install --quiet --disable-pip-version-check "ansible-core==$ansible_version"
+  outside "$home/bin/pip" install --quiet --disable-pip-version-check "ansible-core==$ansible_version"
 }

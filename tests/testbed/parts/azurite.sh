@@ -7,7 +7,7 @@ up_azurite() {
   rm -rf "$home"
   mkdir -p "$home"
   cp "${pins[@]}" "$home"
-  (cd "$home" && npm ci --ignore-scripts --no-audit --no-fund >"$bed/log/azurite.log" 2>&1) ||
+  (cd "$home" && outside npm ci --ignore-scripts --no-audit --no-fund >"$bed/log/azurite.log" 2>&1) ||
     die "npm ci failed: $(tail -n 3 "$bed/log/azurite.log")"
   fingerprint "${pins[@]}" >"$home/.built"
 }

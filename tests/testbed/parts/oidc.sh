@@ -9,7 +9,7 @@ up_oidc() {
   say "unpacking Glewlwyd (Debian)"
   box=$(mktemp -d)
   chmod 755 "$box" # apt-get downloads as another user
-  (cd "$box" && apt-get download glewlwyd glewlwyd-common fonts-fork-awesome \
+  (cd "$box" && outside apt-get download glewlwyd glewlwyd-common fonts-fork-awesome \
     libjs-bootstrap4 libjs-jquery libjs-popper.js >"$bed/log/oidc.log" 2>&1) ||
     die "apt-get download glewlwyd failed: $(tail -n 3 "$bed/log/oidc.log")"
   rm -rf "$home"

@@ -11,7 +11,7 @@ up_patroni() {
   say "pip install patroni ${home##*/}"
   rm -rf "$home"
   /usr/bin/python3 -m venv "$TMPDIR/pip"
-  "$TMPDIR/pip/bin/pip" install --quiet --disable-pip-version-check --target "$home" \
+  outside "$TMPDIR/pip/bin/pip" install --quiet --disable-pip-version-check --target "$home" \
     --no-deps --requirement "$pins"
   fingerprint "$pins" >"$home/.built"
 }

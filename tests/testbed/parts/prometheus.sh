@@ -7,7 +7,7 @@ up_prometheus() {
   say "unpacking Prometheus (Debian)"
   box=$(mktemp -d)
   chmod 755 "$box" # apt-get downloads as another user
-  (cd "$box" && apt-get download prometheus >"$bed/log/prometheus.log" 2>&1) ||
+  (cd "$box" && outside apt-get download prometheus >"$bed/log/prometheus.log" 2>&1) ||
     die "apt-get download prometheus failed: $(tail -n 3 "$bed/log/prometheus.log")"
   dpkg-deb -x "$box"/*.deb "$box/root"
   mkdir -p "$home"

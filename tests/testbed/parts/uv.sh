@@ -7,6 +7,6 @@ up_uv() {
   say "pip install uv $uv_version"
   mkdir -p "$bed/bin"
   python3 -m venv --clear "$bed/uv"
-  "$bed/uv/bin/pip" install --quiet --disable-pip-version-check "uv==$uv_version"
+  outside "$bed/uv/bin/pip" install --quiet --disable-pip-version-check "uv==$uv_version"
   ln -sf ../uv/bin/uv "$bed/bin/uv"
 }

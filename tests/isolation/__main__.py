@@ -1,0 +1,26 @@
+"""`python -m tests.isolation [COMMAND…]`: run a shell or a command as tests run."""
+
+import os
+import signal
+import subprocess
+import sys
+
+from tests.isolation import REFUSAL, is_isolated
+
+
+def main(command: list[str]) -> int:
+    if not is_isolated():
+        sys.exit(f"{REFUSAL}.")
+    try:
+        # A child, so that this process can remove the temporary home afterwards.
+        process = subprocess.Popen(command or [os.environ.get("SHELL", "sh")])
+    except OSError as error:
+        sys.exit(f"Cannot run {error.filename}: {error.strerror}.")
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the terminal sends it to both
+    signal.signal(signal.SIGTERM, lambda *_: process.terminate())
+    code = process.wait()
+    return code if code >= 0 else 128 - code
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
