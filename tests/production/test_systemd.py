@@ -12,6 +12,7 @@ from clusters.management.terminal.interface import CHUNK_BYTES
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.machines.bed import execute
+from tests.packages import LOCK, read_pins
 from tests.production import guide
 from tests.production.server import (
     PROCESSES,
@@ -75,6 +76,11 @@ def test_the_first_user_logs_in_and_the_panel_starts_at_boot(server):
     for unit in PROCESSES:
         owner = server.run(f"ps -o user:32= {server.show(unit, 'MainPID')}")
         assert owner.strip() == "etcdpanel-server"
+
+
+def test_the_server_runs_the_locked_versions(server):
+    installed = server.run("uv pip freeze --python /opt/etcdpanel-server/etcdpanel")
+    assert read_pins(installed) == read_pins(LOCK)
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from clusters.drivers.releases.sources import find_programs
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.offline import CLOSED, OFFLINE
-from tests.up.test_install import run
+from tests.packages import LOCK, build_wheel, read_pins
 
 pytestmark = pytest.mark.real
 
@@ -73,9 +73,9 @@ def publish(version, folder):
 @pytest.fixture
 def machine(tmp_path):
     """Return the folder of the panel's machine, which has only the collected file."""
-    wheels, uv = dependencies.wheels_dir(), dependencies.uv()
+    wheels, uv = map(dependencies.wheels_dir, ("locked", "newest")), dependencies.uv()
     connected, machine = tmp_path / "connected", tmp_path / "panel"
-    run(uv, "build", "--wheel", "--out-dir", connected, ROOT, where=connected)
+    build_wheel(connected)
     for version in VERSIONS:
         publish(version, connected / f"published/v{version}")
     follow(
@@ -86,7 +86,7 @@ def machine(tmp_path):
         COLLECT,
         where=connected,
         PIP_NO_INDEX="1",
-        PIP_FIND_LINKS=str(wheels),
+        PIP_FIND_LINKS=" ".join(map(str, wheels)),
     )
     machine.mkdir()
     (connected / "offline.tar").rename(machine / "offline.tar")
@@ -117,6 +117,8 @@ def test_the_guide_leads_to_a_restored_and_upgraded_cluster(machine):
 
     first, second = output.split("\nreinstalled\n")
     assert "interfaces: lo\n" in first
+    freeze = "offline/uv pip freeze --python offline/venv"
+    assert read_pins(follow(freeze, where=machine)) == read_pins(LOCK)
     assert "releases: []\n" in first
     assert "The snapshot of shop can be restored." in first
     assert "\nhello\nworld\n" in first
