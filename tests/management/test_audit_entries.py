@@ -31,7 +31,7 @@ EXEMPT = {
     *READS - {"export_cluster", "export_client_access"},  # these two can give out keys
     *("list_channels", "list_deliveries", "show_heartbeat"),
     *("list_users", "show_user", "list_api_tokens"),
-    "diagnose",  # it only reads, and would dial the address in its example
+    "diagnose",  # it only reads
     "reconcile",  # it continues operations that have their entries
     "restore_panel",  # it needs an empty database: see test_panel_archives.py
 }

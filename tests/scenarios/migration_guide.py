@@ -21,9 +21,11 @@ class Recipe:
         """`own` has the test's replacements for the guide's names and addresses."""
         self.panel = panel
         examples = re.compile(rf"\b({'|'.join(map(re.escape, own))})\b")
+        lines = re.findall(r"etcdpanel ([^`\n]+)", read_recipe(heading))
+        missing = own.keys() - set(examples.findall("\n".join(lines)))
+        assert not missing, f"the guide's commands do not contain {missing}"
         self.remaining = [
-            examples.sub(lambda found: own[found[0]], line)
-            for line in re.findall(r"etcdpanel ([^`\n]+)", read_recipe(heading))
+            examples.sub(lambda found: own[found[0]], line) for line in lines
         ]
 
     def run(self, expected: str, typed: str = "") -> str:

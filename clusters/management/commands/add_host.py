@@ -22,8 +22,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Add a machine or a Docker engine as a host.")
     examples = (
-        "db1 admin@10.0.0.11 --zone rack-1",
-        "db2 admin@10.0.0.12 --kind docker --private-key-file key",
+        "db1 admin@192.0.2.11 --zone rack-1",
+        "db2 admin@192.0.2.12 --kind docker --private-key-file key",
         "db3 db3 --ca-file ca --certificate-file crt --key-file key",
     )
     performs = actions.add_host

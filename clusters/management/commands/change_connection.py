@@ -29,7 +29,7 @@ class Command(PanelCommand):
     examples = (
         "k8s --cert new.crt --key new.key",
         "pg --endpoints db1:2379,db2:2379 --user root",
-        "k3s --metrics-url http://10.0.0.1:2381",
+        "k3s --metrics-url http://192.0.2.1:2381",
         "edge --via '' --dry-run",
     )
     performs = actions.change_connection

@@ -27,7 +27,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Change the address, credentials or zone of a host.")
     examples = (
-        "db1 --zone rack-2 --advertise-address 10.0.1.11",
+        "db1 --zone rack-2 --advertise-address 192.0.2.111",
         "db1 --host-key SHA256:…",
         "db1 --undrain",
     )

@@ -28,7 +28,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Connect a running cluster, with etcdctl's flags.")
     examples = (
-        "pg --endpoints 10.0.0.1:2379 --user root --wait",
+        "pg --endpoints 192.0.2.1:2379 --user root --wait",
         "k8s --cacert ca.crt --cert c.crt --key c.key",
         "edge --endpoints 127.0.0.1:2379 --via m1 --dry-run",
     )

@@ -50,10 +50,10 @@ class Command(PanelCommand):
 
     help = gettext_noop("Find what is wrong with any etcd cluster. Needs no panel.")
     examples = (
-        "--endpoints 10.0.0.1:2379 --cluster",
+        "--endpoints 192.0.2.1:2379 --cluster",
         "--cacert ca.crt --cert c.crt --key c.key",
         "--user root --json --redact",
-        "--endpoints 10.0.0.1:2379 --analyze",
+        "--endpoints 192.0.2.1:2379 --analyze",
         "snapshot.db",
     )
 

@@ -162,7 +162,7 @@ def test_a_name_server_is_an_address(server):
 def test_name_server_must_be_an_ip_address(server):
     assert str(name_server_problem(server)) == (
         f"“{server}” is not an IP address. Members use port 53 of a name server's "
-        "address, such as 10.0.0.53."
+        "address, such as 192.0.2.53."
     )
 
 

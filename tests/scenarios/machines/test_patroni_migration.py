@@ -13,7 +13,7 @@ from tests.scenarios.machines.site import Site
 from tests.scenarios.migration_guide import Recipe, read_recipe
 from tests.tls_clients import ClientFiles, etcdctl
 
-GUIDE_SOURCE = "10.0.1.1:2379,10.0.1.2:2379,10.0.1.3:2379"
+GUIDE_SOURCE = "192.0.2.21:2379,192.0.2.22:2379,192.0.2.23:2379"
 STATE = (
     "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), timeline_id"
     " FROM pg_control_checkpoint()"

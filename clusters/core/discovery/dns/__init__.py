@@ -145,7 +145,7 @@ def name_server_problem(written: str) -> Text | None:
     if not is_ip_address(written):
         return say(
             "“{address}” is not an IP address. Members use port 53 of a name server's "
-            "address, such as 10.0.0.53.",
+            "address, such as 192.0.2.53.",
             address=written[:60],
         )
     return None
