@@ -58,20 +58,22 @@ def engine(name: str) -> str:
         f"the {name} Docker engine does not answer",
         _install_command(f"engine-{name} images"),
     )
-    if leaks := _find_leaks_of(found):
-        reason = f"{found} is outside the test bed's namespace: {'; '.join(leaks)}"
-        pytest.fail(f"{reason}. Restart it with tests/testbed/down", pytrace=False)
+    if is_isolated() and found.startswith("unix://"):
+        _check_namespace_of(found)
     return found
 
 
-def _find_leaks_of(url: str) -> list[str]:
-    """Check the engine's own routes: a Unix socket can lead to any namespace."""
-    if not is_isolated() or not url.startswith("unix://"):
-        return []
+def _check_namespace_of(url: str) -> None:
+    """A Unix socket can lead to an engine in any namespace."""
     with socket.socket(socket.AF_UNIX) as connection:
         connection.connect(urlsplit(url).path)
-        peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4)
-    return find_default_routes(*struct.unpack("i", peer))
+        peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 8)
+    pid, user = struct.unpack("iI", peer)
+    missing = "only root can enter the namespace in which the engine publishes ports"
+    require(user == os.geteuid() or None, missing, "run the tests as root")
+    if leaks := find_default_routes(pid):
+        reason = f"{url} can reach other machines: {'; '.join(leaks)}"
+        pytest.fail(f"{reason}. Run tests/testbed/down, then {UP}", pytrace=False)
 
 
 @contextmanager
@@ -332,4 +334,4 @@ def _listens(url: str) -> bool:
 
 
 def _enter(namespace: int) -> None:
-    namespaces.call("setns", namespace, namespaces.CLONE_NEWNET)
+    namespaces.call_libc("setns", namespace, namespaces.CLONE_NEWNET)

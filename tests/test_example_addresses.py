@@ -9,15 +9,18 @@ from etcdpanel.home import ROOT
 
 pytestmark = pytest.mark.quick
 
-FILES = ("README*.md", "docs/**/*.md", "templates/**/*.html", "clusters/**/*.py")
+FILES = (
+    *("README*.md", "docs/**/*.md", "templates/**/*.html"),
+    *("clusters/**/*.py", "clusters/**/*.yml", "etcdpanel/**/*.py"),
+)
 # Without a prefix length: a subnet is no endpoint.
-ADDRESS = re.compile(r"(?<![\d.])(?:\d{1,3}\.){3}\d{1,3}(?![\d/]|\.\d)")
+ADDRESS = re.compile(r"(?<![\d.])(?:\d{1,3}\.){3}\d{1,3}(?!\d|[./]\d)")
 HARMLESS = (
     *("192.0.2.0/24", "127.0.0.0/8", "0.0.0.0/32"),
     *("10.213.0.0/16", "172.30.0.0/16"),  # the Docker subnets that the panel allocates
 )
-# The metadata services of clouds, and a section number of an RFC.
-NO_EXAMPLES = {"169.254.169.254", "169.254.170.2", "3.1.3.7"}
+# Not examples: the metadata services of clouds, and a section number of an RFC.
+ALLOWED = {"169.254.169.254", "169.254.170.2", "3.1.3.7"}
 
 
 @pytest.mark.parametrize("pattern", FILES)
@@ -25,7 +28,7 @@ def test_examples_use_documentation_addresses_or_loopback(pattern):
     found = {
         (address, str(file.relative_to(ROOT)))
         for file in ROOT.glob(pattern)
-        for address in set(ADDRESS.findall(file.read_text())) - NO_EXAMPLES
+        for address in set(ADDRESS.findall(file.read_text())) - ALLOWED
         if not any(ip_address(address) in ip_network(each) for each in HARMLESS)
     }
     assert found == set()

@@ -49,7 +49,7 @@ NO_NAMESPACES = 'echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
 
 @pytest.fixture
 def run(tmp_path):
-    """Run a command as the first process of a run, optionally below a root's script."""
+    """Run a command as the first process of a run, optionally from a script."""
     has_tools = all(map(shutil.which, ("ip", "nsenter", "unshare")))
     reason = "no namespace may be made", "Linux with iproute2"
     dependencies.require((isolation.is_isolated() and has_tools) or None, *reason)
@@ -58,10 +58,19 @@ def run(tmp_path):
     inherited |= {"ETCDPANEL_TESTBED_RUN": str(tmp_path / "run")}
     inherited |= {"ETCDPANEL_TEST_TIER": "", "PYTEST_ADDOPTS": ""}
 
-    def run(*command, below="", **variables):
-        script = ("unshare", "--map-root-user", "--net", "sh", "-ec", below, "sh")
+    def run(*command, wrapper="", **variables):
+        script = (
+            "unshare",
+            "--map-root-user",
+            "--net",
+            "--mount",
+            "sh",
+            "-ec",
+            wrapper,
+            "sh",
+        )
         return subprocess.run(
-            [*(script if below else ()), *map(str, command)],
+            [*(script if wrapper else ()), *map(str, command)],
             env=inherited | variables,
             cwd=ROOT,
             capture_output=True,
@@ -84,7 +93,7 @@ def test_a_test_and_its_child_reach_only_listeners_inside(run, tmp_path):
 def test_a_run_joins_the_test_bed(run):
     setup = f"{OWN_LINK}; readlink /proc/$BED/ns/net"
     command = (*SHELL, "readlink", "/proc/self/ns/net")
-    done = run(*command, below=WITH_TEST_BED, SETUP=setup)
+    done = run(*command, wrapper=WITH_TEST_BED, SETUP=setup)
     of_bed, of_run = done.stdout.split()
     assert of_run == of_bed
 
@@ -103,7 +112,7 @@ def test_a_run_joins_the_test_bed(run):
     ids=["IPv4", "IPv6", "link", "not entered"],
 )
 def test_a_namespace_with_a_way_out_is_refused(run, setup, leak):
-    done = run(*SHELL, "echo", "ran", below=WITH_TEST_BED, SETUP=setup)
+    done = run(*SHELL, "echo", "ran", wrapper=WITH_TEST_BED, SETUP=setup)
     assert (done.returncode, done.stdout) == (1, "")
     assert leak in done.stderr
 
@@ -124,18 +133,20 @@ def test_the_developers_credentials_and_sockets_are_hidden(run, tmp_path):
     )
     own = dict.fromkeys(names, "private") | {
         "HOME": str(tmp_path),
+        "ETCDPANEL_HOME": str(tmp_path / "own-panel"),
+        "ETCDPANEL_DATABASE_URL": "postgres:///own-panel",
         "SSH_AUTH_SOCK": str(agent),
         "DOCKER_HOST": f"unix://{engine}",
     }
     show = "import json, os; print(json.dumps(dict(os.environ)))"
-    tests = f"test -e {key} || test -S {agent} || test -S {engine}"
+    look = f"test -e {key} || test -S {agent} || test -S {engine} || echo hidden"
 
     seen = json.loads(run(*SHELL, sys.executable, "-c", show, **own).stdout)
 
     assert not seen.items() & own.items()
-    assert (
-        run(*SHELL, "sh", "-c", f"{tests} || echo hidden", **own).stdout == "hidden\n"
-    )
+    assert run(*SHELL, "sh", "-c", look, **own).stdout == "hidden\n"
+    mounted = f'mount --bind {key.parent} {key.parent}; exec "$@"'
+    assert run(*SHELL, "sh", "-c", look, wrapper=mounted, **own).stdout == "hidden\n"
     assert key.exists()
     assert agent.is_socket()
 
@@ -145,11 +156,16 @@ def test_without_namespaces_only_in_process_tests_run(run, tmp_path):
         "import pytest\ndef test_a(): pass\n@pytest.mark.real\ndef test_b(): pass\n"
     )
     options = ("-c", "pyproject.toml", "-p", "tests.tiers")
-    done = run(*PYTEST, *options, tmp_path, below=NO_NAMESPACES)
+    done = run(*PYTEST, *options, tmp_path, wrapper=NO_NAMESPACES)
     assert "1 passed, 1 error" in done.stdout
     assert isolation.REFUSAL in done.stdout
     (notice,) = done.stderr.splitlines()
     assert "had no network namespace" in notice
+
+
+def test_without_namespaces_make_test_can_be_resumed(run):
+    words = ("-m", "tests.run", "--resume", "quick", "--help")
+    assert run(sys.executable, *words, wrapper=NO_NAMESPACES).returncode == 0
 
 
 @pytest.mark.parametrize(
@@ -157,6 +173,6 @@ def test_without_namespaces_only_in_process_tests_run(run, tmp_path):
 )
 def test_without_namespaces_other_entry_points_refuse(run, command):
     words = f"tests.{command} --help".split()
-    done = run(sys.executable, "-m", *words, below=NO_NAMESPACES)
+    done = run(sys.executable, "-m", *words, wrapper=NO_NAMESPACES)
     assert (done.returncode, done.stdout) == (1, "")
     assert isolation.REFUSAL in done.stderr

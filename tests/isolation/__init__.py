@@ -13,12 +13,12 @@ from tests.isolation import namespaces
 from tests.isolation.credentials import hide_files, replace_environment
 from tests.isolation.leaks import find_default_routes, find_links_to
 
-# The first process of a run sets it to the name of the host's network namespace, or to
-# UNAVAILABLE. It lacks the prefix ETCDPANEL_, which tests remove from environments.
+# Names the host's network namespace, or is UNAVAILABLE; set by a run's first process.
+# The name lacks the prefix ETCDPANEL_, because tests remove such variables.
 VARIABLE = "TESTS_ISOLATED_FROM"
 UNAVAILABLE = "unavailable"
-# Besides pytest, these need no namespace: `make test` and `make docs`.
-_IN_PROCESS_COMMANDS = (("tests.run", "quick"), ("tests.management.reference",))
+# Words of the command lines of `make test` and `make docs`.
+_COMMANDS_WITHOUT_NAMESPACE = ({"tests.run", "quick"}, {"tests.management.reference"})
 REFUSAL = (
     "This needs a network namespace, so that it cannot reach other machines. Run it on "
     "Linux, as root or with unprivileged user namespaces"
@@ -47,7 +47,10 @@ def _begin_run() -> None:
     try:
         namespaces.require_support()
         host = str(namespaces.NETWORK.readlink())
-        with namespaces.NETWORK.open() as host_file, namespaces.entered():
+        with (
+            namespaces.NETWORK.open() as host_file,
+            namespaces.enter_with_mount_rights(),
+        ):
             _refuse_leaks(find_links_to(host_file.fileno()))
             hide_files()
     except namespaces.UnavailableError as error:
@@ -58,13 +61,10 @@ def _begin_run() -> None:
 
 
 def _continue_without_namespace(reason: str) -> None:
-    command = sys.orig_argv
-    after_module = tuple(command[command.index("-m") + 1 :] if "-m" in command else ())
     if Path(sys.argv[0]).name == "pybabel":  # `make translations`
         return
-    if "_pytest.config" not in sys.modules and not any(
-        after_module[: len(words)] == words for words in _IN_PROCESS_COMMANDS
-    ):
+    is_pytest, given = "_pytest.config" in sys.modules, set(sys.orig_argv)
+    if not (is_pytest or any(given >= words for words in _COMMANDS_WITHOUT_NAMESPACE)):
         sys.exit(f"{REFUSAL} ({reason}).")
     # At the end, because pytest discards what is printed while it starts.
     notice = f"This run had no network namespace to keep it on this machine ({reason})."

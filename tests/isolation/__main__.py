@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+from pathlib import Path
 
 from tests.isolation import REFUSAL, is_isolated
 
@@ -11,6 +12,9 @@ from tests.isolation import REFUSAL, is_isolated
 def main(command: list[str]) -> int:
     if not is_isolated():
         sys.exit(f"{REFUSAL}.")
+    # Through the usual home or database, the developer's own panel would do the work.
+    os.environ["ETCDPANEL_HOME"] = str(Path(__file__).parents[2] / "var-isolated")
+    os.environ.pop("ETCDPANEL_DATABASE_URL", None)
     try:
         # A child, so that this process can remove the temporary home afterwards.
         process = subprocess.Popen(command or [os.environ.get("SHELL", "sh")])

@@ -12,8 +12,10 @@ from tests.isolation.namespaces import cover, run_folder
 from tests.offline import OFFLINE
 
 _VARIABLE_PREFIXES = (
-    *("ETCD_", "ETCDCTL_", "ETCDPANEL_TOKEN", "ETCDPANEL_URL"),
-    *("SSH_", "DOCKER_", "COMPOSE_", "CONTAINER_", "KUBE", "XDG_"),
+    # Those of the developer's own panel, which runs outside.
+    *(f"ETCDPANEL_{name}" for name in ("HOME", "REDIS", "SECRET", "TOKEN", "URL")),
+    *("ETCD_", "ETCDCTL_", "SSH_", "DOCKER_", "COMPOSE_", "CONTAINER_", "KUBE"),
+    *("XDG_CACHE_", "XDG_CONFIG_", "XDG_DATA_", "XDG_STATE_"),
     *("AWS_", "AZURE_", "IDENTITY_", "MSI_", "GOOGLE_", "GCE_", "CLOUDSDK_"),
 )
 _SYSTEM_FILES = (
@@ -27,10 +29,8 @@ _HOME_FOLDERS = (".ssh", ".docker", ".aws", ".azure", ".kube")
 def hide_files() -> None:
     """Cover them in the mount namespace, for programs that ignore the environment."""
     for path in _find_private_paths():
-        with suppress(PermissionError, FileNotFoundError):  # then no test can open it
-            is_covered = os.path.ismount(path) and not path.is_socket()
-            if path.exists() and not is_covered:
-                cover(path)
+        with suppress(PermissionError):  # then no test can open it either
+            cover(path)
 
 
 def _find_private_paths() -> list[Path]:
@@ -64,6 +64,9 @@ def replace_environment() -> None:
     home = tempfile.mkdtemp(prefix="etcdpanel-user-")
     atexit.register(_remove_home, home, os.getpid())
     os.environ.setdefault("GOCACHE", str(cache / "go-build"))  # a test builds a program
+    os.environ.setdefault("XAUTHORITY", str(Path.home() / ".Xauthority"))  # a browser
+    # Tests read old commits, also in a checkout that another user owns.
+    Path(home, ".gitconfig").write_text("[safe]\n\tdirectory = *\n")
     os.environ.update(
         OFFLINE,
         HOME=home,

@@ -30,8 +30,8 @@ def require_support() -> None:
 
 
 @contextmanager
-def entered() -> Iterator[None]:
-    """Enter the namespaces. An ordinary user may mount only until the block ends."""
+def enter_with_mount_rights() -> Iterator[None]:
+    """Enter the namespaces; after the block, an ordinary user cannot mount."""
     if _join_test_bed():
         yield
     elif _can_create(0):
@@ -47,14 +47,17 @@ def entered() -> Iterator[None]:
 
 
 def cover(path: Path) -> None:
-    """Mount an empty folder or file over the path."""
+    """Mount an empty folder or file over the path, unless an earlier run has."""
     if path.is_dir():
-        call("mount", b"hidden", bytes(path), b"tmpfs", 0, b"mode=700")
-    else:
-        call("mount", os.devnull.encode(), bytes(path), None, _MS_BIND, None)
+        mounts = map(str.split, Path("/proc/self/mounts").read_text().splitlines())
+        sources = {target: source for source, target, *_ in mounts}
+        if sources.get(str(path.resolve()).replace(" ", r"\040")) != "hidden":
+            call_libc("mount", b"hidden", bytes(path), b"tmpfs", 0, b"mode=700")
+    elif path.is_socket():
+        call_libc("mount", os.devnull.encode(), bytes(path), None, _MS_BIND, None)
 
 
-def call(function: str, *arguments: object) -> None:
+def call_libc(function: str, *arguments: object) -> None:
     """Call a function of the C library; Python has these only from 3.12."""
     if getattr(ctypes.CDLL(None, use_errno=True), function)(*arguments):
         number = ctypes.get_errno()
@@ -73,12 +76,12 @@ def _join_test_bed() -> bool:
         if (process / "stat").read_text().rpartition(")")[2].split()[19] != started_at:
             return False  # another process has that pid now
         with (process / "ns/net").open() as network:
-            call("setns", network.fileno(), CLONE_NEWNET)
+            call_libc("setns", network.fileno(), CLONE_NEWNET)
     except (OSError, ValueError):  # it is not running, or belongs to another user
         return False
     folder = Path.cwd()
     with (process / "ns/mnt").open() as mounts:
-        call("setns", mounts.fileno(), CLONE_NEWNS)
+        call_libc("setns", mounts.fileno(), CLONE_NEWNS)
     os.chdir(folder)  # setns changes to the root folder
     return True
 
@@ -95,13 +98,15 @@ def _can_create(user_flag: int) -> bool:
 
 def _create(user_flag: int) -> None:
     user, group = os.geteuid(), os.getegid()
-    call("unshare", CLONE_NEWNET | CLONE_NEWNS | user_flag)
+    call_libc("unshare", CLONE_NEWNET | CLONE_NEWNS | user_flag)
     if user_flag:
         Path("/proc/self/setgroups").write_text("deny")
         Path("/proc/self/uid_map").write_text(f"{user} {user} 1")
         Path("/proc/self/gid_map").write_text(f"{group} {group} 1")
     # So that no mount made here appears on the host.
-    call("mount", None, b"/", None, _MS_REC | _MS_SLAVE, None)
+    call_libc("mount", None, b"/", None, _MS_REC | _MS_SLAVE, None)
+    with suppress(PermissionError):  # as in tests/testbed/ground/namespace.sh
+        cover(Path("/run/containerd"))
     with socket.socket() as any_socket:
         fcntl.ioctl(any_socket, _SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", _IFF_UP))
 
@@ -109,4 +114,4 @@ def _create(user_flag: int) -> None:
 def _drop_capabilities() -> None:
     """Make file permissions apply again: a user namespace grants all capabilities."""
     header = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0)
-    call("capset", header, (ctypes.c_uint32 * 6)())
+    call_libc("capset", header, (ctypes.c_uint32 * 6)())

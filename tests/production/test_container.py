@@ -22,6 +22,7 @@ def shell(tmp_path):
     project.build()
     in_folder = partial(run, tmp_path, project.environment)
     assert "127.0.0.1:8000" in START
+    assert all("etcdpanel:local" in script for script in (START, DIAGNOSE))
     offline = " ".join(f"--env {name}" for name in OFFLINE)
 
     def run_script(script):

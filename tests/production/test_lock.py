@@ -82,7 +82,7 @@ def clone(tmp_path):
     """A repository with this checkout's files, also those that are not committed."""
     folder = tmp_path / "clone"
     ignored = shutil.ignore_patterns(
-        ".*", "__pycache__", "tests", "test-reports", "var"
+        ".*", "__pycache__", "tests", "test-reports", "var*"
     )
     shutil.copytree(ROOT, folder, symlinks=True, ignore=ignored)
     commit = "git -c user.name=a -c user.email=a@example.org commit -qm a"
@@ -98,6 +98,7 @@ def test_the_locked_versions_are_installed_despite_newer_ones(server, clone, kin
     server.follow(INSTALL, sources.get(kind) or build_wheel(server.folder, clone))
 
     assert server.installed() == read_pins(LOCK)
+    assert any(server.folder.glob("opt/*/lib/*/site-packages/clusters/__pycache__"))
     assert __version__ in server.follow("etcdpanel --version")
 
 

@@ -189,8 +189,8 @@ def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
     parts = location.address.split("/")
     if not location.address.startswith("/") or not location.address.isprintable():
         text = say(
-            "Enter a folder that begins with /, or a bucket such as s3://backups/etcd "
-            "or az://backups/etcd."
+            "Enter a folder that begins with /, or a bucket such as s3://BUCKET/etcd "
+            "or az://CONTAINER/etcd."
         )
         yield field_problem("address", "address_invalid", text)
         return  # a bucket may be intended

@@ -38,7 +38,7 @@ class Command(PanelCommand):
     help = gettext_noop("Add a backup destination for copies of snapshots.")
     examples = (
         "nas /mnt/nas/etcd --passphrase-file passphrase.txt",
-        "s3 s3://amzn-s3-demo-bucket --access-key ID --secret-key-file key",
+        "s3 s3://MY_S3 --access-key ID --secret-key-file key",
         "azure az://etcd --secret-key-file connection.txt",
     )
     performs = actions.add_destination

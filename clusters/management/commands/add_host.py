@@ -24,7 +24,7 @@ class Command(PanelCommand):
     examples = (
         "db1 admin@192.0.2.11 --zone rack-1",
         "db2 admin@192.0.2.12 --kind docker --private-key-file key",
-        "db3 db3 --ca-file ca --certificate-file crt --key-file key",
+        "m3 192.0.2.3 --ca-file ca --certificate-file c --key-file k",
     )
     performs = actions.add_host
 

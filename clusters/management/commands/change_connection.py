@@ -28,7 +28,7 @@ class Command(PanelCommand):
     help = gettext_noop("Change an external cluster's endpoints or credentials.")
     examples = (
         "k8s --cert new.crt --key new.key",
-        "pg --endpoints db1:2379,db2:2379 --user root",
+        "pg --endpoints 192.0.2.1:2379 --user root",
         "k3s --metrics-url http://192.0.2.1:2381",
         "edge --via '' --dry-run",
     )

@@ -107,6 +107,7 @@ def configure(panel, folder):
     (folder / "etcdpanel.token").write_text(f"{panel.token}\n")
     example = folder / "prometheus.yml"
     text = with_tls_job(example.read_text()).replace(": 30s", f": {INTERVAL}s")
+    assert ":8000" in text
     example.write_text(text.replace(":8000", f":{panel.panel.port}"))
     return files
 

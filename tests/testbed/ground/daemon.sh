@@ -22,8 +22,8 @@ start_daemon() { # name, command…
   shift
   mkdir -p "$run" "$bed/log"
   # The host's namespace (7) and the locks of this script (8 and 9) must not live on in
-  # the daemon, and its temporary folder is deleted before the daemon exits.
-  env -u TMPDIR setsid "$@" >"$bed/log/$name.log" 2>&1 </dev/null 7<&- 8>&- 9>&- &
+  # the daemon, nor the developer's variables.
+  env --ignore-environment "PATH=$PATH" setsid "$@" >"$bed/log/$name.log" 2>&1 </dev/null 7<&- 8>&- 9>&- &
   pid=$!
   echo "$pid $(started_at "$pid")" >"$run/$name.pid"
   [ -z "${started_list:-}" ] || echo "$name" >>"$started_list"

@@ -1,16 +1,16 @@
 # The network and mount namespaces of the test bed and of the tests (tests/isolation).
 # `up` and `down` run inside, so every daemon does.
 
-# The only programs that run outside. Each installs packages by name; dockerd is the
-# image builder of parts/base.sh, whose builds call apt-get.
-installers="apt-get debootstrap dockerd go micromamba npm pip"
+# The only programs that run outside. Each installs packages by name; containerd runs
+# the image builds of parts/base.sh, which call apt-get.
+installers="apt-get containerd debootstrap go micromamba npm pip"
 
 outside() { # installer, arguments…
-  set_outside "$@"
+  prepare_outside_command "$@"
   "${outside_command[@]}"
 }
 
-set_outside() { # installer, arguments… -> outside_command
+prepare_outside_command() { # installer, arguments… -> outside_command
   has_any "$installers" "${1##*/}" || die "$1 may not run outside the namespace"
   [ -e "/proc/$$/fd/7" ] || die "${1##*/} needs the network: run this outside \`make shell\`"
   outside_command=(nsenter --net="/proc/$$/fd/7" "$@")
@@ -18,8 +18,8 @@ set_outside() { # installer, arguments… -> outside_command
 
 up_namespace() {
   running namespace && return
-  ! has_daemons || die "daemons of the test bed run outside its namespace: run tests/testbed/down first"
-  need_packages iproute2
+  ! is_any_daemon_running || die "daemons of the test bed run outside its namespace: run tests/testbed/down first"
+  need_packages iproute2 python3
   say "creating the namespace"
   rm -f "$run/namespace.ready"
   # An engine that found the host's containerd would start containers from the host's namespace.
@@ -31,11 +31,13 @@ up_namespace() {
     cd /
     exec sleep infinity' sh "$run/namespace.ready"
   await 10 namespace rm "$run/namespace.ready"
+  # Checks the namespace, and covers the developer's keys and sockets in it.
+  (cd "$repo" && /usr/bin/python3 -B -m tests.isolation true 7<&- 9>&-)
 }
 
-down_namespace() { has_daemons || stop_daemon namespace; }
+down_namespace() { is_any_daemon_running || stop_daemon namespace; }
 
-has_daemons() { running engine-old || running engine-new || running postgres || running redis; }
+is_any_daemon_running() { running engine-old || running engine-new || running postgres || running redis; }
 
 namespace_pid() { cut -d' ' -f1 "$run/namespace.pid"; }
 

@@ -48,37 +48,45 @@ build_on_base() { # reference, folder of its Dockerfile
   stamp=$(fingerprint "$2"/* "$(image_stamp "$base_reference")")
   [ "$(image_stamp "$1")" = "$stamp" ] && return
   say "building $1"
-  need image-builder
-  builder_docker image inspect "$base_reference" >/dev/null 2>&1 ||
-    old_docker save "$base_reference" | builder_docker load --quiet >/dev/null
-  DOCKER_BUILDKIT=0 builder_docker build --network host --tag "$1" --label "testbed.stamp=$stamp" \
-    --build-arg "BASE_IMAGE=$base_reference" "$2" >"$bed/log/image-${1%%:*}.log" 2>&1 ||
-    die "building $1 failed: $(tail -n 5 "$bed/log/image-${1%%:*}.log")"
-  builder_docker save "$1" | old_docker load --quiet >/dev/null
+  (
+    flock 8
+    trap down_builder EXIT
+    start_builder
+    builder_docker image inspect "$base_reference" >/dev/null 2>&1 ||
+      old_docker save "$base_reference" | builder_docker load --quiet >/dev/null
+    DOCKER_BUILDKIT=0 builder_docker build --network host --tag "$1" --label "testbed.stamp=$stamp" \
+      --build-arg "BASE_IMAGE=$base_reference" --build-arg http_proxy --build-arg https_proxy \
+      "$2" >"$bed/log/image-${1%%:*}.log" 2>&1 ||
+      die "building $1 failed: $(tail -n 5 "$bed/log/image-${1%%:*}.log")"
+    builder_docker save "$1" | old_docker load --quiet >/dev/null
+  ) 8>"$bed/builder.lock"
 }
 
-# An engine outside the namespace, for builds that install packages. It ends with `up`.
-builder_url=unix://$run/image-builder/docker.sock
-
-up_image_builder() {
-  if ! running image-builder; then
-    down_image_builder
-    mkdir -p "$run/image-builder"
-    echo '{}' >"$run/image-builder/daemon.json"
-    set_outside /usr/sbin/dockerd --config-file "$run/image-builder/daemon.json" \
-      --host "$builder_url" --pidfile "$run/image-builder/docker.pid" \
-      --exec-root "$run/image-builder/exec" --data-root "$bed/image-builder" \
-      --bridge none --iptables=false --ip-forward=false
-    started_list='' start_daemon image-builder "${engine_offline[@]}" "${outside_command[@]}"
-    touch "$TMPDIR/has-image-builder"
-  fi
-  await 60 image-builder builder_docker version
+# An engine for builds that install packages. With `--network host`, a container shares
+# the namespace of containerd, so only that runs outside. A dockerd there would change
+# the host's bridges.
+start_builder() {
+  local files=$run/builder started_list=''
+  down_builder
+  mkdir -p "$files"
+  echo '{}' >"$files/daemon.json"
+  printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >"$files/containerd.toml"
+  prepare_outside_command containerd --config "$files/containerd.toml" \
+    --address "$files/containerd.sock" --state "$files/state" --root "$TMPDIR/builder-containerd"
+  start_daemon builder-containerd "${outside_command[@]}"
+  await 20 builder-containerd test -S "$files/containerd.sock"
+  start_daemon builder "${engine_offline[@]}" unshare --net /usr/sbin/dockerd \
+    --config-file "$files/daemon.json" --containerd "$files/containerd.sock" \
+    --host "unix://$files/docker.sock" --pidfile "$files/docker.pid" --exec-root "$files/exec" \
+    --data-root "$TMPDIR/builder" --bridge none --iptables=false
+  await 60 builder builder_docker version
 }
 
-down_image_builder() {
-  stop_daemon image-builder
-  umount "$run/image-builder/exec/netns/default" 2>/dev/null || true # the host's namespace
-  rm -rf "$run/image-builder" "$bed/image-builder"
+down_builder() {
+  stop_daemon builder
+  stop_daemon builder-containerd
+  umount "$run/builder/exec/netns/default" 2>/dev/null || true
+  rm -rf "$run/builder"
 }
 
-builder_docker() { DOCKER_CONTEXT='' DOCKER_HOST=$builder_url docker "$@"; }
+builder_docker() { DOCKER_CONTEXT='' DOCKER_HOST=unix://$run/builder/docker.sock docker "$@"; }

@@ -53,5 +53,6 @@ down_machines() {
 }
 
 machines_command() { # up, down or exists
-  (cd "$repo" && /usr/bin/python3 -B -m tests.machines "$1" "$bed" "$old_url" 7<&- 8>&- 9>&-)
+  (cd "$repo" && env --ignore-environment "PATH=$PATH" "TESTS_ISOLATED_FROM=${TESTS_ISOLATED_FROM:-unavailable}" \
+    /usr/bin/python3 -B -m tests.machines "$1" "$bed" "$old_url" 7<&- 8>&- 9>&-)
 }
