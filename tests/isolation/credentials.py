@@ -14,7 +14,7 @@ from tests.offline import OFFLINE
 _VARIABLE_PREFIXES = (
     # Those of the developer's own panel, which runs outside.
     *(f"ETCDPANEL_{name}" for name in ("HOME", "REDIS", "SECRET", "TOKEN", "URL")),
-    *("ETCD_", "ETCDCTL_", "SSH_", "DOCKER_", "COMPOSE_", "CONTAINER_", "KUBE"),
+    *("ETCD_", "ETCDCTL_", "SSH_", "DOCKER_", "COMPOSE_", "CONTAINER_", "KUBE", "PG"),
     *("XDG_CACHE_", "XDG_CONFIG_", "XDG_DATA_", "XDG_STATE_"),
     *("AWS_", "AZURE_", "IDENTITY_", "MSI_", "GOOGLE_", "GCE_", "CLOUDSDK_"),
 )
@@ -23,7 +23,7 @@ _SYSTEM_FILES = (
     # These resolve names for the C library, from the host's namespace.
     *("/run/nscd/socket", "/run/systemd/resolve/io.systemd.Resolve"),
 )
-_HOME_FOLDERS = (".ssh", ".docker", ".aws", ".azure", ".kube")
+_HOME_FOLDERS = (".ssh", ".docker", ".aws", ".azure", ".kube", ".config/gcloud")
 
 
 def hide_files() -> None:

@@ -1,20 +1,18 @@
 # The network and mount namespaces of the test bed and of the tests (tests/isolation).
 # `up` and `down` run inside, so every daemon does.
 
-# The only programs that run outside. Each installs packages by name; containerd runs
-# the image builds of parts/base.sh, which call apt-get.
-installers="apt-get containerd debootstrap go micromamba npm pip"
+# The only programs that run outside, besides the image builds of parts/base.sh. Each
+# installs packages by name.
+installers="apt-get debootstrap go micromamba npm pip"
+host_network=/proc/$$/fd/7 # `up` opens it before it enters
 
 outside() { # installer, arguments…
-  prepare_outside_command "$@"
-  "${outside_command[@]}"
+  has_any "$installers" "${1##*/}" || die "$1 may not run outside the namespace"
+  require_outside "${1##*/}"
+  nsenter --net="$host_network" "$@"
 }
 
-prepare_outside_command() { # installer, arguments… -> outside_command
-  has_any "$installers" "${1##*/}" || die "$1 may not run outside the namespace"
-  [ -e "/proc/$$/fd/7" ] || die "${1##*/} needs the network: run this outside \`make shell\`"
-  outside_command=(nsenter --net="/proc/$$/fd/7" "$@")
-}
+require_outside() { [ -e "$host_network" ] || die "$1 needs the network: run this outside \`make shell\`"; }
 
 up_namespace() {
   running namespace && return

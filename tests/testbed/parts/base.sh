@@ -52,8 +52,6 @@ build_on_base() { # reference, folder of its Dockerfile
     flock 8
     trap down_builder EXIT
     start_builder
-    builder_docker image inspect "$base_reference" >/dev/null 2>&1 ||
-      old_docker save "$base_reference" | builder_docker load --quiet >/dev/null
     DOCKER_BUILDKIT=0 builder_docker build --network host --tag "$1" --label "testbed.stamp=$stamp" \
       --build-arg "BASE_IMAGE=$base_reference" --build-arg http_proxy --build-arg https_proxy \
       "$2" >"$bed/log/image-${1%%:*}.log" 2>&1 ||
@@ -62,30 +60,29 @@ build_on_base() { # reference, folder of its Dockerfile
   ) 8>"$bed/builder.lock"
 }
 
-# An engine for builds that install packages. With `--network host`, a container shares
-# the namespace of containerd, so only that runs outside. A dockerd there would change
-# the host's bridges.
+# An engine for builds that install packages. It has a namespace of its own, since a
+# dockerd in the host's would change the developer's bridges. Only its containers run
+# outside: with `--network host` they join the namespace that is mounted at netns/default.
 start_builder() {
   local files=$run/builder started_list=''
   down_builder
   mkdir -p "$files"
   echo '{}' >"$files/daemon.json"
-  printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >"$files/containerd.toml"
-  prepare_outside_command containerd --config "$files/containerd.toml" \
-    --address "$files/containerd.sock" --state "$files/state" --root "$TMPDIR/builder-containerd"
-  start_daemon builder-containerd "${outside_command[@]}"
-  await 20 builder-containerd test -S "$files/containerd.sock"
   start_daemon builder "${engine_offline[@]}" unshare --net /usr/sbin/dockerd \
-    --config-file "$files/daemon.json" --containerd "$files/containerd.sock" \
-    --host "unix://$files/docker.sock" --pidfile "$files/docker.pid" --exec-root "$files/exec" \
-    --data-root "$TMPDIR/builder" --bridge none --iptables=false
+    --config-file "$files/daemon.json" --host "unix://$files/docker.sock" \
+    --pidfile "$files/docker.pid" --exec-root "$files/exec" --data-root "$TMPDIR/builder" \
+    --bridge none --iptables=false
   await 60 builder builder_docker version
+  builder_docker image inspect "$base_reference" >/dev/null 2>&1 ||
+    old_docker save "$base_reference" | builder_docker load --quiet >/dev/null
+  builder_docker run --rm --network host "$base_reference" true # creates that file
+  require_outside "an image build"
+  mount --bind "$host_network" "$files/exec/netns/default"
 }
 
 down_builder() {
   stop_daemon builder
-  stop_daemon builder-containerd
-  umount "$run/builder/exec/netns/default" 2>/dev/null || true
+  while umount "$run/builder/exec/netns/default" 2>/dev/null; do :; done
   rm -rf "$run/builder"
 }
 
