@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from clusters.core.errors import ConflictError
-from clusters.core.etcd.releases import MINOR_RELEASES, Version, known_version
+from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, known_version
 from clusters.core.request import HostCandidate
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import say
@@ -37,6 +37,8 @@ def build_verification_spec(
     A release fits unless its minor version is older than the snapshot's.
     """
     written = Version.parse(snapshot_version)
+    if written and written.major_minor > NEWEST.major_minor:
+        raise _unknown_release_error(written)
     oldest = max(written.major_minor if written else (0, 0), min(MINOR_RELEASES))
     options = (option for host in candidates for option in _options(host))
     fitting = (option for option in options if option.version.major_minor >= oldest)
@@ -63,6 +65,19 @@ def _options(host: HostCandidate) -> Iterator[_Option]:
     for text in (*facts.versions, *facts.pullable):
         if version := known_version(text):
             yield _Option(host, version, needs_download=text not in facts.versions)
+
+
+def _unknown_release_error(written: Version) -> ConflictError:
+    return ConflictError(
+        say(
+            "Snapshots cannot be verified: they are from etcd {version}, but this "
+            "panel supports etcd up to {newest}.",
+            version=str(written),
+            newest=".".join(map(str, NEWEST.major_minor)),
+        ),
+        code="no_verification_host",
+        advice=say("Upgrade the panel."),
+    )
 
 
 def _no_host_error(oldest: tuple[int, int]) -> ConflictError:

@@ -1,5 +1,7 @@
 """The host and release that verify an external cluster's snapshot."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters.core.backups.verification_host import build_verification_spec
@@ -39,5 +41,13 @@ def test_installed_release_on_the_own_machine_is_preferred(written, chosen):
 
 
 def test_an_older_release_is_never_used():
-    with pytest.raises(ConflictError, match=r"etcd 3\.8 or newer"):
+    drained = [replace(host, is_drained=True) for host in HOSTS]
+    with pytest.raises(ConflictError, match=r"etcd 3\.7 or newer") as refused:
+        build_verification_spec("prod", "3.7.0", drained)
+    assert "Add a host" in str(refused.value.advice)
+
+
+def test_a_release_that_the_panel_does_not_know_needs_a_newer_panel():
+    with pytest.raises(ConflictError, match=r"etcd 3\.8\.0, but this") as refused:
         build_verification_spec("prod", "3.8.0", HOSTS)
+    assert str(refused.value.advice) == "Upgrade the panel."
