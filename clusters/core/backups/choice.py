@@ -5,6 +5,7 @@ Branches and revisions decide what is newer. Times are Unix timestamps, and only
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Any
@@ -15,6 +16,7 @@ from clusters.core.backups.history import Branch, History
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import Gap, Range, Run
 from clusters.core.backups.revisions import MARGIN
+from clusters.core.errors import SpecError
 from clusters.core.health.revision_times import MAX_UNCERTAINTY, Sighting
 from clusters.core.text import Text
 
@@ -169,6 +171,10 @@ class _Chooser:
                 found = replace(logged, at=run.until, timing=timing)
         if found is None:
             return None if wanted.is_acknowledged else self._from_fork(branch)
+        later = self._history.find_last_run(branch)
+        if later and later.last > found.revision:
+            timing = messages.describe_unusable_end(found.revision, later)
+            found = replace(found, timing=timing)
         return replace(found, missing=max(reached - found.revision, 0))
 
     def _from_fork(self, branch: Branch) -> Choice | None:
@@ -199,8 +205,12 @@ class _Chooser:
         within = (one for one in select(window.recorded) if one.has(at))
         choices = (self._from_range(owners[one.run], one, at) for one in within)
         if not (found := list(filter(None, choices))):
-            self._refuse_gap(select(window.recorded), select(window.ranges), at)
-            found = [self._from_sighting(seen, at) for seen in self._find_seen(at)]
+            if gap := self._find_gap(
+                select(window.recorded), select(window.ranges), at
+            ):
+                found = self._from_gap(branches, *gap, at)
+            else:
+                found = [self._from_sighting(s, at) for s in self._find_seen(at)]
         if len({(one.etcd_id, one.is_replaced, one.revision) for one in found}) > 1:
             raise messages.repeated_time_error(at, map(describe_choice, found))
         return found[0]
@@ -222,16 +232,41 @@ class _Chooser:
             choice, at=at, timing=timing, uncertain_seconds=seconds
         )
 
-    def _refuse_gap(
+    def _find_gap(
         self, recorded: Sequence[Range], restorable: Sequence[Range], at: float
-    ) -> None:
+    ) -> tuple[GapReason, Gap] | None:
+        """Return the gap around a time, unless continuous backup was off."""
         before, after = _find_neighbors(recorded, at)
         if before and after:
             pairs = pairwise(self._history.window.recorded)
             reasons = (Gap(*pair).reason for pair in pairs if pair[1] is after)
             if (reason := next(reasons, GapReason.CLOCK)) != GapReason.ENABLED:
                 earlier, later = _find_neighbors(restorable, at)
-                raise messages.gap_error(reason, earlier or before, later or after)
+                return reason, Gap(earlier or before, later or after)
+        return None
+
+    def _from_gap(
+        self, branches: Sequence[Branch], reason: GapReason, gap: Gap, at: float
+    ) -> list[Choice]:
+        """Use the health checks within a gap. An earlier one knows less than the log.
+
+        After a step of the clock, their times are in doubt too.
+        """
+        lineages = {lineage for branch in branches for lineage in branch.lineages}
+        with suppress(SpecError):
+            seen = [] if reason == GapReason.CLOCK else self._find_seen(at)
+            within = (s for s in seen if s.until > gap.before.until)
+            if own := [one for one in within if one.lineage in lineages]:
+                return [self._from_sighting(one, at) for one in own]
+        branch = next(one for one in branches if gap.before.run in one.runs)
+        end = gap.after.first if gap.after.run in branch.runs else math.inf
+        saved = (
+            one
+            for one in self._usable(branch)
+            if max(one.history_start, gap.before.last + 1) <= min(one.revision, end - 1)
+        )
+        first = min(saved, key=lambda one: one.revision, default=None)
+        raise messages.gap_error(reason, gap.before, gap.after, first)
 
     def _find_seen(self, at: float) -> list[Sighting]:
         """Return the sightings before a time: several if it occurred more than once."""

@@ -5,8 +5,8 @@ from collections.abc import Iterable
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
-from clusters.core.backups.manifest import get_snapshot_id
-from clusters.core.backups.restore_window import Range
+from clusters.core.backups.manifest import Manifest, get_snapshot_id
+from clusters.core.backups.restore_window import Range, Run
 from clusters.core.backups.rewind import describe_compacted
 from clusters.core.clock import format_time
 from clusters.core.errors import SpecError, field_error
@@ -58,7 +58,10 @@ def no_data_error() -> SpecError:
     return field_error("at", "no_change_log", text)
 
 
-def gap_error(reason: GapReason, before: Range, after: Range) -> SpecError:
+def gap_error(
+    reason: GapReason, before: Range, after: Range, saved: Manifest | None
+) -> SpecError:
+    """Name the nearest choices, and the snapshot that has `saved` some of the gap."""
     text = say(
         "The change log has a gap at that time. {cause} Choose {start}Z, "
         "{end}Z or a revision; the last one before the gap is {before}.",
@@ -67,6 +70,14 @@ def gap_error(reason: GapReason, before: Range, after: Range) -> SpecError:
         before=before.last,
         end=format_time(math.ceil(after.since)),
     )
+    if saved:
+        later = say(
+            "The snapshot of {when} UTC has the later revisions {first} to {last}.",
+            when=format_time(saved.timestamp),
+            first=max(saved.history_start, before.last + 1),
+            last=saved.revision,
+        )
+        text = join_sentences(text, later)
     return field_error("at", "time_in_gap", text)
 
 
@@ -99,6 +110,29 @@ def describe_log_end(revision: int, at: float) -> Text:
         "Revision {revision} is the newest in the change log, as of {when} UTC.",
         revision=revision,
         when=format_time(at),
+    )
+
+
+def describe_unusable_end(revision: int, run: Run) -> Text:
+    """Say why the newest data has `revision`, although a later `run` is stored."""
+    why = say("That revision failed its test restore.")
+    if not run.bases:
+        why = say("Those changes have no base snapshot.")
+    elif not run.intact_bases:
+        why = describe_lost_base(run)
+    text = say(
+        "Revision {revision} is the newest that can be restored, although the change "
+        "log goes on to revision {last}.",
+        revision=revision,
+        last=run.last,
+    )
+    return join_sentences(text, why)
+
+
+def describe_lost_base(run: Run) -> Text:
+    return say(
+        "The base snapshot {id} is damaged, and has no intact copy.",
+        id=str(get_snapshot_id(run.bases[-1].key))[:8],
     )
 
 

@@ -9,7 +9,7 @@ the branch is inferred from cluster IDs, revisions, logs and health checks.
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 
-from clusters.core.backups.change_log import GapReason, get_log, get_reason
+from clusters.core.backups.change_log import GapReason, get_etcd_id, get_log, get_reason
 from clusters.core.backups.manifest import BranchPosition, Manifest, SnapshotReason
 from clusters.core.backups.restore_window import RestoreWindow, Run
 from clusters.core.health.revision_times import RevisionTimes
@@ -122,6 +122,23 @@ class History:
         """Return a snapshot's branch; a point-in-time snapshot has its source's."""
         known = self._by_key.get(manifest.key)
         return known or self._find_by_order(manifest.cluster_id, manifest.order)
+
+    def find_last_run(self, branch: Branch) -> Run | None:
+        """Return a branch's last run, or that of a later log which lacks a base.
+
+        Only a base assigns a run to a branch, so such a log is known by its name.
+        """
+        last = max(branch.runs, key=lambda run: (run.last, run.log), default=None)
+        for run in self.window.runs:
+            if last and run.log > last.log:
+                is_replaced = get_reason(run.log) in {
+                    GapReason.RESTORED,
+                    GapReason.RESET,
+                }
+                if run.bases or is_replaced or get_etcd_id(run.log) != branch.etcd_id:
+                    break
+                last = run if run.last > last.last else last
+        return last
 
     def find_lineage(self, lineage: float) -> list[Branch]:
         return [branch for branch in self.branches if lineage in branch.lineages]

@@ -43,6 +43,7 @@ class Run:
 
     Segments may overlap. The cluster still had revision `last` at `until`. If later
     files are lost, `lost_to` is the last revision that the log is known to have had.
+    The intact snapshots of its log that it does not reach are `beyond` it.
     """
 
     log: str
@@ -52,6 +53,7 @@ class Run:
     segments: list[Segment] = field(default_factory=list)
     bases: list[BaseSnapshot] = field(default_factory=list)
     lost_to: int = 0
+    beyond: list[BaseSnapshot] = field(default_factory=list)
 
     @property
     def intact_bases(self) -> list[BaseSnapshot]:
@@ -145,9 +147,11 @@ class Gap:
         cause = self.reason if earlier.log == later.log else get_reason(later.log)
         is_continued = cause not in {GapReason.RESTORED, GapReason.RESET}
         is_continued &= get_etcd_id(earlier.log) == get_etcd_id(later.log)
+        reached = self.before.last
+        for one in sorted(earlier.beyond):
+            reached = one.revision if one.history_start <= reached + 1 else reached
         history = later.intact_bases[0].history_start
-        is_rewindable = is_continued and history <= self.before.last + 1
-        return earlier is later or is_rewindable
+        return earlier is later or (is_continued and history <= reached + 1)
 
 
 class RestoreWindow:
@@ -172,8 +176,9 @@ class RestoreWindow:
         ends[log] = max(ends.get(log, 0), revision)
         for run in self.runs:
             run.lost_to = ends[run.log] if ends[run.log] > run.last else 0
-            own = (base for base in bases if base.log == run.log)
+            own = [base for base in bases if base.log == run.log]
             run.bases = sorted(b for b in own if run.start <= b.revision <= run.last)
+            run.beyond = [b for b in own if b.revision > run.last and not b.is_lost]
         at = confirmed_at
         confirmed = Segment(log, revision + 1, at, revision, at, at)
         pieces = [one for run in self.runs for one in _split(run, confirmed)]

@@ -13,9 +13,9 @@ from clusters.core.backups.change_log import (
     PERIOD_SECONDS,
     describe_lost_end,
 )
-from clusters.core.backups.manifest import get_snapshot_id
+from clusters.core.backups.choice_messages import describe_lost_base
 from clusters.core.backups.restore_window import Range, RestoreWindow
-from clusters.core.text import Text, say
+from clusters.core.text import Text
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.change_log import load_window
 from clusters.queries.cluster_rows import find_cluster
@@ -126,10 +126,7 @@ def _describe_damage(window: RestoreWindow) -> Iterator[Text]:
         if run.lost_to:
             yield describe_lost_end(run.last, run.lost_to)
         if not run.intact_bases:
-            yield say(
-                "The base snapshot {id} is damaged, and has no intact copy.",
-                id=str(get_snapshot_id(run.bases[-1].key))[:8],
-            )
+            yield describe_lost_base(run)
 
 
 def _to_view(one: Range) -> RangeView:

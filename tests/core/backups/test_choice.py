@@ -476,3 +476,98 @@ def test_a_repeated_restore_by_name_gives_the_same_snapshot():
         model.write()
         model.restore(find_named(model.history()))
         assert find_named(model.history()) == first
+
+
+def miss_writes(*, is_checked=True):
+    """Miss two writes, which a snapshot saves before etcd compacts them.
+
+    Return the model, and the moment between the two.
+    """
+    model = recorded()
+    model.check()
+    model.log = ""
+    model.write()
+    if is_checked:
+        model.check()
+    model.write()
+    moment = model.moments[-1]
+    model.log = model.last_log  # the recorder is only frozen
+    model.segments, kept = [], model.segments
+    model.take_snapshot(SnapshotReason.BEFORE_CHANGE)
+    model.segments, model.log = kept, ""
+    model.compact()
+    model.record(GapReason.COMPACTED)
+    model.write()
+    return model, moment
+
+
+def test_a_time_in_a_gap_comes_from_the_history_of_a_snapshot():
+    model, moment = miss_writes()
+    choice = ask(model, at=moment.label)
+    assert model.read(choice) == moment.data
+    assert (choice.source, choice.uncertain_seconds) == (model.snapshots[-2], 5)
+
+
+def test_a_gap_has_its_revisions_while_an_intact_snapshot_has_them():
+    model, moment = miss_writes()
+    assert [gap.has_revisions for gap in model.history().window.gaps] == [True]
+    model.lost = {model.snapshots[-2].key}
+    assert [gap.has_revisions for gap in model.history().window.gaps] == [False]
+    problem = refusal(model, at=moment.label)
+    assert problem.code == "time_in_gap"
+    assert "snapshot" not in str(problem.text)
+
+
+@pytest.mark.parametrize("exists", [True, False])
+def test_a_time_that_no_check_saw_is_refused_with_the_revisions_in_the_gap(exists):
+    model, moment = miss_writes(is_checked=not exists)
+    model.exists = exists
+    problem = refusal(model, at=moment.label)
+    assert problem.code == "time_in_gap"
+    assert "before the gap is 4. The snapshot of" in str(problem.text)
+    assert "has the later revisions 5 to 6." in str(problem.text)
+
+
+def test_a_gap_in_a_chosen_history_has_no_data_of_an_abandoned_one():
+    model = recorded()
+    source = model.take_snapshot()
+    model.restore(source)
+    model.write()
+    model.check()
+    at = model.now
+    model.restore(source)
+    model.write()
+    assert refusal(model, at=at, snapshot=model.snapshots[-1]).code == "time_in_gap"
+
+
+@pytest.mark.parametrize("is_same_log", [True, False])
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [("lost", "is damaged"), ("failed", "failed its test"), ("gone", "no base")],
+)
+def test_the_newest_data_names_what_limits_it_instead_of_an_older_gap(
+    is_same_log, fault, cause
+):
+    model = recorded()
+    for _ in range(2):
+        model.write()
+    model.segments = [one for one in model.segments if one.last != 5]
+    if is_same_log:
+        model.take_snapshot()
+    else:
+        model.record(GapReason.COMPACTED)
+    base = model.snapshots[-1]
+    model.write()
+    model.lost = {base.key} if fault == "lost" else set()
+    if fault == "gone":
+        model.snapshots.remove(base)
+    history = model.history()
+    history.failed_revisions = {("c0", 7)} if fault == "failed" else ()
+
+    choice = choose(history)
+
+    assert choice.revision == (6 if fault == "failed" else 4)
+    if fault == "gone" and is_same_log:  # with the missing files, it needs no base
+        cause = "files after revision 4 are missing"
+    assert cause in str(choice.timing)
+    assert "revision 7" in str(choice.timing)
