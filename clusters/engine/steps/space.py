@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 
+from clusters.core.backups.change_log import DEFAULT_UPLOAD_SECONDS
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.defragmentation import DISK_FACTOR
 from clusters.core.findings import Finding, FindingLevel
@@ -31,6 +32,8 @@ PROBE_SECONDS = 5.0
 HAND_OVER_SECONDS = 15.0
 # For this long, a space fix waits for continuous backup before it compacts anyway.
 RECORDER_SECONDS = 30.0
+# A recorder that has not confirmed its log for this long is not receiving changes.
+_STALLED_SECONDS = 3 * DEFAULT_UPLOAD_SECONDS
 
 
 class CheckSpace(CheckChange):
@@ -91,6 +94,13 @@ class Compact(StepHandler):
             return _no_quorum_failure(job)
         if dropped := job.scratch.get("compacted"):
             text = say("compacted to revision {revision}", revision=dropped)
+            if recorded := job.scratch.get("recorded"):
+                text = say(
+                    "{result}; continuous backup had only reached revision {revision}, "
+                    "so its change log may have a gap",
+                    result=text,
+                    revision=recorded,
+                )
             return Done(message=text, result={"revision": int(dropped)})
         if observed.is_recorder_behind and job.waited < RECORDER_SECONDS:
             reason = say("continuous backup has not recorded the latest changes yet")
@@ -99,8 +109,22 @@ class Compact(StepHandler):
 
     def apply(self, job: Job, observed: CompactionTarget | None) -> None:
         if observed is not None:
+            if recorded := _find_stalled_revision(job, observed):
+                job.scratch["recorded"] = str(recorded)
             observed.calls.compact(observed.revision)
             job.scratch["compacted"] = str(observed.revision)
+
+
+def _find_stalled_revision(job: Job, target: CompactionTarget) -> int:
+    """Return where the change log ends, if the compaction drops changes it lacks."""
+    rows = ChangeRecorder.objects.filter(schedule__cluster__name=job.spec.name)
+    recorder = rows.exclude(log="").filter(revision__lt=target.revision).first()
+    if recorder is None:
+        return 0
+    operation = Operation.objects.filter(pk=job.operation)
+    age = database_now(operation).timestamp() - recorder.confirmed_at
+    is_stalled = target.is_recorder_behind or age > _STALLED_SECONDS
+    return recorder.revision if is_stalled else 0
 
 
 def _find_recorded_revision(job: Job, revision: int) -> int | None:

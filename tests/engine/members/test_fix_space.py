@@ -8,12 +8,12 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
-from clusters.core.text import quote
+from clusters.core.text import Text, quote
 from clusters.engine.health import full_check
 from clusters.engine.operations.executor import HANDLERS
 from clusters.engine.steps import space
 from clusters.etcd.fake_connection import FakeConnection, FakeMaintenance
-from clusters.models import ChangeRecorder, Operation, Snapshot, SnapshotSchedule
+from clusters.models import ChangeRecorder, Event, Operation, Snapshot, SnapshotSchedule
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
 
@@ -122,6 +122,29 @@ def test_compaction_waits_a_limited_time_for_the_change_log(
         monkeypatch.setattr(space, "RECORDER_SECONDS", 0)
     assert change("fix_space", keep_options=True, no_snapshot=True).state == "succeeded"
     assert compacted == [revision]
+    assert mentions_gap() != catches_up
+
+
+def mentions_gap():
+    lines = (str(Text.from_json(event.text)) for event in Event.objects.all())
+    return any("revision 50, so its change log may have a gap" in one for one in lines)
+
+
+@pytest.mark.parametrize(("age", "has_stopped"), [(0, False), (60, True)])
+def test_any_compaction_says_that_it_overtook_a_stopped_recorder(
+    cluster, change, monkeypatch, age, has_stopped
+):
+    schedule, _ = SnapshotSchedule.objects.get_or_create(cluster=cluster)
+    ChangeRecorder.objects.create(
+        schedule=schedule, log="log", revision=50, confirmed_at=time.time() + 30 - age
+    )
+    probe = FakeConnection.probe
+    monkeypatch.setattr(
+        FakeConnection, "probe", lambda *a: replace(probe(*a), revision=100)
+    )
+    monkeypatch.setattr(FakeMaintenance, "compact", lambda *_: None)
+    assert change("compact").state == "succeeded"
+    assert mentions_gap() == has_stopped
 
 
 @pytest.mark.parametrize("writes", [0, 5])
