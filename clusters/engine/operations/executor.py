@@ -181,7 +181,7 @@ def _handle_error(job: Job, error: BackendError, began: datetime) -> Outcome:
         if waiting := restore.await_replacement(key, began):
             return waiting
         if found:
-            return Failed(code=error.code, why=found.text, advice=found.advice)
+            return Failed(code=found.code, why=found.text, advice=found.advice)
     advice = error.advice if job.spec.is_managed else external_advice(error)
     return Failed(code=error.code, why=error.text, advice=advice)
 

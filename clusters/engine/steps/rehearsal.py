@@ -14,7 +14,7 @@ from clusters.engine.job import Job
 from clusters.engine.migration.comparison import read_leases_and_users
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.migration_target import WATCH_SECONDS
-from clusters.engine.steps.restore import await_download, try_snapshot
+from clusters.engine.steps.restore import await_download, await_source, try_snapshot
 from clusters.engine.steps.restore_state import get_source_snapshot, get_step_result
 from clusters.models import StepRecord
 from clusters.models.operation import OperationKind, OperationState
@@ -34,10 +34,9 @@ class TimeRestore(StepHandler):
         return get_source_snapshot(job)
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
-        if observed is None:
-            return await_download(job)
-        is_done = _TRIED in job.scratch
-        return Done(message=say("a member starts on it")) if is_done else None
+        if _TRIED in job.scratch:
+            return Done(message=say("a member starts on it"))
+        return await_source(job, observed)
 
     def apply(self, job: Job, observed: Manifest | None) -> None:
         if observed is not None:

@@ -133,7 +133,7 @@ class RestoreData(StepHandler):
             return Done(message=text)
         if observed.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
-        return await_download(job) if observed.snapshot is None else None
+        return await_source(job, observed.snapshot)
 
     def apply(self, job: Job, observed: RestoreTarget) -> None:
         if observed.snapshot is None:
@@ -163,10 +163,9 @@ class VerifySnapshot(StepHandler):
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
         if job.spec.compares_log and not get_step_result(job, StepKind.REWIND_SNAPSHOT):
             return Done(message=say("not needed: no snapshot was written"))
-        if observed is None:
-            return await_download(_with_tested_snapshot(job))
-        is_tested = observed.proof.get("operation") == job.operation
-        return verification_outcome(observed) if is_tested else None
+        if observed and observed.proof.get("operation") == job.operation:
+            return verification_outcome(observed)
+        return await_source(_with_tested_snapshot(job), observed)
 
     def apply(self, job: Job, observed: Manifest | None) -> None:
         if observed is None:
@@ -277,14 +276,20 @@ def _build_restore_request(
     )
 
 
+def await_source(job: Job, source: Manifest | None) -> Outcome | None:
+    """Wait until the panel's disk has the snapshot, and no copy is replacing it."""
+    if source is None:
+        return await_download(job)
+    return await_replacement(source.key, timezone.now())
+
+
 def await_replacement(key: str, since: datetime) -> NotYet | None:
     """Retry if a copy is replacing the damaged file, or has done so after `since`."""
     if not is_being_replaced(key, since):
         return None
     start_downloads()
     why = say("The snapshot's file is damaged, and is being replaced with its copy.")
-    # Each attempt reads the whole file.
-    return NotYet(why=why, retry_in=3)
+    return NotYet(why=why, retry_in=1)
 
 
 def await_download(job: Job) -> Outcome:

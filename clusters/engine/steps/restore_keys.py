@@ -19,7 +19,7 @@ from clusters.engine import shutdown
 from clusters.engine.job import Job
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.steps.base import StepHandler
-from clusters.engine.steps.restore import await_download
+from clusters.engine.steps.restore import await_source
 from clusters.engine.steps.restore_state import get_source_snapshot
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import Cluster, StepRecord
@@ -152,4 +152,4 @@ class RestoreKeys(WriteKeys):
         return get_source_snapshot(job)
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
-        return await_download(job) if observed is None else None
+        return await_source(job, observed)

@@ -4,6 +4,7 @@ import hashlib
 import json
 import shutil
 from datetime import timedelta
+from itertools import count
 from unittest.mock import MagicMock
 
 import pytest
@@ -12,9 +13,11 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.api.streaming import DOWNLOADS
+from clusters.core.backups.choice import choose
 from clusters.core.backups.key_comparison import COMPARE_KEYS, ComparisonQuery
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.wire import to_wire
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
 from clusters.engine.analysis.history import read_history
 from clusters.engine.backups import key_comparison
@@ -142,6 +145,46 @@ def test_a_restore_waits_for_the_copy_of_a_damaged_file(
         flip_byte(data_file(folder))  # back to what it was
         fetch()
         assert not row().proof_failed
+
+
+@pytest.mark.parametrize("verb", ["restore_volume", "try_snapshot"])
+def test_a_damaged_file_is_not_sent_again_while_its_copy_is_awaited(
+    take, add, home, finish, monkeypatch, verb
+):
+    add()
+    taken, sent, waits = take(), [], count()
+    sync_destinations()
+    intact, send = data_file(home).read_bytes(), getattr(MemoryDriver, verb)
+    flip_byte(data_file(home))
+
+    def note_damage(driver, request, *arguments):
+        if request.snapshot.read_bytes() != intact:
+            sent.append(request.volume)
+        return send(driver, request, *arguments)
+
+    monkeypatch.setattr(MemoryDriver, verb, note_damage)
+    monkeypatch.setattr(
+        restore, "start_downloads", lambda: next(waits) == 9 and sync_destinations()
+    )
+    started = (
+        actions.verify_snapshot(ACTOR, taken.pk)
+        if verb == "try_snapshot"
+        else actions.restore_in_place(ACTOR, taken.pk, confirm="a")
+    )
+
+    assert finish(started).state == "succeeded"
+    assert len(sent) == len(set(sent)) > 0
+
+
+@pytest.mark.parametrize("spoil", [flip_byte, truncate])
+def test_a_verification_says_that_the_snapshot_is_damaged(take, home, finish, spoil):
+    older, taken = take(), take()
+    spoil(wiring.get_snapshot_catalog().folder.data(taken.key))
+
+    done = finish(actions.verify_snapshot(ACTOR, taken.pk))
+
+    assert (done.state, done.code) == ("failed", "snapshot_damaged")
+    assert choose(load_history(taken.cluster_uuid)).source.key == older.key
 
 
 @pytest.mark.parametrize("is_copied_first", [False, True])

@@ -145,7 +145,7 @@ def test_a_damaged_snapshot_touches_no_member(taken, world, finish, snapshot_dir
     data.write_bytes(bytes([content[0] ^ 1]) + content[1:])
     before = world.things()
     done = finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
-    assert (done.state, done.code) == ("failed", "restore_failed")
+    assert (done.state, done.code) == ("failed", "snapshot_damaged")
     assert world.things() == before
 
 
