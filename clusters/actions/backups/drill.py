@@ -1,6 +1,10 @@
 """Start a recovery drill."""
 
+from datetime import timedelta
+
 from django.db import transaction
+from django.db.models import Q
+from django.utils import timezone
 
 from clusters.actions.advisory_log import log_advisory, report_logged_advisory
 from clusters.actions.audit.context import add_details
@@ -8,13 +12,20 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import preempt_operation, start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, get_active_operation, run_idempotent
-from clusters.core.backups.drill import DRILL
+from clusters.core.backups.drill import DRILL, TAKES_SNAPSHOT
+from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import ConflictError, advisory_problem
+from clusters.core.plan import StepKind
 from clusters.core.text import quote, say, with_details
 from clusters.models import Cluster, Operation, Place
 from clusters.models.drill_requests import build_drill_request
+from clusters.models.history import load_history
 from clusters.models.operation import OperationKind, Via
+from clusters.models.step import StepState
 from clusters.queries.backups.destinations import find_destination
+
+# Later, a restored cluster without a snapshot is a fault that the drill must report.
+_JUST_RESTORED = timedelta(minutes=10)
 
 
 @action("cluster.drill", Policy.CHANGE_CLUSTER, cluster="name")
@@ -44,6 +55,8 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
         running = get_active_operation(cluster.name)
         # A repair is not preempted: restarting members matters more.
         reading = running if running and running.rules.is_read_only else None
+        if reason := _find_pending_snapshot(cluster, reading):
+            stored |= {TAKES_SNAPSHOT: True, reason.value: True}
         operation = start_preempting(actor, kind, cluster, request, reading)
         operation.request = stored
         delay = {"next_run_at": free_at} if free_at else {}
@@ -52,6 +65,30 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
         return operation
 
     return run_idempotent(actor, kind, request, submit)
+
+
+def _find_pending_snapshot(
+    cluster: Cluster, running: Operation | None
+) -> SnapshotReason | None:
+    """Return the reason of the automatic snapshot that runs, or is about to.
+
+    A cluster has one operation at a time, so the drill cannot wait for another.
+    """
+    in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
+    as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
+    recent = cluster.operations.filter(finished_at__gt=timezone.now() - _JUST_RESTORED)
+    if recent.filter(in_place | as_successor).exists():
+        current = load_history(str(cluster.pk)).current
+        if not (current and current.snapshots):
+            return SnapshotReason.AFTER_RESTORE
+    if not running or (running.kind, running.via) != (
+        OperationKind.SNAPSHOT,
+        Via.PANEL,
+    ):
+        return None
+    reasons = (one for one in SnapshotReason if running.request.get(one))
+    reason = next(reasons, SnapshotReason.SCHEDULED)
+    return None if reason == SnapshotReason.ANALYSIS else reason
 
 
 def _choose(cluster: Cluster) -> Place:

@@ -9,6 +9,8 @@ from clusters.core.text import NOTHING, Text
 
 # The variant of `prove`, and the field of its request that has the destination's ID.
 DRILL = "drill"
+# In a drill's request: it first takes the automatic snapshot that it holds up.
+TAKES_SNAPSHOT = "takes_snapshot"
 # Error codes: a new panel would not get the cluster's data.
 NO_BACKUP, DATA_REPLACED = "drill_no_backup", "drill_data_replaced"
 GAP, DIFFERS = "drill_log_gap", "drill_differs"

@@ -1,6 +1,7 @@
 """The steps of a recovery drill. Each step's result has the report so far."""
 
 import json
+import logging
 import tempfile
 from collections import Counter
 from dataclasses import replace
@@ -10,15 +11,16 @@ from django.utils import timezone
 
 from clusters.backups.replay import Replay
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.backups.drill import DRILL
+from clusters.core.backups.drill import DRILL, TAKES_SNAPSHOT
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.verification import verification_outcome
 from clusters.core.clock import format_time
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.disk import translate_os_errors
+from clusters.engine.backups.awaited_downloads import start_downloads
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot
 from clusters.engine.backups.pending_copies import is_newest_snapshot_pending
 from clusters.engine.drill.comparison import compare
@@ -29,9 +31,15 @@ from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.rehearsal import SHARED_HOST_FACTOR, find_start_seconds
 from clusters.engine.steps.restore import get_trial_volume, run_verification
-from clusters.models import Operation, Place
+from clusters.engine.steps.restore_state import with_old_members
+from clusters.engine.steps.snapshots import TakeSnapshot
+from clusters.models import Operation, Place, Snapshot
+
+log = logging.getLogger(__name__)
 
 COPY_WAIT = timedelta(minutes=10)
+# For this long, a drill tries its snapshot again if no member answers.
+SNAPSHOT_RETRY_SECONDS = 30.0
 # A new panel syncs three times: to open the destination, to choose the newest data, and
 # to download it. Each sync starts a process, whose result is polled.
 _SYNCS, _SYNC_SECONDS = 3, 1.3
@@ -77,17 +85,27 @@ class _DrillStep(StepHandler):
 
 
 class FetchBackup(_DrillStep):
-    """List the destination, choose its newest data, and download and decrypt it."""
+    """List the destination, choose its newest data, and download and decrypt it.
+
+    First it takes the snapshot that the drill holds up, and waits for pending copies.
+    """
 
     def evaluate(self, job: Job, observed: Workspace) -> Outcome | None:
         outcome = super().evaluate(job, observed)
-        if outcome is None and not observed.progress.listings and _awaits_copy(job):
+        if outcome or observed.progress.listings or _owes_snapshot(observed):
+            return outcome
+        if _awaits_copy(job):
             why = say("Files are still being copied to the destination.")
             return NotYet(why=why, retry_in=1)
-        return outcome
+        return None
 
     def run(self, work: Workspace) -> bool:
-        return download_slice(work)
+        if not _owes_snapshot(work):
+            return download_slice(work)
+        _take_snapshot(work.job)
+        work.progress.finished.append(StepKind.TAKE_SNAPSHOT)
+        start_downloads()
+        return False
 
     def verify(self, job: Job, observed: Workspace) -> Outcome:
         why = say("The backup is being downloaded.")
@@ -164,11 +182,32 @@ def _estimate_restore(work: Workspace, test_seconds: float) -> float:
     return opening + progress.seconds + restores * test_seconds + start
 
 
+def _owes_snapshot(work: Workspace) -> bool:
+    drill = Operation.objects.filter(pk=work.job.operation)
+    is_taken = StepKind.TAKE_SNAPSHOT in work.progress.finished
+    return not is_taken and drill.filter(request__has_key=TAKES_SNAPSHOT).exists()
+
+
+def _take_snapshot(job: Job) -> None:
+    """Go on if it fails: the drill reports what the destination then lacks."""
+    step, job = TakeSnapshot(), with_old_members(job)
+    try:
+        if step.evaluate(job, state := step.observe(job)) is None:
+            step.apply(job, state)
+            job.backends.catalog.index()
+    except BackendError as error:
+        if isinstance(error, Unavailable) and job.waited < SNAPSHOT_RETRY_SECONDS:
+            raise
+        log.warning("The snapshot before a drill failed: %s", error.text)
+
+
 def _awaits_copy(job: Job) -> bool:
     drill = Operation.objects.get(pk=job.operation)
+    own = Snapshot.objects.filter(manifest__operation=job.operation).first()
+    since = own.taken_at if own else drill.created_at
     # A repair resets the failures, while the error stays until the next sync.
     place = Place.objects.filter(pk=drill.request[DRILL], failures=0).first()
-    if place is None or abs(timezone.now() - drill.created_at) > COPY_WAIT:
+    if place is None or abs(timezone.now() - since) > COPY_WAIT:
         return False
     is_repairing = bool(place.files_to_repair)
     return is_repairing or is_newest_snapshot_pending(place, str(drill.cluster_id))

@@ -25,9 +25,11 @@ from clusters.engine.backups.drill_scheduler import start_due_drill
 from clusters.engine.drill import download
 from clusters.engine.health import automation, full_check
 from clusters.engine.reconcile import maintain_snapshots
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps import drill as steps
 from clusters.models import (
     AuditEntry,
+    Cluster,
     DrillResult,
     DrillState,
     Operation,
@@ -266,10 +268,54 @@ def test_a_snapshot_that_is_deleted_meanwhile_is_no_failure(
     assert (report.passed, report.snapshot) == (True, older.key)
 
 
-def test_data_from_before_a_restore_fails(nas, take, drill, finish):
-    finish(actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a"))
+@pytest.fixture
+def restore(nas, finish):
+    done = finish(
+        actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    )
     sync_destinations()
-    assert drill().code == "drill_data_replaced"
+    return done
+
+
+@pytest.mark.parametrize("has_begun", [True, False])
+def test_a_drill_after_a_restore_tests_the_snapshot_that_follows_it(
+    restore, drill, sync_while_waiting, has_begun
+):
+    assert not has_begun or scheduler.continue_restore(restore.id)
+    report = drill()
+    assert report.passed, report
+    taken = Snapshot.objects.get(key=report.snapshot)
+    assert taken.manifest["reason"] == "after_restore"
+    assert drill().snapshot == report.snapshot
+    full_check.observe_cluster(Cluster.objects.get())
+    assert scheduler.start_due_snapshots() == 0
+
+
+def test_a_drill_takes_the_scheduled_snapshot_that_it_preempts(
+    nas, drill, sync_while_waiting
+):
+    old = Snapshot.objects.get()
+    Operation.objects.filter(kind="snapshot").delete()
+    Snapshot.objects.update(taken_at=F("taken_at") - timedelta(days=2))
+    assert scheduler.start_due_snapshots() == 1
+    report = drill()
+    assert (report.passed, report.snapshot != old.key) == (True, True)
+
+
+@pytest.mark.parametrize("fault", ["cap", "silence"])
+def test_data_from_before_a_restore_fails_if_no_snapshot_can_follow(
+    restore, take, drill, monkeypatch, fault
+):
+    def refuse(*_):
+        raise Unavailable(quote("no answer"), code="member_down")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(steps, "SNAPSHOT_RETRY_SECONDS", 0)
+        if fault == "cap":
+            patch.setattr(SnapshotCatalog, "available_bytes", lambda *_: -1)
+        else:
+            patch.setattr(SnapshotCatalog, "save", refuse)
+        assert drill().code == "drill_data_replaced"
     restored = take()
     sync_destinations()
     report = drill()
