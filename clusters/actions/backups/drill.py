@@ -1,6 +1,7 @@
 """Start a recovery drill."""
 
 from datetime import timedelta
+from typing import Any
 
 from django.db import transaction
 from django.db.models import Q
@@ -55,8 +56,8 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
         running = get_active_operation(cluster.name)
         # A repair is not preempted: restarting members matters more.
         reading = running if running and running.rules.is_read_only else None
-        if reason := _find_pending_snapshot(cluster, reading):
-            stored |= {TAKES_SNAPSHOT: True, reason.value: True}
+        if pending := _find_pending_snapshot(cluster, reading):
+            stored = pending | stored | {TAKES_SNAPSHOT: True}
         operation = start_preempting(actor, kind, cluster, request, reading)
         operation.request = stored
         delay = {"next_run_at": free_at} if free_at else {}
@@ -69,8 +70,8 @@ def start_drill(actor: Actor, name: str, *, destination: str = "") -> Operation:
 
 def _find_pending_snapshot(
     cluster: Cluster, running: Operation | None
-) -> SnapshotReason | None:
-    """Return the reason of the automatic snapshot that runs, or is about to.
+) -> dict[str, Any] | None:
+    """Return the request of the automatic snapshot that runs, or is about to.
 
     A cluster has one operation at a time, so the drill cannot wait for another.
     """
@@ -80,15 +81,10 @@ def _find_pending_snapshot(
     if recent.filter(in_place | as_successor).exists():
         current = load_history(str(cluster.pk)).current
         if not (current and current.snapshots):
-            return SnapshotReason.AFTER_RESTORE
-    if not running or (running.kind, running.via) != (
-        OperationKind.SNAPSHOT,
-        Via.PANEL,
-    ):
-        return None
-    reasons = (one for one in SnapshotReason if running.request.get(one))
-    reason = next(reasons, SnapshotReason.SCHEDULED)
-    return None if reason == SnapshotReason.ANALYSIS else reason
+            return {SnapshotReason.AFTER_RESTORE.value: True}
+    if running and running.kind == OperationKind.SNAPSHOT and running.via == Via.PANEL:
+        return None if SnapshotReason.ANALYSIS in running.request else running.request
+    return None
 
 
 def _choose(cluster: Cluster) -> Place:
