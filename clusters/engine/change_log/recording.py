@@ -4,6 +4,7 @@ import math
 import threading
 import time
 import zlib
+from collections.abc import Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -40,6 +41,7 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.scheduler import start_base_snapshot
 from clusters.engine.change_log.leases import LEASE_DURATION
+from clusters.engine.change_log.previous_panel import find_later_run, require_listings
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
 from clusters.engine.health.threads import database_slot
 from clusters.engine.keyspace.access import prepare_session
@@ -48,12 +50,15 @@ from clusters.engine.snapshot_catalog.change_logs import measure_logs
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.keyspace.change_stream import ChangeStream
 from clusters.models import ChangeRecorder, ChangeSegment
+from clusters.models.change_log import require_local
 from clusters.models.clock import database_now
 from clusters.models.clock_guard import read_uptime
 from clusters.models.panel_state import require_active_panel
 
 SEGMENT_SECONDS = float(DEFAULT_UPLOAD_SECONDS)
 USERS_SECONDS = 30.0
+# How long a gap is put off while a destination may have the missed changes.
+COPIES_SECONDS = 90.0
 _RETRY_SECONDS = 2.0
 # Often enough to find the TTL of a lease of 2 s.
 _READ_SECONDS = 0.5
@@ -127,6 +132,7 @@ class Recording:
         # etcd's answers about leases, which go into the next segment.
         self._ttls: list[bytes] = []
         self._gap: GapReason | None = None
+        self._missed_since: float | None = None
         self._is_duplex = False
         # Added to the monotonic clock, it gives the database's time, plus an error.
         self._offset = self._error = 0.0
@@ -162,7 +168,11 @@ class Recording:
             connect = prepare_session(row.schedule.cluster)
         with connect(b"") as session:
             self._pending = _Pending(row.revision, row.tail)
-            if gap := self._find_gap(session.revision - row.revision, etcd_id):
+            gap = self._find_gap(session.revision - row.revision, etcd_id)
+            if gap in {GapReason.BACKLOG, GapReason.COMPACTED} and self._skip_stored():
+                return
+            self._missed_since = None
+            if gap:
                 self._mark_confirmed_time()
                 self._pending = _Pending(session.revision, 0)
             elif abs(self._now() - row.confirmed_at) > PERIOD_SECONDS:
@@ -187,6 +197,29 @@ class Recording:
         if not 0 <= missed < MARGIN // 2:
             return GapReason.RESET
         return self._gap or (GapReason.BACKLOG if missed > MAX_BACKLOG else None)
+
+    def _skip_stored(self) -> bool:
+        """Move to the end of the changes that the previous panel recorded, if any.
+
+        Raise PanelError while they are awaited. The last change is read, so that the
+        watch shows whether the cluster still has that history.
+        """
+        self._missed_since = self._missed_since or time.monotonic()
+        if time.monotonic() - self._missed_since > COPIES_SECONDS:
+            return False
+        with database_slot():
+            require_listings()
+            if (run := find_later_run(self._row)) is None:
+                return False
+            last = run.select(run.last - 1, run.last)
+            require_local(str(self._row.pk), last)
+        tail = _read_tail(self._folder, last, run.last)
+        with database_slot():
+            self._renew(
+                log=run.log, revision=run.last, tail=tail, confirmed_at=run.until
+            )
+        self._gap = self._missed_since = None
+        return True
 
     def _mark_confirmed_time(self) -> None:
         """Store the end of a range. A file of that name may have TTLs, so it stays."""
@@ -383,6 +416,17 @@ class Recording:
 
     def _now(self) -> float:
         return round(time.monotonic() + self._offset, 3)
+
+
+def _read_tail(
+    folder: ChangeLogFolder, segments: Sequence[Segment], revision: int
+) -> int:
+    """Return the checksum of a revision's changes, as `_Pending` computes it."""
+    tail = 0
+    for _, _, event in folder.read_events(segments):
+        if event.kv.mod_revision == revision:
+            tail = zlib.crc32(event.kv.SerializeToString(), tail)
+    return tail
 
 
 def _require_space(catalog: SnapshotCatalog) -> None:

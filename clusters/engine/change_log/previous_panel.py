@@ -1,0 +1,62 @@
+"""What another panel did to a change log after this panel's database was backed up."""
+
+from collections.abc import Collection
+
+from django.utils import timezone
+
+from clusters.core.backups.change_log import get_etcd_id
+from clusters.core.backups.restore_window import Run
+from clusters.core.errors import Unavailable
+from clusters.core.text import say
+from clusters.models import ChangeRecorder, Place, Snapshot
+from clusters.models.change_log import load_bases, load_window, record_damage_gap
+
+_HOUR = 3600
+
+
+def find_later_run(recorder: ChangeRecorder) -> Run | None:
+    """Return the last stored run, if it ends after the recorder's position."""
+    for run in load_window(str(recorder.pk)).runs[-1:]:
+        is_later = (run.log, run.last) > (recorder.log, recorder.revision)
+        if is_later and get_etcd_id(run.log) == get_etcd_id(recorder.log):
+            return run
+    return None
+
+
+def require_listings() -> None:
+    """Raise while a destination may have files that the database lacks."""
+    if place := _find_unlisted():
+        text = say("The backup destination {name} is not checked yet.", name=place.name)
+        raise Unavailable(text, code="destination_not_listed")
+
+
+def report_lost_bases(gone: Collection[Snapshot]) -> set[str]:
+    """Raise the gap warning for needed bases among snapshots without a known file.
+
+    Return the keys of those to ask about again, since a listing may still find them.
+    """
+    keys = {row.key for row in gone}
+    awaited: set[str] = set()
+    for cluster in {row.cluster_uuid for row in gone}:
+        lost = keys & load_window(cluster).base_keys
+        if lost and _find_unlisted():
+            awaited |= lost
+        elif lost and lost - _find_expired(cluster, keys):
+            record_damage_gap(cluster)
+    return awaited
+
+
+def _find_unlisted() -> Place | None:
+    return Place.objects.filter(listed_at=None, code="").first()
+
+
+def _find_expired(cluster: str, gone: Collection[str]) -> set[str]:
+    """Return the bases that retention gives up: those before the window's first."""
+    windows = ChangeRecorder.of(cluster).values_list(
+        "schedule__window_hours", flat=True
+    )
+    cutoff = timezone.now().timestamp() - (windows.first() or 0) * _HOUR
+    bases = load_bases(cluster)
+    usable = (base for base in bases if not (base.is_lost or base.key in gone))
+    first = max((base for base in usable if base.at <= cutoff), default=None)
+    return {base.key for base in bases if first and base < first}

@@ -1,0 +1,109 @@
+"""A panel from an old archive warns of a gap only if the change log has one."""
+
+import pytest
+from django.core.management import call_command
+
+from clusters.actions.backups.panel import backup_panel, restore_panel
+from clusters.actions.takeover import take_over
+from clusters.backups.change_log import ChangeLogFolder
+from clusters.engine import wiring
+from clusters.engine.change_log import recording
+from clusters.models import ChangeRecorder, Place
+from clusters.queries.backups.restore_window import restore_window
+from tests.engine.conftest import ACTOR
+from tests.engine.external import test_change_log as logs
+from tests.engine.external.test_change_log import compact, put, sync, warnings
+from tests.panel_archives import (
+    PASSPHRASE,
+    passphrase_file,  # noqa: F401 (a fixture)
+    use_home,
+)
+from tests.up.panels import until
+
+broker, etcd, process_host = logs.broker, logs.etcd, logs.process_host
+connect, keys, log, short_cycles = logs.connect, logs.keys, logs.log, logs.short_cycles
+
+pytestmark = [
+    pytest.mark.usefixtures("process_host", "short_cycles", "passphrase_file"),
+    pytest.mark.real,
+]
+
+
+@pytest.fixture
+def write_archive(log, tmp_path):
+    logs.add_destination(tmp_path / "nas")
+    return lambda: backup_panel(ACTOR, tmp_path / "archive", PASSPHRASE)
+
+
+@pytest.fixture
+def restore(log, settings, tmp_path):
+    """Return a function that replaces the panel with its archive, in a new home."""
+
+    def replace_panel():
+        sync()
+        call_command("flush", interactive=False)
+        use_home(settings, tmp_path / "new", key="the new home's key")
+        chunks = [(tmp_path / "archive").read_bytes()]
+        restore_panel(ACTOR, "archive", chunks, PASSPHRASE)
+        take_over(ACTOR)
+        log.catalog = wiring.get_snapshot_catalog()
+        log.folder = ChangeLogFolder(log.catalog.folder.root, log.uuid)
+        log.catalog.maintain()
+
+    return replace_panel
+
+
+@pytest.fixture
+def outdated(log, keys, write_archive, restore):
+    """Restore an archive from before changes that were recorded and compacted."""
+    with log.recording():
+        log.take_base()
+        sync()
+        write_archive()
+        put(keys, a="1", b="1")
+        log.reach(last := put(keys, c="1"))
+        keys.client.compact(last, physical=True)
+    restore()
+    return last
+
+
+def sync_until(condition):
+    until(lambda: sync() or condition())
+
+
+@pytest.mark.parametrize("backlog", [2, 5000])
+def test_recording_continues_where_the_previous_panel_stopped(
+    outdated, log, keys, monkeypatch, backlog
+):
+    monkeypatch.setattr(recording, "MAX_BACKLOG", backlog)
+    name, last = log.row.log, put(keys, d="1")
+    with log.recording():
+        until(lambda: restore_window("prod").problem or log.row.log != name)
+        sync_until(lambda: log.row.revision >= last)
+    assert "change_log_gap" not in warnings()
+    assert [(run.log, run.last) for run in log.window.runs] == [(name, last)]
+
+
+def test_changes_that_neither_panel_recorded_are_a_gap(outdated, log, keys):
+    put(keys, d="1")
+    last = compact(keys)
+    with log.recording():
+        sync_until(lambda: log.row.revision >= last)
+    assert "change_log_gap" in warnings()
+
+
+def test_other_data_is_not_appended_to_the_previous_panels_log(
+    outdated, log, monkeypatch
+):
+    monkeypatch.setattr(recording, "_read_tail", lambda *_: 1)
+    with log.recording():
+        sync_until(lambda: log.row.gap_at)
+    assert log.row.gap_reason == "reset"
+
+
+def test_recording_does_not_wait_long_for_a_destination(outdated, log, monkeypatch):
+    monkeypatch.setattr(recording, "COPIES_SECONDS", 0.5)
+    with log.recording():
+        log.reach(outdated)
+    assert Place.objects.get().listed_at is None
+    assert ChangeRecorder.objects.get().gap_reason == "compacted"
