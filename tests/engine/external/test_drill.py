@@ -11,7 +11,8 @@ from clusters.backups.change_log import CHANGES, pack_records
 from clusters.engine import wiring
 from clusters.engine.drill import download
 from clusters.engine.health import full_check
-from clusters.models import ChangeSegment, DrillResult, Snapshot
+from clusters.engine.steps import drill as steps
+from clusters.models import ChangeSegment, DrillResult, Operation, Snapshot
 from tests import dependencies
 from tests.engine.backups.test_drill import after_listing, contents
 from tests.engine.conftest import ACTOR
@@ -28,6 +29,7 @@ from tests.engine.external.test_change_log import (
 from tests.engine.external.test_history import empty, write
 from tests.external_etcd import running_etcd
 from tests.samples import LINES
+from tests.up.panels import until
 
 broker, connect, keys = key_restore.broker, key_restore.connect, key_restore.keys
 process_host, short_cycles = backups.process_host, change_logs.short_cycles
@@ -78,6 +80,18 @@ def test_a_drill_needs_no_local_file_and_changes_nothing(log, keys, tmp_path):
     assert report.downloaded_bytes > Snapshot.objects.get().size
     assert contents(tmp_path / "nas") == before
     assert put(keys, e="1") == 6
+
+
+def test_a_drill_takes_the_base_snapshot_that_it_preempts(
+    keys, finish, tmp_path, monkeypatch
+):
+    log = Log(finish, keys.cluster)
+    add_destination(tmp_path / "nas")
+    monkeypatch.setattr(steps, "start_downloads", sync)
+    with log.recording():
+        until(Operation.objects.filter(finished_at=None).exists)
+        assert drill(log).passed
+    assert log.row.has_current_base()
 
 
 def test_loss_and_digest_are_those_at_the_listing(log, keys, monkeypatch):

@@ -49,6 +49,15 @@ def test_a_restore_in_place_uses_the_copy(discovery_panel, nas, host, name):
     assert not driven.get(f"/snapshots/{taken}/")["proof_failed"]
 
 
+@pytest.mark.parametrize("host", KINDS)
+def test_a_verification_names_the_damage(discovery_panel, host, name):
+    driven = discovery_panel.driven
+    create(discovery_panel, host, name, size=1)
+    damage(driven, taken := snapshot(driven, name), [])
+    done = attempt(driven, f"/snapshots/{taken}/verify/")
+    assert (done["state"], done["code"]) == ("failed", "snapshot_damaged")
+
+
 @pytest.mark.parametrize("has_copy", [False, True])
 def test_a_recovery_loses_no_write(discovery_panel, name, has_copy, request):
     driven, path = discovery_panel.driven, f"/clusters/{name}/recover/"
