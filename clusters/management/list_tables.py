@@ -11,6 +11,7 @@ from clusters.core.text import say
 from clusters.management.tables import format_table
 from clusters.models.operation import OperationState
 from clusters.queries import ClusterRow, HostView
+from clusters.queries.advice.views import FindingView
 from clusters.queries.codes import translate_code
 from clusters.queries.health.summaries import READ_ONLY, HealthSummaryView
 from clusters.queries.operations.progress import OperationRow
@@ -57,6 +58,11 @@ def cluster_table(clusters: Sequence[ClusterRow]) -> list[str]:
         kinds = ("managed" if c.is_managed else "external" for c in clusters)
         rows = _with_column(rows, [_("KIND"), *map(translate_code, kinds)])
     return format_table(rows)
+
+
+def finding_line(finding: FindingView) -> str:
+    parts = finding.text, finding.cause, finding.remedies[0].text
+    return " ".join(filter(None, parts))
 
 
 def _with_column(

@@ -4,10 +4,11 @@ import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
 from django.db.models import F, Prefetch, QuerySet
 
+from clusters.core.advice.backups import SAS_EXPIRING
 from clusters.core.advice.space import SHORTAGE_LABELS
 from clusters.core.errors import NotFoundError
 from clusters.core.etcd.releases import Version, get_advisories
@@ -41,6 +42,8 @@ from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
 _MAX_READS = 3
+# Findings about a destination itself, which are the same for every cluster.
+_DESTINATION_CODES = ("destination_failing", SAS_EXPIRING)
 _TLS_LABELS = {
     "off": say("no TLS"),
     "mixed": say("TLS and plain HTTP"),
@@ -116,6 +119,23 @@ class ClusterRow:
         if not self.is_managed and self.tls_state == "on":
             return "TLS"  # which need not be mutual
         return translate(_TLS_LABELS[self.tls_state])
+
+
+RowT = TypeVar("RowT", bound=ClusterRow)
+
+
+def split_destination_findings(
+    rows: Sequence[RowT],
+) -> tuple[tuple[RowT, ...], tuple[FindingView, ...]]:
+    """Return the rows without warnings about destinations, and each of those once."""
+    found = (one for row in rows for one in row.findings)
+    shared = {one.text: one for one in found if one.code in _DESTINATION_CODES}
+    return tuple(map(_without_destination_warnings, rows)), tuple(shared.values())
+
+
+def _without_destination_warnings(row: RowT) -> RowT:
+    own = (one for one in row.warnings if one.code not in _DESTINATION_CODES)
+    return replace(row, warnings=tuple(own))
 
 
 def cluster_row(name: str) -> ClusterRow:

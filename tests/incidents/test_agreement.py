@@ -326,7 +326,8 @@ def test_all_interfaces_agree(row, cluster, monkeypatch, visitor, admin_client):
         assert text in page.text
         assert remedy["text"] in page.text
     listing = visitor.get("/").root.id("clusters").text
-    assert found["label"] in listing or answer["next_act"]["words"] in listing
+    is_named = found["label"] in listing or text in listing
+    assert is_named or answer["next_act"]["words"] in listing
     assert admin_client.get(remedy["link"] or "/").status_code == 200
 
     shown = warned.command("show_cluster", "a")[1]

@@ -14,6 +14,7 @@ from clusters.core.health.status import ClusterState
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import (
     cluster_table,
+    finding_line,
     get_state_word,
     has_problem,
     validate_states,
@@ -21,6 +22,7 @@ from clusters.management.list_tables import (
 )
 from clusters.models.cluster_scope import ClusterScope
 from clusters.queries import ClusterRow
+from clusters.queries.cluster_rows import split_destination_findings
 
 PAGE_SIZE = 200
 STATES = (*(state.value for state in ClusterState), "no_writes")
@@ -66,7 +68,10 @@ class Command(PanelCommand):
 
     def _show(self, args: Namespace, clusters: list[ClusterRow]) -> None:
         if clusters:
-            self.print_table(cluster_table(clusters))
+            rows, shared = split_destination_findings(clusters)
+            self.print_table(cluster_table(worst_first(rows)))
+            for finding in shared:
+                self.print_line(f"\n{finding_line(finding)}")
         elif args.state:
             self.print_line(_("No cluster is in this state."))
         else:

@@ -18,6 +18,7 @@ from clusters.management.list_tables import (
     OK_STATES,
     SHORT_ID,
     cluster_table,
+    finding_line,
     get_state_word,
     has_problem,
     operation_table,
@@ -26,6 +27,7 @@ from clusters.management.list_tables import (
 from clusters.models.operation import OperationState
 from clusters.queries import ClusterRow, HostView
 from clusters.queries.alerts.listing import AlertFilter, alert_counts, alerts_by_urgency
+from clusters.queries.cluster_rows import split_destination_findings
 from clusters.queries.codes import translate_code
 from clusters.queries.operations.progress import OperationRow
 from clusters.queries.panel_status import (
@@ -173,10 +175,13 @@ class Command(PanelCommand):
             counts = Counter(get_state_word(cluster.verdict) for cluster in clusters)
             states = (f"{n} {translate_code(state)}" for state, n in counts.items())
             self.print_line(_("Clusters: %s") % _(", ").join(states))
-        affected = list(filter(has_problem, clusters))
-        if shown := clusters if is_named else affected[:MAX_SHOWN]:
+        rows, shared = split_destination_findings(clusters)
+        affected = worst_first(filter(has_problem, rows))
+        if shown := rows if is_named else affected[:MAX_SHOWN]:
             self.print_table(cluster_table(shown))
         self._print_rest(len(affected), "list_clusters")
+        for finding in shared:
+            self.print_line(finding_line(finding))
 
     def _print_next_step(
         self, name: str, clusters: Sequence[ClusterRow], alerts: dict[str, int]

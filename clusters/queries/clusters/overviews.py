@@ -31,6 +31,7 @@ from clusters.core.health.trend import read_trend, write_rate
 from clusters.models import Cluster, Member, Observation, Operation, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.rollout import OPEN_STATES
+from clusters.queries.advice.views import FindingView
 from clusters.queries.backups.snapshots import is_old, newest_verified
 from clusters.queries.cluster_rows import (
     PAGE_SIZE,
@@ -39,6 +40,7 @@ from clusters.queries.cluster_rows import (
     fresh_facts,
     observed_facts,
     row_fields,
+    split_destination_findings,
     with_observation,
 )
 from clusters.queries.health.summaries import (
@@ -113,6 +115,7 @@ class Overview:
 
     `counts` covers the search results; `total` and `ill` cover all clusters.
     `out_of_date` is one notice for all rows whose health check is stale.
+    `destination_findings` concern many rows, whose `warnings` omit them.
     `in_rollouts` names the rows that have an open turn in a rollout.
     """
 
@@ -124,6 +127,7 @@ class Overview:
     page: int
     pages: int
     in_rollouts: tuple[str, ...] = ()
+    destination_findings: tuple[FindingView, ...] = ()
 
     @property
     def found(self) -> int:
@@ -186,7 +190,7 @@ def overview(
     shown = rows.annotate(has_turn=Exists(turns)).order_by(*_order(sort))[
         first : first + limit
     ]
-    overview_rows = _overview_rows(shown)
+    overview_rows, shared = split_destination_findings(_overview_rows(shown))
     stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
     return Overview(
         rows=overview_rows,
@@ -197,6 +201,7 @@ def overview(
         page=page,
         pages=pages,
         in_rollouts=tuple(cluster.name for cluster in shown if cluster.has_turn),
+        destination_findings=shared,
     )
 
 

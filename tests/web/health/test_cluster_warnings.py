@@ -1,5 +1,6 @@
 """Warnings appear beside a cluster's state on pages, in REST and in the commands."""
 
+import json
 from datetime import timedelta
 from io import StringIO
 
@@ -10,6 +11,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import queries
+from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.text import say
 from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import (
@@ -103,7 +105,8 @@ def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause
     (warning,) = found["warnings"]
     assert (found["verdict"]["state"], warning["code"]) == ("healthy", cause.__name__)
     assert warning["what"] in admin_client.get("/api/v1/clusters/").text
-    assert warning["label"] in visitor.get("/").text
+    is_shared = cause is destination_failing
+    assert warning["what" if is_shared else "label"] in visitor.get("/").text
     assert warning["what"] in visitor.get("/clusters/a/").text
     in_admin = admin_client.get(f"/admin/clusters/cluster/{cluster.pk}/change/")
     assert warning["what"] in " ".join(in_admin.text.split())
@@ -111,6 +114,61 @@ def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause
     code, out = command("list_clusters", "--check")
     assert code == 5
     assert warning["what"][:30] in out
+
+
+@pytest.fixture
+def three_clusters(docker):
+    """Only `c` has a problem of its own."""
+    for name in "abc":
+        row = checked_cluster(name)
+        builders.snapshot_row(name, hours=3)
+    SnapshotSchedule.objects.create(cluster=row, hours=1)
+
+
+def lists(visitor):
+    commands = (command(name)[1] for name in ("list_clusters", "status"))
+    return visitor.get("/").root.id("clusters").text, *commands
+
+
+def test_lists_report_each_failing_destination_once(three_clusters, visitor):
+    destination(code="place_full", reason=say("There is no space left.").as_json())
+    Place.objects.create(name="usb", where={"address": "/mnt/usb"}, code="place_empty")
+
+    for text in lists(visitor):
+        assert text.count("The backup destination nas is failing.") == 1
+        assert text.count("The backup destination usb is failing.") == 1
+        assert text.count("There is no space left.") == 1
+    rows = visitor.get("/").root.id("clusters").one("tbody").all("tr")
+    assert [row.get("class") == "unhealthy" for row in rows] == [False, False, True]
+    assert "backup overdue" in rows[2].text
+    assert not any("destination" in row.text for row in rows)
+    table = command("list_clusters")[1].splitlines()[1:4]
+    assert [line.split()[0] for line in table] == ["c", "a", "b"]
+
+
+def test_lists_report_an_expiring_token_once(three_clusters, visitor):
+    token = f"sp=rwdl&se={timezone.now() + timedelta(days=2):%Y-%m-%d}&sig=x"
+    place = Place(name="az", where={"address": "az://backups", "account": "shop"})
+    place.seal_secrets(DestinationSecrets(sas_token=token)).save()
+    for text in lists(visitor):
+        assert text.count("The SAS token of the destination az") == 1
+
+
+def test_programs_get_a_failing_destination_for_each_cluster(
+    three_clusters, admin_client
+):
+    SnapshotSchedule.objects.all().delete()
+    destination(code="place_full")
+
+    code, out = command("list_clusters", "--check", "--json")
+
+    for rows in (
+        json.loads(out),
+        admin_client.get("/api/v1/clusters/").json()["results"],
+    ):
+        codes = [[one["code"] for one in row["warnings"]] for row in rows]
+        assert codes == [["destination_failing"]] * 3
+    assert code == command("list_clusters", "--check")[0] == 5
 
 
 def test_a_failed_snapshot_is_shown_until_one_succeeds(cluster, visitor):
