@@ -44,6 +44,7 @@ from clusters.models import (
     StepRecord,
 )
 from tests import builders
+from tests.new_destinations import pass_destination_tests
 from tests.routes.rows import CANARY, SAMPLE_UUID
 
 
@@ -52,6 +53,7 @@ def wait_for_no_worker(monkeypatch):
         monkeypatch.setattr(module, "MAX_WAIT_SECONDS", 0)
     monkeypatch.setattr(authentication, "BRIEF_WAIT_SECONDS", 0)
     monkeypatch.setattr(reader, "FIND_SECONDS", 0)
+    pass_destination_tests(monkeypatch)
 
 
 def confirm_auth_request(request, *_, **__):

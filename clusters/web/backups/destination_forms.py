@@ -17,8 +17,10 @@ from clusters.core.backups.destinations import (
     DestinationRequest,
     build_destination_request,
 )
-from clusters.core.errors import Problem
+from clusters.core.errors import PanelError, Problem
+from clusters.core.text import say
 from clusters.forms import request_fields
+from clusters.live_reads import errors as live_read_errors
 from clusters.queries.texts import translate
 
 FOLDER, BUCKET, AZURE = "folder", "bucket", "azure"
@@ -29,6 +31,45 @@ _HIDDEN_FIELDS = {
     FOLDER: ("endpoint", "ca", "account", *_S3_FIELDS, *CREDENTIAL_FIELDS),
     BUCKET: ("account",),
     AZURE: _S3_FIELDS,
+}
+# The field that a failed test points to, by its code. The default is the address.
+_FAILED_FIELDS = {
+    **dict.fromkeys(("passphrase_wrong", "key_too_costly"), "passphrase"),
+    **dict.fromkeys(("passphrase_missing", "place_open"), "encrypt"),
+    "identity_unavailable": "machine_identity",
+    "region_wrong": "region",
+}
+_SERVER_CODES = ("endpoint_wrong", "place_silent", "place_failed", "place_unsupported")
+# The test itself could not run.
+_PANEL_CODES = (
+    *live_read_errors.CODES,
+    *("live_read_failed", "database_unavailable", "secret_key_lost", "throttled"),
+)
+# An error's own advice is for a destination that was added, and that the panel retries.
+_ADVICE = {
+    "folder_missing": say("Correct the path, create the folder, or mount its disk."),
+    "passphrase_wrong": say(
+        "Enter the passphrase that it was set up with, or choose another folder."
+    ),
+    "passphrase_missing": say(
+        "Choose “Encrypt the copies” and enter their passphrase, or choose another "
+        "folder."
+    ),
+    "place_open": say("Choose “Do not encrypt”, or choose another folder."),
+    "place_key_missing": say("Put the file back, or choose another folder."),
+    "place_unknown": say("Upgrade the panel, or choose another folder."),
+    "key_too_costly": say(
+        "Try again. If it keeps failing, decrypt etcdpanel-key.age with age, and "
+        "encrypt it again with age -p."
+    ),
+    "region_wrong": say("Enter the bucket's region."),
+    "endpoint_wrong": say(
+        "Check the location chosen above, and enter the URL of the server's API "
+        "without the bucket or container."
+    ),
+    "place_silent": say(
+        "Check the address, and that the panel's workers can reach it."
+    ),
 }
 
 
@@ -112,6 +153,10 @@ class DestinationForm(_CredentialsForm):
         choice = self.data.get("encrypt")
         return choice != "no" if choice else bool(self.data.get("passphrase"))
 
+    @property
+    def invalid_fields(self) -> list[forms.BoundField]:
+        return [field for field in self if field.errors]
+
     def clean(self) -> None:
         """Require a passphrase to encrypt: it is never sent back, so empty is not
         "no".
@@ -137,6 +182,28 @@ class DestinationForm(_CredentialsForm):
         elif self.chosen_kind == FOLDER and not address.startswith("/"):
             message = _("A folder begins with /. Otherwise, choose S3 or Azure above.")
             self.add_error("address", message)
+
+    def add_test_failure(self, error: PanelError) -> None:
+        """Show the error at the field that can correct it, if any can."""
+        field, advice = self._find_failed_field(error), _ADVICE.get(error.code)
+        if field == "ca":
+            advice = say("Enter the certificate of the CA that signed the server's.")
+        text = translate(error.text)
+        if not text.endswith((".", "。")):  # it ends with a quoted cause
+            text += "."
+        self.add_error(field, f"{text} {translate(advice or error.advice)}".rstrip())
+
+    def _find_failed_field(self, error: PanelError) -> str | None:
+        if error.code in _PANEL_CODES:
+            return None
+        values = self.get_values()
+        if self.chosen_kind != FOLDER and error.code == "place_refused":
+            return "machine_identity" if values["machine_identity"] else "secret_key"
+        if self.chosen_kind != FOLDER and error.code in _SERVER_CODES:
+            if "UnknownIssuer" in str(error):
+                return "ca"
+            return "endpoint" if values["endpoint"] else "address"
+        return _FAILED_FIELDS.get(error.code, "address")
 
     def to_request(self) -> DestinationRequest:
         values = self.get_values() | {"name": self.cleaned_data.get("name", "")}

@@ -18,7 +18,8 @@ from clusters import actions, queries
 from clusters.actions.backups.destinations import (
     approve_archives,
 )
-from clusters.core.errors import SpecError
+from clusters.actions.backups.new_destination import add_tested_destination
+from clusters.core.errors import BackendError, LimitError, SpecError
 from clusters.queries.backups.destinations import passphrase_entered_by
 from clusters.queries.backups.drill_reports import describe_weekly_download
 from clusters.queries.backups.external import unencrypted_copies_warning
@@ -56,9 +57,9 @@ def destination_list(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@requires(actions.add_destination)
+@requires(add_tested_destination)
 def add(request: HttpRequest) -> HttpResponse:
-    """Show or submit the form for a new destination."""
+    """Show the form for a new destination, or add one that passes a worker's test."""
     if request.method != "POST":
         form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
@@ -67,7 +68,7 @@ def add(request: HttpRequest) -> HttpResponse:
     if not form.is_valid():
         return _render_form(request, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     try:
-        destination = actions.add_destination(
+        destination = add_tested_destination(
             get_actor(request),
             form.to_request(),
             weekly_drill=form.cleaned_data["weekly_drill"],
@@ -75,6 +76,9 @@ def add(request: HttpRequest) -> HttpResponse:
     except SpecError as error:
         form.add_problems(error.problems)
         return _render_form(request, form, error_status(error))
+    except (BackendError, LimitError) as error:
+        form.add_test_failure(error)
+        return _render_form(request, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     message = _("Added {name}. Checking the destination now.").replace(
         "{name}", destination.name
     )

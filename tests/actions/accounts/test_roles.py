@@ -45,6 +45,7 @@ MODULE_ACTIONS = {
     "backups.snapshots": ("take_analysis_snapshot",),
     "backups.destinations": ("approve_archives",),
     "backups.destination_repair": ("repair_destination",),
+    "backups.new_destination": ("add_tested_destination",),
     "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),

@@ -16,6 +16,7 @@ from clusters.models.audit import AuditEntry
 from clusters.models.encryption import decrypt_fields
 from clusters.models.operation import Via
 from etcdpanel.logs import EscapingFormatter
+from tests.new_destinations import pass_destination_tests
 
 CONTAINER = "http://127.0.0.1:1/devstoreaccount1/backups"
 SAS = "sp=rwdl&se=2999-01-01&sv=2022-11-02&sr=c&sig=canary"
@@ -26,6 +27,7 @@ KEY = "canaryAA"
 @pytest.fixture(autouse=True)
 def _no_store_is_opened(monkeypatch, db):
     monkeypatch.setattr(destinations, "SYNC_TIMEOUT_SECONDS", 0.0)
+    pass_destination_tests(monkeypatch)
     monkeypatch.setattr(
         SnapshotDestination, "__init__", lambda *_, **__: pytest.fail("opened")
     )

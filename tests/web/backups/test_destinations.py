@@ -8,11 +8,17 @@ from django.core.management import call_command
 from clusters.core.text import say
 from clusters.models import Place, PlaceCopy
 from tests import builders
+from tests.new_destinations import pass_destination_tests
 from tests.stored_snapshots import store_snapshot
 
 FOLDER = {"kind": "folder", "name": "nas", "address": "/mnt/nas"}
 BUCKET = {"kind": "bucket", "name": "offsite", "address": "s3://backups"}
 KEY = {"access_key": "id", "secret_key": "canary-7c1e"}
+
+
+@pytest.fixture(autouse=True)
+def _every_destination_works(monkeypatch):
+    pass_destination_tests(monkeypatch)
 
 
 def test_empty_list_warns_that_snapshots_are_only_local(visitor, db):

@@ -12,6 +12,7 @@ from clusters.core.text import quote, with_details
 from clusters.models import AuditEntry, Cluster, Operation, Place
 from tests import builders
 from tests.drill_results import FAULTY, PASSED, SEGMENT, finish, store_result
+from tests.new_destinations import pass_destination_tests
 from tests.routes.client import RoleClient
 
 JSON = "application/json"
@@ -100,7 +101,10 @@ def test_invalid_period_is_explained(admin_client):
 
 
 @pytest.mark.parametrize("choice", [{}, {"weekly_drill": True}])
-def test_new_destination_is_drilled_only_on_request(admin_client, api, cluster, choice):
+def test_new_destination_is_drilled_only_on_request(
+    admin_client, api, cluster, choice, monkeypatch
+):
+    pass_destination_tests(monkeypatch)
     builders.snapshot_row("a", size=5 << 20)
     assert "about 5.0 MB a week" in admin_client.get("/destinations/new/").text
     admin_client.post("/destinations/new/", {"name": "b", "address": "/b", **choice})

@@ -1,7 +1,7 @@
-// Shows that the cluster is being contacted, which can take seconds, and moves the focus to an error.
+// Shows that a cluster or destination is being contacted, which can take seconds, and moves the focus to an error.
 
-const form = document.getElementById("connection-form");
 const status = document.getElementById("checking");
+const form = status.closest("form");
 
 form.addEventListener("submit", ({ submitter }) => {
   if (submitter?.value !== "edit" && !form.elements.command?.value) status.textContent = status.dataset.text;

@@ -1,0 +1,59 @@
+"""Check what the first sync of a destination needs, without setting it up.
+
+A key file would outlive an abandoned form, and fix the passphrase of the next attempt.
+"""
+
+from clusters.backups.bucket_access import require_bucket_access
+from clusters.backups.destination_errors import UNSUPPORTED
+from clusters.backups.encryption import unlock_identity
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.core.backups.key_file import MARKER_FILE
+from clusters.core.errors import BackendError
+from clusters.core.text import say
+from clusters.engine.backups.destination_client import create_client
+from clusters.models import Place
+from clusters.models.encryption import DecryptionError, decrypt_fields
+
+
+def check_destination(encrypted: str) -> None:
+    """Raise BackendError if the destination with these settings cannot be used."""
+    try:
+        settings = decrypt_fields(encrypted)
+    except DecryptionError as error:
+        raise BackendError(
+            say("The worker has another secret key than the web process."),
+            code=error.code,
+            advice=say("Give all processes the same ETCDPANEL_SECRET_KEY."),
+        ) from error
+    destination = Place().seal_secrets(DestinationSecrets(**settings["secrets"]))
+    destination.address = DestinationAddress(**settings["where"])
+    try:
+        _check(destination)
+    except BackendError as error:
+        if error.code != UNSUPPORTED:
+            raise
+        destination.rejects_checksums = True  # as a sync would
+        _check(destination)
+
+
+def _check(destination: Place) -> None:
+    files = create_client(destination)  # it tests whether a folder is writable
+    location, secrets = destination.address, destination.secrets
+    is_set_up = files.has_file(MARKER_FILE)
+    try:
+        if location.is_bucket:
+            checksums = not destination.rejects_checksums
+            require_bucket_access(location, secrets, checksums=checksums)
+        else:
+            files.list_paths()
+    except BackendError as error:
+        # The copies at a full destination can still be restored.
+        if not (is_set_up and error.code == "place_full"):
+            raise
+    if is_set_up:
+        files.initialize(secrets.passphrase, is_known=True)
+    elif key_file := files.read_key_file():  # only the marker is lost
+        if not secrets.passphrase:
+            text = say("The copies at this destination are encrypted.")
+            raise BackendError(text, code="passphrase_missing")
+        unlock_identity(key_file, secrets.passphrase)
