@@ -255,6 +255,7 @@ def backups(browser, values):
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2}, status=INVALID)
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 1})
     browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
+    browser.post("/destinations/new/", {"name": "b", "address": "/b"}, status=INVALID)
 
 
 @visit

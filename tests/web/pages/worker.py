@@ -7,6 +7,7 @@ from clusters.actions.external import connect, connection
 from clusters.core.auth.permissions import Access, KeyRange, Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.backups import key_comparison as comparison
+from clusters.core.backups.new_destination import TEST_DESTINATION
 from clusters.core.errors import ConflictError, NotFoundError, Problem
 from clusters.core.external.examination import Examination, ExaminedEndpoint
 from clusters.core.external.members import ExternalMember
@@ -16,6 +17,7 @@ from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.takeover import survey
 from clusters.core.text import say
+from clusters.live_reads.errors import no_worker_error
 from clusters.live_reads.reader import LiveReader, Read
 from clusters.web.clusters import takeover
 from tests import builders
@@ -153,6 +155,8 @@ def _read(_reader, kind, host, params, **_):
     if kind == KeyRequest.PUT:
         text = say("The key was changed by another client.")
         read.error = ConflictError(text, code="key_changed")
+    elif kind == TEST_DESTINATION:
+        read.error = no_worker_error()
     elif kind == KeyRequest.LIST and from_wire(bytes, params["prefix"]) == b"/none/":
         read.result = to_wire(replace(_ANSWERS[kind], total=0, entries=(), cursor=""))
     elif kind != KeyRequest.VALUE:
