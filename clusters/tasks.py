@@ -54,7 +54,11 @@ def run_operation(operation_id: str) -> None:
     if not has_advanced:
         for row in Operation.claimable().filter(pk=operation_id):
             _forward(run_operation, operation_id, routing.find_host_of_operation(row))
-    elif scheduler.continue_first_backup(pk) or scheduler.continue_restore(pk):
+    elif (
+        scheduler.continue_first_backup(pk)
+        or scheduler.continue_restore(pk)
+        or scheduler.continue_key_writes(pk)
+    ):
         enqueue_operations()
 
 

@@ -1,10 +1,17 @@
-"""Count a cluster's keys for a preview, which must not wait long or fail."""
+"""Count a cluster's keys for a preview or after a write, without failing either."""
+
+import logging
+
+from django.db import Error as DatabaseError
 
 from clusters.actions.key_requests import request_briefly
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.keyspace.results import PrefixCount
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.models import Cluster, MetricScrape
+
+log = logging.getLogger(__name__)
 
 
 def count_keys_now(actor: Actor, name: str) -> int | None:
@@ -16,3 +23,13 @@ def count_keys_now(actor: Actor, name: str) -> int | None:
     cluster = find_cluster(name)
     found = request_briefly(cluster, KeyRequest.COUNT, PrefixCount, prefix=b"")
     return found.count if found else None
+
+
+def recount_keys(cluster: Cluster) -> None:
+    """Store the number for Overview, which would otherwise wait for a scrape."""
+    found = request_briefly(cluster, KeyRequest.COUNT, PrefixCount, prefix=b"")
+    revision, keys = (found.revision, found.count) if found else (0, None)
+    try:
+        MetricScrape.store_counts(cluster, revision, keys=keys)
+    except DatabaseError as error:  # etcd has applied the write
+        log.warning("The keys of %s were not recounted: %s", cluster.name, error)

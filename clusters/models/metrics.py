@@ -7,6 +7,7 @@ rows that were written while their cluster was being deleted.
 
 import uuid
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, ClassVar
 
@@ -15,9 +16,11 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.external.members import MAX_NAME_LENGTH
+from clusters.core.metrics.recent import Count
 from clusters.core.metrics.schedule import DEFAULT_INTERVAL_SECONDS, Schedule
 from clusters.core.metrics.series import Series
 from clusters.core.metrics.totals import cluster_value
+from clusters.models.clock import database_now
 from clusters.models.cluster import Cluster
 
 
@@ -49,9 +52,28 @@ class MetricScrape(models.Model):
     states = models.JSONField(default=dict)
     # The names of former members that still have a history, oldest first
     former_members = models.JSONField(default=list)
+    # Each a core.metrics.recent.Count, which no scrape changes
+    counted_keys = models.JSONField(null=True)
+    counted_leases = models.JSONField(null=True)
 
     def __str__(self) -> str:
         return str(self.cluster_id)
+
+    @classmethod
+    def store_counts(
+        cls, cluster: Cluster, revision: int, **numbers: int | None
+    ) -> None:
+        """Store the `keys` or `leases` that were just counted."""
+        cls.objects.bulk_create([cls(cluster=cluster)], ignore_conflicts=True)
+        row = cls.objects.filter(pk=cluster.pk)
+        with suppress(cls.DoesNotExist):  # the cluster was just deleted
+            at = database_now(row).timestamp()
+            row.update(
+                **{
+                    f"counted_{name}": Count(at, number, cluster.etcd_id, revision)
+                    for name, number in numbers.items()
+                }
+            )
 
 
 class MetricChunk(models.Model):

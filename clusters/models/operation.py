@@ -117,6 +117,11 @@ class Via(models.TextChoices):
     PANEL = "panel", _("the panel itself")
 
 
+# The field in the request of the snapshot that follows the panel's own bulk writes.
+AFTER_WRITES = "after_writes"
+FOLLOWS_WRITES = Q(request__has_key=AFTER_WRITES, via=Via.PANEL)
+
+
 class Operation(models.Model):
     """One request and its frozen plan. It outlives its cluster.
 

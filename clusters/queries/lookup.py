@@ -4,7 +4,7 @@ import re
 import uuid
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 
 from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
 from clusters.core.errors import Problem, SpecError, advisory_problem, field_error
@@ -12,6 +12,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.history import load_history
+from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
 from clusters.models.snapshot import IS_BACKUP, of_last_cluster
 from clusters.queries.advisory import report_advisory
 
@@ -23,6 +24,7 @@ def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uui
     """Find an operation by ID, a prefix of 4 or more characters, or cluster name.
 
     A cluster name means its newest operation, which is the running one if there is one.
+    The snapshot that follows a write does not take its place, unless it has failed.
     """
     operations = scope.filter_operations(Operation.objects.all())
     found = ids_with_prefix(operations, reference)
@@ -35,6 +37,7 @@ def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uui
         )
     if not found:
         named = operations.filter(cluster_name=reference)
+        named = named.exclude(FOLLOWS_WRITES & ~Q(state__in=FAILED_STATES))
         newest = named.order_by("-created_at", "-pk")
         found = list(newest.values_list("pk", flat=True)[:1])
     if not found:

@@ -269,6 +269,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "encrypted_values": _("Kubernetes may be unable to decrypt these values"),
     "disables_authentication": _("authentication is turned off"),
     "from_snapshot": _("writes since the snapshot are lost"),
+    "after_key_drop": _("the missing keys are not restored"),
     "newer_data": _("the newer data is left out"),
     "version_changes": _("the cluster runs that version"),
     "writes_discarded": _("the later writes are discarded"),

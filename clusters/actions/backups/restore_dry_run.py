@@ -40,6 +40,7 @@ from clusters.queries.backups.restore_validation import (
 )
 from clusters.queries.backups.rewind import RewindPreview, list_key_notes
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.stored_data import chosen_data_warnings
 from clusters.queries.backups.undo import (
     UndoPreview,
     find_pre_restore_data,
@@ -109,6 +110,7 @@ def read_past_in_place(
     problems = (
         *past_in_place_problems(cluster, source),
         *replacement_warnings(cluster, data, keys_now),
+        *chosen_data_warnings(str(cluster.pk), data, keys_now),
     )
     return replace(past, keys_now=keys_now), problems
 

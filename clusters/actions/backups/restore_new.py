@@ -17,7 +17,6 @@ from clusters.core.backups.restore_settings import (
 from clusters.core.request import ClusterRequest
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.credentials import encrypt_login
-from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.restore_preview import (
     NOTE_CODES,
     build_restore_request,
@@ -26,6 +25,7 @@ from clusters.queries.backups.restore_preview import (
 from clusters.queries.backups.restore_request import takes_over_clients
 from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.stored_data import snapshot_warnings
 
 
 @action(
@@ -46,7 +46,7 @@ def restore_as_new(
     """
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
-    warnings = (*newer_data_warnings(row), *successor_notes(row))
+    warnings = (*snapshot_warnings(row), *successor_notes(row))
     require_accepted(actor, warnings, (*accept, *NOTE_CODES))
     return create_from_snapshot(actor, request, row)
 

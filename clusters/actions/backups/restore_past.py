@@ -35,6 +35,7 @@ from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
 from clusters.queries.backups.past_checks import (
     Moment,
+    as_new_warnings,
     past_key_problems,
     require_stored,
 )
@@ -103,7 +104,8 @@ def restore_past_as_new(
         row = require_stored(name, choice.revision, _find_source(choice))
         request = build_restore_request(row, new_name, hosts, accept, settings)
         point = _build_params(choice).get("point", {})
-        found = (*warnings, *successor_notes(row, name))
+        chosen = as_new_warnings(row, preview_point(choice, target))
+        found = (*warnings, *chosen, *successor_notes(row, name))
         require_accepted(actor, found, (*accept, *NOTE_CODES))
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)

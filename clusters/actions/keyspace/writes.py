@@ -10,6 +10,7 @@ from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry
 from clusters.actions.audit.pending import pending_change
+from clusters.actions.key_counts import recount_keys
 from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -31,6 +32,7 @@ from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
 from clusters.models import AuditEntry, Cluster, ExternalCluster
 from clusters.models.key_rules import require_keys_writable
+from clusters.models.operation import Via
 
 INVALID_SYNTAX = "invalid_syntax"
 
@@ -212,4 +214,7 @@ def _write(
         result = request_once(cluster, kind, WriteResult, **arguments)
         count = {"deleted": result.count} if kind == KeyRequest.DELETE_PREFIX else {}
         change.confirm(revision=result.revision, **count)
+    # Counting visits every key, so a program's single writes wait for the next scrape.
+    if entries[0].via == Via.FORM or kind not in {KeyRequest.PUT, KeyRequest.DELETE}:
+        recount_keys(cluster)
     return result

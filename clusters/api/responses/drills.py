@@ -36,6 +36,7 @@ class DrillAnswer(Answer):
     compared_with = described("`cluster`, `digest` or `nothing`.")
     comparison = described("What was compared, and what was not.")
     lacks = described("What else a new panel would need, and the destination lacks.")
+    warning = described("Set if the recovered data follows a sharp drop in keys.")
     code = described("The error code, or empty.")
     explanation = described("Why it failed.")
     advice = described("What to do next.")

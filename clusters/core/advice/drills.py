@@ -128,7 +128,9 @@ def describe_pass(facts: DrillFacts) -> Text:
             seconds=f"{report.lost_seconds:,.0f}",
             count=f"{report.lost_revisions:,}",
         )
-    return join_sentences(passed, lost, report.comparison, *report.lacks)
+    return join_sentences(
+        passed, report.warning, lost, report.comparison, *report.lacks
+    )
 
 
 def _remedies(cluster: str, name: str, report: DrillReport) -> tuple[Remedy, ...]:

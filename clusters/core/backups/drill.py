@@ -47,6 +47,7 @@ class DrillReport:
     A failed drill has a `code`. `snapshot` is the key of the base snapshot. The lost
     writes are those that the destination lacked when it was listed. `comparison` says
     what was compared and what was not, and `lacks` what else a new panel would need.
+    `warning` is about the data of a drill that passed.
     `recovery_seconds` is measured, and ends with the temporary member's test;
     `estimated_restore_seconds` predicts a restore of the whole cluster.
     """
@@ -67,6 +68,7 @@ class DrillReport:
     comparison: Text = NOTHING
     files: tuple[FaultyFile, ...] = ()
     lacks: tuple[Text, ...] = ()
+    warning: Text = NOTHING
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -89,4 +91,4 @@ class DrillReport:
         return cls(**known)
 
 
-_TEXTS = ("why", "advice", "comparison")
+_TEXTS = ("why", "advice", "comparison", "warning")

@@ -70,12 +70,17 @@ class RetentionEntry:
         return self.order or self.at
 
 
+def is_sharp_drop(before: int, after: int) -> bool:
+    """Return whether at least a third of the keys are gone."""
+    return before > 0 and 3 * after <= 2 * before
+
+
 def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
     """Map snapshots whose successor lost at least a third of the keys to that time."""
     found = {
         older.key: newer.at
         for newer, older in pairwise(_newest_first(snapshots))
-        if older.keys and 3 * newer.keys <= 2 * older.keys
+        if is_sharp_drop(older.keys, newer.keys)
     }
     return found | {o.key: o.keys_dropped_at for o in snapshots if o.keys_dropped_at}
 

@@ -13,6 +13,15 @@ class LeaderChanges(NamedTuple):
     number: int
 
 
+class Count(NamedTuple):
+    """The keys or leases just after one of the panel's own writes; None is unknown."""
+
+    at: float
+    number: int | None
+    etcd_id: str
+    revision: int
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberMetrics:
     """A member's values at the Unix timestamp `sampled_at`; None is unknown.

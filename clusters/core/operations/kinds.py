@@ -198,6 +198,8 @@ class OperationRules:
     has_data: bool = False
     # Its members may start from a snapshot, with the state that etcd keeps in it.
     restores_snapshot: bool = False
+    # It writes or replaces a running cluster's keys, which are counted afterwards.
+    changes_keys: bool = False
     can_cancel_once_begun: bool = True
     # It only reads: the panel starts it automatically, and it blocks nothing else.
     is_read_only: bool = False
@@ -637,6 +639,7 @@ OPERATIONS: dict[str, OperationRules] = {
         title=lambda name: say("Restore {name}", name=name),
         watch_label=say("Watch the restore"),
         success=say("The cluster serves the restored data."),
+        changes_keys=True,
         has_data=True,
         restores_snapshot=True,
         rollback=_RESTORE_ROLLBACK,
@@ -662,6 +665,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore keys of {name}", name=name),
         watch_label=say("Watch the keys being restored"),
+        changes_keys=True,
         pauses_health_checks=False,
         on_external=ExternalUse.KEY_WRITES,
         is_disruptive=False,
@@ -672,6 +676,7 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Import keys into {name}", name=name),
         watch_label=say("Watch the import"),
+        changes_keys=True,
         pauses_health_checks=False,
         on_external=ExternalUse.KEY_WRITES,
         is_disruptive=False,
@@ -684,6 +689,7 @@ OPERATIONS: dict[str, OperationRules] = {
         title=lambda name: say("Recover {name}", name=name),
         watch_label=say("Watch the recovery"),
         success=say("The cluster is recovered and accepts writes."),
+        changes_keys=True,
         has_data=True,
         restores_snapshot=True,
         rollback=_RESTORE_ROLLBACK,

@@ -20,6 +20,7 @@ from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
+from clusters.engine.backups.bulk_writes import find_bulk_writes, has_snapshot_since
 from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.etcd.auth_errors import CREDENTIALS_REQUIRED
 from clusters.models import (
@@ -37,7 +38,9 @@ from clusters.models.credentials import LoginLostError
 from clusters.models.event import LogLine
 from clusters.models.operation import (
     ACTIVE_STATES,
+    AFTER_WRITES,
     FAILED_STATES,
+    FOLLOWS_WRITES,
     FOR_ANALYSIS,
     IS_DRILL,
     READ_ONLY_KINDS,
@@ -58,14 +61,16 @@ _RECORDING_SECONDS, _MAX_RECENT_BASES = 30, 3
 # How long a drill may run before a due snapshot cancels it.
 _DRILL_PATIENCE = timedelta(minutes=15)
 _VERIFY_INTERVAL = timedelta(days=1)
-# How long the snapshot after a restore is tried, if it is preempted or fails.
-_RESTORE_FOLLOW_UP = timedelta(days=1)
+# How long the snapshot after a restore or write is tried, if it is preempted or fails.
+_FOLLOW_UP = timedelta(days=1)
 
 
 def start_due_snapshots() -> int:
     """Start the snapshots that are due and return their count."""
     now = timezone.now()
     automatic = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
+    # It shows that the writes have a backup, for as long as they are looked for.
+    automatic = automatic.exclude(FOLLOWS_WRITES, created_at__gt=now - _FOLLOW_UP)
     automatic.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
         finished_at__lt=now - _HISTORY_LIFETIME
     ).delete()
@@ -74,12 +79,15 @@ def start_due_snapshots() -> int:
         for restore in _find_recent_restores(now)
         if restore.cluster and is_serving(restore.cluster)
     )
+    written = _start_snapshots_after_writes(
+        find_bulk_writes(now - _FOLLOW_UP, now), now
+    )
     schedules = _all_schedules()
     recorders = ChangeRecorder.objects.filter(
         pk__in=[s.pk for s in schedules if s.continuous]
     )
     bases = sum(map(start_base_snapshot, recorders))
-    return restored + bases + _start_snapshots(schedules, now)
+    return restored + written + bases + _start_snapshots(schedules, now)
 
 
 def start_base_snapshot(recorder: ChangeRecorder) -> bool:
@@ -90,9 +98,8 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
         recorder.schedule.cluster,
     )
     is_waiting = Text.from_json(recorder.reason) and is_serving(cluster)
-    is_recording = now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
-    is_same = recorder.log and get_etcd_id(recorder.log) == cluster.etcd_id
-    if not (is_same and (is_recording or is_waiting)) or recorder.has_current_base():
+    is_active = _is_recording(recorder, now) or is_waiting
+    if not (_is_log_of(recorder, cluster) and is_active) or recorder.has_current_base():
         return False
     # After a new ID is accepted, the recorder can precede the health check that stores
     # the new members.
@@ -110,6 +117,56 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     return start_operation(cluster, kind, {"base_of": recorder.log}, reason)
 
 
+def _is_recording(recorder: ChangeRecorder, now: datetime) -> bool:
+    return now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
+
+
+def _is_log_of(recorder: ChangeRecorder, cluster: Cluster) -> bool:
+    return bool(recorder.log) and get_etcd_id(recorder.log) == cluster.etcd_id
+
+
+def continue_key_writes(finished: uuid.UUID) -> bool:
+    """Start the snapshot that follows a restore, import or copy of keys at once."""
+    kinds, now = (OperationKind.RESTORE_KEYS, OperationKind.IMPORT_KEYS), timezone.now()
+    rows = Operation.objects.filter(pk=finished, kind__in=kinds)
+    ended = rows.values_list("finished_at", flat=True).first()
+    return bool(
+        ended and _start_snapshots_after_writes(find_bulk_writes(ended, now), now)
+    )
+
+
+def _start_snapshots_after_writes(
+    writes: Mapping[uuid.UUID, datetime], now: datetime
+) -> int:
+    """Start one for all of a cluster's writes. Its reason is `scheduled`."""
+    kind, reason = OperationKind.SNAPSHOT, say("No backup has the written keys yet.")
+    clusters = Cluster.objects.filter(pk__in=writes).select_related("observation")
+    return sum(
+        start_operation(cluster, kind, {AFTER_WRITES: True}, reason)
+        for cluster in clusters
+        if is_serving(cluster) and _needs_snapshot(cluster, writes[cluster.pk], now)
+    )
+
+
+def _needs_snapshot(cluster: Cluster, written_at: datetime, now: datetime) -> bool:
+    if has_snapshot_since(cluster, written_at) or _is_logged(cluster, written_at, now):
+        return False
+    kind = OperationKind.SNAPSHOT
+    attempts = _past_operations(cluster, now).filter(
+        kind=kind, created_at__gte=written_at
+    )
+    return not attempts.exists() or _may_try(cluster, kind, now)
+
+
+def _is_logged(cluster: Cluster, written_at: datetime, now: datetime) -> bool:
+    """Return whether the change log has the writes, or is about to confirm them."""
+    recorder = ChangeRecorder.objects.filter(pk=cluster.pk).first()
+    if not (recorder and _is_log_of(recorder, cluster) and recorder.has_current_base()):
+        return False
+    is_working = _is_recording(recorder, now) and not Text.from_json(recorder.reason)
+    return is_working or recorder.confirmed_at >= written_at.timestamp()
+
+
 def continue_restore(finished: uuid.UUID) -> bool:
     """Start the snapshot that follows a restore, undo or recovery at once."""
     now = timezone.now()
@@ -122,7 +179,7 @@ def _find_recent_restores(now: datetime) -> QuerySet[Operation]:
     """Select the ended operations that gave their cluster a snapshot's data."""
     in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
     as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
-    recent = Operation.objects.filter(finished_at__gt=now - _RESTORE_FOLLOW_UP)
+    recent = Operation.objects.filter(finished_at__gt=now - _FOLLOW_UP)
     ids = recent.filter(in_place | as_successor).values("pk")
     return Operation.objects.filter(pk__in=ids).select_related("cluster__observation")
 

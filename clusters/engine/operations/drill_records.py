@@ -4,8 +4,11 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.backups.drill import DRILL, GAP, DrillReport
+from clusters.core.backups.manifest import Manifest
 from clusters.core.outcome import Failed
-from clusters.models import DrillResult, Operation, Place
+from clusters.core.text import NOTHING, Text
+from clusters.models import DrillResult, Operation, Place, Snapshot
+from clusters.models.key_drops import find_key_drop
 from clusters.models.operation import OperationState
 
 
@@ -34,7 +37,7 @@ def record_drill(row: Operation, state: OperationState, problem: Failed | None) 
             lost_seconds=None,
             lost_revisions=None,
         )
-    DrillResult.record(row, report)
+    DrillResult.record(row, replace(report, warning=_describe_key_drop(report)))
     if report.code == "place_empty":  # the next listing may be 10 minutes away
         Place.objects.filter(pk=row.request[DRILL]).update(
             code=report.code,
@@ -42,3 +45,13 @@ def record_drill(row: Operation, state: OperationState, problem: Failed | None) 
             cure=report.advice.as_json(),
             listed_at=None,
         )
+
+
+def _describe_key_drop(report: DrillReport) -> Text:
+    if report.revision is None or report.keys is None:
+        return NOTHING
+    cluster_uuid = report.snapshot.partition("/")[0]
+    row = Snapshot.objects.filter(key=report.snapshot).first()
+    source = Manifest.from_json(row.manifest) if row else None
+    drop = find_key_drop(cluster_uuid, source, report.revision, report.keys)
+    return drop.describe() if drop else NOTHING

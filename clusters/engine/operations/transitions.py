@@ -46,6 +46,7 @@ from clusters.engine.health import full_check
 from clusters.engine.health.repair_report import summarize_repair
 from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.job import Backends
+from clusters.engine.keyspace.counts import recount
 from clusters.engine.operations import log_lines
 from clusters.engine.operations.client_advice import advise_clients
 from clusters.engine.operations.definition import (
@@ -119,6 +120,8 @@ def apply_next_move(
         _observe(operation, reports)
     elif is_complete and operation.rules.rollback:
         _observe(operation, {})  # the last check saw the change that was rolled back
+    if is_complete:
+        recount(operation)
     move = _decide(journal, problem, is_complete=is_complete)
     rollback_plan: RollbackPlan | None = None
     while isinstance(move, RollBack) and (
@@ -127,6 +130,8 @@ def apply_next_move(
         # Query the hosts without holding a lock, then decide again.
         rollback_plan = replace(_plan_rollback(operation, move.to), to=move.to)
         move = _decide(journal, problem, rollback_plan, is_complete=is_complete)
+    if isinstance(move, End) and not is_complete:  # what it has written stays
+        recount(operation)
     return not isinstance(move, End | Pause)
 
 

@@ -72,6 +72,7 @@ class DrillRow:
     actor: str
     is_scheduled: bool
     operation: str
+    warning: str
 
     @property
     def outcome(self) -> str:
@@ -101,10 +102,13 @@ class DrillRow:
 
     @property
     def caveat(self) -> str:
-        """Return what a list must not omit: a failure's reason, or no comparison."""
+        """Return what a list must not omit: a failure, a warning or no comparison."""
         if not self.passed:
             return self.explanation
-        return self.comparison if self.compared_with == ComparedWith.NOTHING else ""
+        is_compared = self.compared_with != ComparedWith.NOTHING
+        return " ".join(
+            filter(None, (self.warning, "" if is_compared else self.comparison))
+        )
 
     @property
     def facts(self) -> list[tuple[str, list[str]]]:
@@ -115,6 +119,7 @@ class DrillRow:
         size = format_bytes(self.downloaded_bytes) if self.downloaded_bytes else ""
         estimate = _format_seconds(self.estimated_restore_seconds)
         parts = (
+            (_("Warning"), [self.warning]),
             (_("Faulty files"), files),
             (_("Recovery time"), [self.recovery_time]),
             (_("Full restore"), [estimate and _("about %s (estimated)") % estimate]),
@@ -276,6 +281,7 @@ def _build_row(record: DrillResult) -> DrillRow:
         actor=format_actor(record.actor_name),
         is_scheduled=record.is_scheduled,
         operation=str(record.operation_id),
+        warning=translate(report.warning),
     )
 
 

@@ -14,7 +14,6 @@ from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Snapshot
 from clusters.models.operation import OperationKind
-from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.recovery_preview import RecoveryView
 from clusters.queries.backups.replacement import RestoredData, replacement_warnings
 from clusters.queries.backups.restore_preview import RestorePreview
@@ -22,6 +21,7 @@ from clusters.queries.backups.restore_validation import (
     in_place_problems,
     unreachable_host_problems,
 )
+from clusters.queries.backups.stored_data import snapshot_warnings
 from clusters.queries.backups.undo import save_pre_restore_request
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.members.replace import assumed_state
@@ -53,7 +53,7 @@ def snapshot_in_place_problems(
     yield from in_place_problems(cluster, row)
     yield from unreachable_host_problems(cluster)
     yield from replacement_warnings(cluster, RestoredData.of(row), keys_now)
-    yield from newer_data_warnings(row)
+    yield from snapshot_warnings(row, keys_now)
 
 
 def in_place_preview(

@@ -4,12 +4,14 @@ from collections.abc import Iterator
 
 from clusters.core.backups.choice import NEWEST, Wanted, list_newest
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
+from clusters.core.backups.retention import is_sharp_drop
 from clusters.core.clock import format_time
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.migration.rules import application_problems
 from clusters.core.text import NOTHING, say, say_count
 from clusters.models import CheckupEvidence, Cluster, Snapshot
 from clusters.models.history import load_history
+from clusters.queries.backups.lease_preview import preview_contents
 
 NEWER_DATA, WRITES_LEFT_BEHIND = "newer_data", "writes_left_behind"
 
@@ -48,13 +50,16 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
             if source.cluster_uuid == row.cluster_uuid and not source.rewind
             else row.cluster_name,
         )
-        yield Problem(
-            field="accept",
-            code=NEWER_DATA,
-            text=text,
-            can_accept=True,
-            is_advisory=True,
-        )
+        keys = preview_contents(newest)[0] if newest.uses_log else source.keys
+        if keys is not None and is_sharp_drop(manifest.keys, keys):  # do not advise it
+            text = say_count(
+                keys,
+                "{what} However, the newest data has only {keys} key.",
+                "{what} However, the newest data has only {keys} keys.",
+                what=what,
+                keys=f"{keys:,}",
+            )
+        yield advisory_problem("accept", NEWER_DATA, text)
         return
 
 

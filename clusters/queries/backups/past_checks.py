@@ -1,5 +1,6 @@
 """What would refuse the restore of a moment, for dry runs and the restore itself."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -12,11 +13,13 @@ from clusters.models import Snapshot
 from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.replacement import RestoredData
 from clusters.queries.backups.restore_preview import (
     preview_restore,
 )
 from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.stored_data import chosen_data_warnings
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,6 +39,15 @@ def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) 
     source = get_snapshot(past.source) if past.source else None
     row = require_stored(name, past.revision, source)
     preview_restore(row.pk, new_name, data_of=name, **options)
+    report_advisory(as_new_warnings(row, past))
+
+
+def as_new_warnings(source: Snapshot, past: RewindPreview) -> Iterator[Problem]:
+    """Yield the warnings about the data of a moment, for a new cluster."""
+    data = RestoredData(
+        source=source, revision=past.revision, keys=past.keys_afterwards
+    )
+    return chosen_data_warnings(source.cluster_uuid, data)
 
 
 def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:

@@ -44,6 +44,7 @@ from clusters.queries.backups.restore_validation import may_have_authentication
 from clusters.queries.backups.restored_users import restored_user_warnings
 from clusters.queries.backups.rewind import find_subject
 from clusters.queries.backups.snapshots import SnapshotRow, source_row
+from clusters.queries.backups.stored_data import chosen_data_warnings
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.hosts.cluster_hosts import ClusterHosts
@@ -225,7 +226,14 @@ def preview_recovery(
     if not snapshot and _is_survivor_used(members, newest):
         data = replace(data, keys=survivor_keys)
     if all(problem.can_accept for problem in problems):
-        problems += tuple(replacement_warnings(cluster, data, None))
+        used = (
+            data if snapshot else _find_used(members, point, data, reads_log=reads_log)
+        )
+        problems = (
+            *chosen_data_warnings(str(cluster.pk), used),
+            *problems,
+            *replacement_warnings(cluster, data, None),
+        )
     located = tuple(_with_location(member, spec, target) for member in members)
     return RecoveryView(
         keys_afterwards=data.keys,
@@ -259,6 +267,23 @@ def _is_survivor_used(
     revision = max((member.revision for member in members if member.answers), default=0)
     is_known = all(member.answers for member in members if member.is_left)
     return is_known and all(stored.revision <= revision for stored in newest)
+
+
+def _find_used(
+    members: Collection[SurvivorView],
+    point: Choice | None,
+    survivor: RestoredData,
+    *,
+    reads_log: bool,
+) -> RestoredData:
+    """Return the survivors' or later stored data; a silent member's is unknown."""
+    if not all(member.answers for member in members if member.is_left):
+        return RestoredData()
+    revision = max((member.revision for member in members if member.answers), default=0)
+    if not (point and point.source and point.revision > revision):
+        return replace(survivor, revision=revision)
+    stored = Snapshot.objects.get(key=point.source.key)
+    return _describe_data(stored, point, reads_log=reads_log)
 
 
 def _describe_data(

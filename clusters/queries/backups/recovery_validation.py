@@ -17,7 +17,7 @@ from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count
 from clusters.models import Cluster, Snapshot
 from clusters.queries.backups.replacement import RestoredData
 from clusters.queries.backups.restore_validation import in_place_problems
@@ -135,7 +135,10 @@ def _snapshot_warning(
     version: str,
     leases: UnknownLeases | None,
 ) -> Problem:
-    text = say(
+    text = say_count(
+        snapshot.manifest["keys"],
+        "No member of {name} has reachable data. Recovery would use the newest "
+        "snapshot, from {when} UTC ({keys} key), which lacks all later writes.",
         "No member of {name} has reachable data. Recovery would use the newest "
         "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",
         name=name,

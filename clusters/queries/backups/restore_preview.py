@@ -17,7 +17,6 @@ from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.newer_data import (
     WRITES_LEFT_BEHIND,
     left_behind_warnings,
-    newer_data_warnings,
 )
 from clusters.queries.backups.restore_request import (
     request_from_snapshot,
@@ -25,6 +24,7 @@ from clusters.queries.backups.restore_request import (
 )
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.stored_data import snapshot_warnings
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
@@ -96,9 +96,9 @@ def preview_restore(
     spec = build_spec(with_hosts, candidates, discovery_resources())
     if problems := name_problems(spec.name):
         raise SpecError(problems)
-    newer = () if data_of else newer_data_warnings(row)
+    chosen = () if data_of else snapshot_warnings(row)
     notes = successor_notes(row, data_of)
-    report_advisory((*request_warnings(request), *newer, *notes))
+    report_advisory((*request_warnings(request), *chosen, *notes))
     tls = tls_of_request(row, request)
     return RestorePreview(
         keys_afterwards=row.manifest["keys"],

@@ -28,11 +28,13 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Snapshot
 from clusters.models.history import load_history
+from clusters.queries.backups.replacement import RestoredData
 from clusters.queries.backups.restore_commands import (
     RestoreStepView,
     find_application,
     step_views,
 )
+from clusters.queries.backups.stored_data import chosen_data_warnings
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.external.connection_choices import require_connection
 from clusters.queries.health.summaries import IS_FRESH, get_health_summary
@@ -281,7 +283,10 @@ class RepairPlanner:
         if source.application == OPENSHIFT:
             return repair.notes(), repair.steps()
         check, *rest = repair.steps()
-        return (*known.notes(), *repair.notes()), (check, *known.steps(), *rest)
+        data = RestoredData.of(row if known.backup else None)
+        warnings = (p.text for p in chosen_data_warnings(str(self._cluster.pk), data))
+        notes = (*warnings, *known.notes(), *repair.notes())
+        return notes, (check, *known.steps(), *rest)
 
     def _find_snapshot(self, backup: Choice) -> Snapshot | None:
         """Return the backup's snapshot. One from the change log must be verified."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from django.db.models import Count, Exists, OuterRef, QuerySet, Window
 
 from clusters.models import Operation
-from clusters.models.operation import FAILED_STATES
+from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
 from clusters.queries.operations.progress import OperationRow, operation_row
 
 DEFAULT_LIMIT = 20
@@ -27,7 +27,7 @@ def open_failure_rows() -> QuerySet[Operation]:
     """Return the undismissed failures that are their cluster's latest operation."""
     newer = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
-    )
+    ).exclude(FOLLOWS_WRITES)  # it also follows a write that failed
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     return rows.exclude(Exists(newer))
 

@@ -1,6 +1,6 @@
 """Pages to verify a snapshot, restore it and undo a restore."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 from uuid import UUID
 
@@ -19,12 +19,12 @@ from clusters.core.backups.key_counts import (
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.models import Cluster, ClusterMigration
 from clusters.models.external_rules import require_managed
-from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.replacement import TOOK_PORTS
 from clusters.queries.backups.restore_validation import (
     snapshot_cluster,
 )
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.stored_data import KeyDropWarning, snapshot_warnings
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
@@ -130,27 +130,28 @@ def _render_form(
         else restore_as_new.handled_fields(request)
     )
     cluster = snapshot_cluster(row) if snapshot.is_there else None
-    newer = list(newer_data_warnings(row))
     chooser = chooser_context(
         request, row.cluster_name, row.cluster_uuid, cluster, snapshot
     )
-    in_place, counts = None, {}
+    in_place, keys_now, counts = None, None, {}
     if cluster and not snapshot.is_external and chooser["offers_in_place"]:
         in_place = read_in_place(get_actor(request), cluster.name, row)
-        counts = counts_context(in_place.keys_now, in_place.keys_afterwards)
+        keys_now = in_place.keys_now
+        counts = counts_context(keys_now, in_place.keys_afterwards)
     elif cluster and chooser["offers_in_place"]:
         keys_now = count_keys_now(get_actor(request), cluster.name)
         counts = counts_context(keys_now, snapshot.keys)
+    cautions = list(snapshot_warnings(row, keys_now))
     context = {
         **counts,
         "new_key_counts": translate(describe_new_cluster_keys(snapshot.keys)),
         "name": snapshot.cluster,
         "snapshot": snapshot,
         "chooser": chooser,
-        "new": restore_as_new.form_context(request, snapshot, error, newer),
+        "new": restore_as_new.form_context(request, snapshot, error, cautions),
         "in_place": in_place and choices_context(request, in_place.problems),
         "lost": in_place.lost if in_place else "",
-        "cautions": [translate(warning.text) for warning in newer],
+        **cautions_context(cautions),
         "accepted": data.getlist("accept"),
         **(form_error_context(error, "confirm", *shown_fields) if error else {}),
     }
@@ -223,6 +224,18 @@ def counts_context(now: int | None, afterwards: int | None) -> dict[str, Any]:
     return {"key_counts": translate(describe_key_counts(now, afterwards))}
 
 
+def cautions_context(warnings: Sequence[Problem]) -> dict[str, Any]:
+    """Return the warnings that are shown above the forms."""
+    return {
+        "cautions": [(warning.code, translate(warning.text)) for warning in warnings],
+        "before_drop": _find_offer(warnings),
+    }
+
+
+def _find_offer(problems: Iterable[Problem]) -> str:
+    return next((p.offer for p in problems if isinstance(p, KeyDropWarning)), "")
+
+
 def choices_context(
     request: HttpRequest, problems: Iterable[Problem]
 ) -> dict[str, Any]:
@@ -232,6 +245,7 @@ def choices_context(
         "blocks": [translate(p.text) for p in found if not p.can_accept],
         "warnings": [(p.code, translate(p.text)) for p in found if p.can_accept],
         "accepted": request.POST.getlist("accept"),
+        "before_drop": _find_offer(found),
         "raises": raises_revision(request),
     }
 

@@ -33,13 +33,18 @@ from clusters.core.quantities import parse_integer
 from clusters.models import Cluster, Operation
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning
-from clusters.queries.backups.past_checks import Moment, past_key_problems
+from clusters.queries.backups.past_checks import (
+    Moment,
+    as_new_warnings,
+    past_key_problems,
+)
 from clusters.queries.backups.recorded_changes import count_later_deletes
 from clusters.queries.backups.rewind import RewindPreview, find_subject, list_histories
 from clusters.queries.backups.snapshots import get_snapshot, source_row
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
 from clusters.web.backups.restore import (
+    cautions_context,
     choices_context,
     chooser_context,
     counts_context,
@@ -143,7 +148,7 @@ def _preview_context(
     context: dict[str, Any] = {
         "past": past,
         "snapshot": snapshot,
-        "cautions": [translate(warning.text) for warning in warnings],
+        **cautions_context(warnings),
         "accepted": request.POST.getlist("accept"),
     }
     if cluster and chooser["what"] == "keys":
@@ -156,8 +161,10 @@ def _preview_context(
             "in_place": choices_context(request, problems),
             "lost": translate(discarded_writes_warning(cluster, past.revision).text),
         }
-    if snapshot and chooser["where"] == "new":
-        context["new"] = restore_as_new.form_context(request, snapshot, failure)
+    if row and snapshot and chooser["where"] == "new":
+        chosen = list(as_new_warnings(row, past))
+        context |= cautions_context([*warnings, *chosen])
+        context["new"] = restore_as_new.form_context(request, snapshot, failure, chosen)
         context["key_counts"] = translate(
             describe_new_cluster_keys(past.keys_afterwards)
         )
