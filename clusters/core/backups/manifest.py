@@ -118,6 +118,7 @@ class Manifest:
     data, and its `members` are those of the snapshot from which it was written.
     `change_log` is LOG/NUMBER for a base snapshot of that change log.
     `compaction_mark` is the file's own, if it is later than that of the hash.
+    `after_writes` marks a scheduled one that followed the panel's own writes.
     `no_majority` means that no hash was that of most of the compared members.
     `damaged` means that the file on the panel's disk no longer has its checksum.
     """
@@ -154,6 +155,7 @@ class Manifest:
     change_log: str = ""
     compaction_mark: int = 0
     branch: BranchPosition = BranchPosition()
+    after_writes: bool = False
     no_majority: bool = False
     damaged: bool = False
     format: int = 1
@@ -202,6 +204,7 @@ class Manifest:
             "change_log",
             "compaction_mark",
             "branch",
+            "after_writes",
             "no_majority",
             "damaged",
         )
@@ -276,6 +279,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "external": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
     "damaged": lambda v: v is None or isinstance(v, bool),
+    "after_writes": lambda v: v is None or isinstance(v, bool),
     "no_majority": lambda v: v is None or isinstance(v, bool),
     "change_log": lambda v: v is None or isinstance(v, str),
     "branch": lambda v: v is None or (isinstance(v, dict) and _is_valid_branch(v)),
@@ -317,7 +321,9 @@ def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
 def reason_label(manifest: Manifest) -> Text:
     labels = {
         SnapshotReason.MANUAL: say("manual"),
-        SnapshotReason.SCHEDULED: say("scheduled"),
+        SnapshotReason.SCHEDULED: say("after writing keys")
+        if manifest.after_writes
+        else say("scheduled"),
         SnapshotReason.BEFORE_CHANGE: say("before a change"),
         SnapshotReason.BEFORE_RESTORE: say("before a restore"),
         SnapshotReason.AFTER_RESTORE: say("after a restore"),

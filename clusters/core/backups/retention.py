@@ -19,6 +19,8 @@ _THURSDAY = 3 * _DAY
 SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
 ANALYSIS_SECONDS = _DAY
+# After a wrong import, or a restore of only some keys, the snapshot before is needed.
+_BEFORE_WRITES_SECONDS = _DAY
 # Two, so that the next analysis can be compared with the last one.
 _ANALYSES_KEPT = 2
 _SAFETY = (
@@ -56,6 +58,7 @@ class RetentionEntry:
     at: float
     reason: SnapshotReason = SnapshotReason.MANUAL
     size: int = 0
+    after_writes: bool = False
     keys: int = 0
     keys_dropped_at: float = 0
     pinned: bool = False
@@ -217,9 +220,16 @@ def _earliest_expiry(
     """Return the earliest expiry time of each snapshot that can expire."""
     drops, ordered = key_drops(snapshots), _newest_first(snapshots)[::-1]
     times = find_latest_times([one.at for one in ordered], now)
+    taken_at = {one.key: at for one, at in zip(ordered, times, strict=True)}
+    before_writes = {
+        older.key: taken_at[newer.key] + _BEFORE_WRITES_SECONDS
+        for newer, older in pairwise(_scheduled(snapshots))
+        if newer.after_writes and not older.after_writes
+    }
     return {
         snapshot.key: max(
             at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
+            before_writes.get(snapshot.key, 0),
             max(drops[snapshot.key], at) + KEY_DROP_SECONDS
             if snapshot.key in drops
             else 0,

@@ -48,7 +48,7 @@ from clusters.models import (
     Operation,
     RevisionTime,
 )
-from clusters.models.operation import OperationKind, Via
+from clusters.models.operation import FOLLOWS_WRITES, OperationKind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
 _SKIPPED = say("no snapshot could be taken: {why}")
@@ -210,6 +210,9 @@ def _build_manifest(
         create=build_create_body(Cluster.objects.get(name=spec.name).to_spec()),
         ports=[[member.client_port, member.peer_port] for member in spec.voters],
         reason=_reason(job),
+        after_writes=Operation.objects.filter(
+            FOLLOWS_WRITES, pk=job.operation
+        ).exists(),
         operation=job.operation,
         change_log=_find_base_tag(observed, report),
         branch=_describe_lineage(observed, report),

@@ -46,6 +46,12 @@ def remaining(taken, expired):
     return [one for one in taken if one not in gone]
 
 
+def test_snapshots_after_writes_replace_each_other_but_not_yet_the_one_before():
+    taken = [Taken(key=str(n), at=NOW - 3 + n, after_writes=n > 0) for n in range(4)]
+    assert [one.key for one in dropped(taken, NOTHING)] == ["1", "2"]
+    assert dropped(taken, NOTHING, now=NOW + DAY)[0].key == "0"
+
+
 def test_hourly_snapshots_thin_out_to_hourly_daily_weekly():
     taken = snapshots_every(1, 365 * 24)
     stay = remaining(taken, dropped(taken, RetentionRule()))

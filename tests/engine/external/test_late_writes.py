@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+from datetime import timedelta
 
 import pytest
 from django.utils import timezone
@@ -12,6 +13,7 @@ from clusters.actions.migration.late_writes import copy_late_writes, preview_lat
 from clusters.core.errors import ConflictError, SpecError, Unavailable
 from clusters.core.keyspace import errors
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.engine.backups.bulk_writes import find_bulk_writes
 from clusters.engine.migration.late_writes import record_late_writes
 from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc, open_client
@@ -21,8 +23,10 @@ from clusters.models import (
     ClusterMigration,
     ExternalCluster,
     Observation,
+    SnapshotSchedule,
 )
 from clusters.models.late_writes import reopen_copies
+from clusters.queries.metrics.load import cluster_load
 from clusters.queries.migration.views import migration_view
 from tests import dependencies
 from tests.engine.conftest import ACTOR
@@ -130,6 +134,18 @@ def copy():
 
 def open_keys():
     return [w.key for w in migration_view(ClusterMigration.objects.get()).late_writes]
+
+
+def test_a_snapshot_and_a_count_follow_a_copy(pair):
+    source, target = pair
+    SnapshotSchedule.objects.get_or_create(cluster=target.cluster)
+    source.write({"new": b"1"})
+    preview_late_copy(ACTOR, "old")
+    began = timezone.now()
+    assert not find_bulk_writes(began - timedelta(hours=1), began)
+    copy()
+    assert list(find_bulk_writes(began, timezone.now())) == [target.cluster.pk]
+    assert cluster_load("new").latest["keys"] == len(target.values)
 
 
 def test_copying_never_overwrites_a_key_that_changed_on_the_target(pair):

@@ -12,7 +12,7 @@ from clusters.core.errors import BackendError
 from clusters.core.external.snapshots import describe_source
 from clusters.core.observed import NO_LEADER
 from clusters.core.text import say
-from clusters.models import Cluster
+from clusters.models import Cluster, MetricScrape
 from clusters.queries.external.repair_commands import repair_commands
 from tests.alert_evaluation import Evaluations
 from tests.engine.external.surveys import NAMES as ODD_NAMES
@@ -63,6 +63,15 @@ def test_the_survivor_is_compared_with_the_backup(backup, survivor, missing):
     assert ("panel-snapshot" in steps) == (survivor > 5)
     assert str(backup.pk)[:8] in steps["backup"].scripts[0].text
     assert [script.member for script in steps["restore"].scripts] == ["cp2"]
+
+
+def test_a_backup_from_after_a_sharp_drop_is_noted_first(backup, tmp_path):
+    earlier = {"revision": 4, "keys": 300, "taken_at": "2026-12-18T13:00:00Z"}
+    names = {name: backup.manifest[name] for name in ("cluster_uuid", "cluster_id")}
+    store_snapshot(tmp_path, **earlier, **names)
+    MetricScrape.store_counts(Cluster.objects.get(), 7, keys=300)
+    lose_quorum(3)
+    assert "sharp drop from 300" in repair_commands("a", members=["cp2"]).notes[0]
 
 
 def test_restore_commands_take_the_remaining_members(backup, admin_client):

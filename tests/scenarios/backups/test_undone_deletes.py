@@ -92,7 +92,9 @@ def test_a_snapshot_and_the_count_follow_an_import_and_a_copy(driven, page):
     path = f"/clusters/{(name := create_alone(driven))}/keys"
     submit_and_wait(driven, "POST", f"{path}/import/", {"/a/1": "x", "/a/2": "y"})
     assert counts(page, driven, name)[0] == "2"
-    submit_and_wait(driven, "POST", f"{path}/copy/", {"source": "/a/", "target": "/b/"})
+    submit_and_wait(
+        driven, "POST", f"{path}/copy/", {"prefix": "/a/", "new_prefix": "/b/"}
+    )
     assert counts(page, driven, name)[0] == "4"
     until(lambda: [row["keys"] for row in snapshots(driven, name)[:1]] == [4])
 
