@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator
+from uuid import UUID
 
 from clusters.core.backups.history import Branch, History
 from clusters.core.backups.key_drop import KeyDrop, find_drop
@@ -71,7 +72,7 @@ def _read_counts(
     cluster_uuid: str, branch: Branch, revision: int, since: float
 ) -> Iterator[int]:
     """Yield the last numbers that the panel counted and scraped, if they are later."""
-    if (row := MetricScrape.objects.filter(pk=cluster_uuid).first()) is None:
+    if (row := MetricScrape.objects.filter(pk=UUID(cluster_uuid)).first()) is None:
         return
     if count := row.counted_keys and Count(*row.counted_keys):
         is_later = count.etcd_id == branch.etcd_id and count.revision > revision

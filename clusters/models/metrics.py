@@ -64,7 +64,8 @@ class MetricScrape(models.Model):
         cls, cluster: Cluster, revision: int, **numbers: int | None
     ) -> None:
         """Store the `keys` or `leases` that were just counted."""
-        cls.objects.bulk_create([cls(cluster=cluster)], ignore_conflicts=True)
+        new = MetricScrape(cluster=cluster)
+        MetricScrape.objects.bulk_create([new], ignore_conflicts=True)
         row = cls.objects.filter(pk=cluster.pk)
         with suppress(cls.DoesNotExist):  # the cluster was just deleted
             at = database_now(row).timestamp()

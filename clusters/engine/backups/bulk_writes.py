@@ -76,4 +76,4 @@ def _find_late_writes(
         outcome__in=(Outcome.SUCCEEDED, Outcome.FAILED),
         cluster_id__in=SnapshotSchedule.objects.values("pk"),
     )
-    yield from entries.values_list("cluster_id", "at")
+    yield from ((pk, at) for pk, at in entries.values_list("cluster_id", "at") if pk)
