@@ -15,7 +15,7 @@ def report_lines(drill: DrillRow) -> list[str]:
         for label, lines in drill.facts
         for index, line in enumerate(lines)
     ]
-    return [drill.headline, *format_table(rows)]
+    return [drill.headline, *filter(None, [drill.warning]), *format_table(rows)]
 
 
 def report_json(progress: OperationProgress) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
 from clusters.core.backups.retention import is_sharp_drop
 from clusters.core.clock import format_time
-from clusters.core.text import Text, say, say_count
+from clusters.core.text import NOTHING, Text, say, say_count
 
 AFTER_KEY_DROP = "after_key_drop"
 
@@ -24,8 +24,9 @@ class KeyDrop:
     seen: int
     offer: Manifest | None
 
-    def describe(self) -> Text:
-        text = say_count(
+    @property
+    def summary(self) -> Text:
+        return say_count(
             self.keys,
             "This data has only {keys} key, after a sharp drop from {before}. The "
             "cluster later had {seen}.",
@@ -35,14 +36,23 @@ class KeyDrop:
             before=f"{self.before:,}",
             seen=f"{self.seen:,}",
         )
+
+    @property
+    def offer_text(self) -> Text:
         if self.offer is None:
-            return text
-        advice = say(
-            "For the data from before the drop, restore snapshot {id} of {when} UTC.",
+            return NOTHING
+        return say(
+            "Snapshot {id} of {when} UTC has the data from before the drop.",
             id=str(get_snapshot_id(self.offer.key))[:8],
             when=format_time(self.offer.timestamp),
         )
-        return join_sentences(text, advice)
+
+    def describe(self) -> Text:
+        return join_sentences(self.summary, self.offer_text)
+
+    def describe_for_drill(self) -> Text:
+        advice = say("If the cluster has the right keys now, take a snapshot.")
+        return join_sentences(self.summary, advice, self.offer_text)
 
 
 def find_drop(

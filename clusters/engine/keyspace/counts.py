@@ -1,11 +1,19 @@
 """Count a cluster's keys and leases after an operation has changed them."""
 
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from clusters.core.errors import PanelError
 from clusters.core.keyspace.encoding import NUL
 from clusters.engine.keyspace.access import prepare_session
 from clusters.models import Cluster, MetricScrape, Operation
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+# etcd raises the TTL of a test write's lease to this minimum, by default.
+_TEST_LEASE_SECONDS = 2
+_FEW_LEASES = 20
 
 
 def recount(operation: Operation) -> None:
@@ -20,5 +28,13 @@ def recount(operation: Operation) -> None:
         with suppress(PanelError):  # the panel's user may read only some keys
             found = session.range(NUL, NUL, count_only=True)
             keys, revision = found.count, found.header.revision
-        leases = session.count_leases()
+        leases = _count_leases(session)
     MetricScrape.store_counts(cluster, revision, keys=keys, leases=leases)
+
+
+def _count_leases(session: "KeySession") -> int:
+    """Among few leases, leave out that of the operation's test write, which expires."""
+    if (count := session.count_leases()) > _FEW_LEASES:
+        return count
+    found = (session.lease(one, with_keys=True) for one in session.lease_ids())
+    return sum(bool(one.keys) or one.grantedTTL > _TEST_LEASE_SECONDS for one in found)

@@ -54,4 +54,4 @@ def _describe_key_drop(report: DrillReport) -> Text:
     row = Snapshot.objects.filter(key=report.snapshot).first()
     source = Manifest.from_json(row.manifest) if row else None
     drop = find_key_drop(cluster_uuid, source, report.revision, report.keys)
-    return drop.describe() if drop else NOTHING
+    return drop.describe_for_drill() if drop else NOTHING

@@ -180,6 +180,10 @@ def _reason(job: Job) -> SnapshotReason:
     return _REASONS.get(kind, SnapshotReason.BEFORE_CHANGE)
 
 
+def _follows_writes(job: Job) -> bool:
+    return Operation.objects.filter(FOLLOWS_WRITES, pk=job.operation).exists()
+
+
 def _get_failed_sources(job: Job) -> tuple[str, ...]:
     """Return the members that exited or stopped responding during a transfer."""
     return tuple(job.scratch.get(_FAILED, "").splitlines())
@@ -209,10 +213,8 @@ def _build_manifest(
         # `spec` is the target of the operation; the stored definition is what runs.
         create=build_create_body(Cluster.objects.get(name=spec.name).to_spec()),
         ports=[[member.client_port, member.peer_port] for member in spec.voters],
-        reason=_reason(job),
-        after_writes=Operation.objects.filter(
-            FOLLOWS_WRITES, pk=job.operation
-        ).exists(),
+        reason=(reason := _reason(job)),
+        after_writes=reason == SnapshotReason.SCHEDULED and _follows_writes(job),
         operation=job.operation,
         change_log=_find_base_tag(observed, report),
         branch=_describe_lineage(observed, report),

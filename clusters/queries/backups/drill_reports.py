@@ -119,7 +119,6 @@ class DrillRow:
         size = format_bytes(self.downloaded_bytes) if self.downloaded_bytes else ""
         estimate = _format_seconds(self.estimated_restore_seconds)
         parts = (
-            (_("Warning"), [self.warning]),
             (_("Faulty files"), files),
             (_("Recovery time"), [self.recovery_time]),
             (_("Full restore"), [estimate and _("about %s (estimated)") % estimate]),

@@ -6,7 +6,6 @@ from urllib.parse import urlencode
 import pytest
 
 from clusters.etcd.compat import open_client
-from tests.scenarios.backups.test_restore import keys
 from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
@@ -37,6 +36,16 @@ def counts(page, driven, name):
     return tuple(re.findall(r'(?:"figure">|<b>)([^<]*)<', tile)[:2])
 
 
+def connect(driven, name):
+    host, _, port = endpoints(driven, name)[0].rpartition(":")
+    return open_client(host, int(port), 10.0)
+
+
+def keys(driven, name):
+    with connect(driven, name) as client:
+        return {found.key: value for value, found in client.get_prefix("/")}
+
+
 def snapshots(driven, name):
     return driven.get(f"/clusters/{name}/snapshots/")["results"]
 
@@ -52,8 +61,7 @@ def create_alone(driven):
 def undo_a_delete(driven, page):
     """Edit a key after the last snapshot, delete 300 others, and restore those."""
     path = f"/clusters/{(name := create_alone(driven))}"
-    host, _, port = endpoints(driven, name)[0].rpartition(":")
-    with open_client(host, int(port), 10.0) as client:
+    with connect(driven, name) as client:
         for number in range(300):
             client.put(f"/app/{number}", "value")
         client.put("/other", "old")
@@ -112,9 +120,8 @@ def test_without_a_later_backup_it_warns_and_offers_all_keys(driven, page, tmp_p
     lose_data(driven, name)
     open_page(page, driven, f"{path}/recover/")
     assert warning in page.inner_text("form[data-confirm]")
-    page.click("text=Restore the snapshot from before the drop")
+    page.click("text=Restore that snapshot")
     form = page.locator("form[data-confirm]")
-    form.locator("[value=newer_data]").check()
     form.locator("[name=confirm]").fill(name)
     form.locator("[value=in_place]").click()
     page.wait_for_url("**/operations/*/")

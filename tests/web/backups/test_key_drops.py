@@ -12,7 +12,7 @@ from tests.web.backups.test_previews import IN_PLACE, checkboxes
 history, api, manage = previews.history, previews.api, previews.manage
 CODE = "after_key_drop"
 TEXT = "This data has only 1 key, after a sharp drop from 301. The cluster later had"
-OFFER = "Restore the snapshot from before the drop…"
+OFFER = "Restore that snapshot…"
 
 
 @pytest.fixture
@@ -96,7 +96,7 @@ def test_rest_reports_it_and_uses_the_newest_data(undone, api, path, body, query
     answer = api.post(path.format(id=undone.dropped.pk) + query, body)
     assert answer.status_code == (200 if query else 202), answer.json()
     (message,) = (w["message"] for w in answer.json()["warnings"] if w["code"] == CODE)
-    assert f"restore snapshot {str(undone.full.pk)[:8]}" in message
+    assert f"Snapshot {str(undone.full.pk)[:8]}" in message
     if not query:
         assert undone.dropped.key in str(Operation.objects.first().request)
 
