@@ -1,7 +1,7 @@
 """Options and output shared by the commands that add, change and show a host."""
 
 from argparse import Namespace
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict
 
 from django.core.management.base import CommandParser
@@ -13,6 +13,7 @@ from clusters import queries
 from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.commands import SHOW_FINGERPRINTS, authorize_key_command
 from clusters.core.hosts.fields import HOST_FIELDS, MAX_PEM_LENGTH, SECRET_FIELDS
+from clusters.core.observed import OrphanKind
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
@@ -20,7 +21,7 @@ from clusters.management.files import STANDARD_INPUT, read_file_head
 from clusters.management.progress import explain_delay
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
-from clusters.queries import HostPage
+from clusters.queries import HostPage, HostView
 from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
 
@@ -112,7 +113,8 @@ def print_host(command: PanelCommand, args: Namespace, host: HostPage) -> None:
         command.print_json(host_json(host))
         return
     facts = [(label, value) for label, value in _list_facts(host) if value]
-    for line in (*format_table(facts), *_list_members(host), *_list_foreign(host)):
+    tables = (*_list_members(host), *_list_foreign(host), *_list_orphans(host))
+    for line in (*format_table(facts), *tables):
         command.print_line(line)
     for line in _list_problems(command, host):
         command.print_line()
@@ -175,6 +177,30 @@ def _list_foreign(host: HostPage) -> list[str]:
     return ["", _("Members of other panels"), *format_table([header, *rows])]
 
 
+def _list_orphans(host: HostPage) -> list[str]:
+    if not host.orphans:
+        return []
+    kinds = {
+        OrphanKind.INSTANCE.value: _("member"),
+        OrphanKind.VOLUME.value: _("volume"),
+        OrphanKind.NETWORK.value: _("network"),
+    }
+    rows = [(one.cluster, one.name, kinds[one.kind]) for one in host.orphans]
+    table = format_table([(_("CLUSTER"), _("NAME"), _("KIND")), *rows])
+    return ["", _("Orphaned resources that belong to no cluster:"), *table]
+
+
+def describe_orphans(command: PanelCommand, hosts: Iterable[HostView]) -> Iterator[str]:
+    """Yield a line for each host that has orphans."""
+    for host in hosts:
+        if host.orphans:
+            yield _("Orphaned resources on %(host)s: %(count)d. See: %(command)s") % {
+                "host": host.name,
+                "count": len(host.orphans),
+                "command": command.command_line("show_host", host.name),
+            }
+
+
 def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:
     if host.reason:
         yield f"{host.reason} {host.cure}".rstrip()
@@ -198,5 +224,25 @@ def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:
             _("If their panel is lost, an admin can take a cluster over:")
             + f"\n  {take}"
         )
+    yield from _advise_on_orphans(command, host)
     for warning in host.warnings:
         yield f"{warning.what} {warning.do}"
+
+
+def _advise_on_orphans(command: PanelCommand, host: HostPage) -> Iterator[str]:
+    if any(orphan.kind == OrphanKind.INSTANCE for orphan in host.orphans):
+        take = command.command_line("take_over_cluster", "NAME", "--dry-run")
+        yield (
+            _(
+                "Instances that never started are removed after ten minutes. The "
+                "others may belong to a cluster that is in use, such as one that was "
+                "created after the backup that this panel was restored from. An admin "
+                "can take it over:"
+            )
+            + f"\n  {take}"
+        )
+    if any(orphan.kind == OrphanKind.VOLUME for orphan in host.orphans):
+        yield _(
+            "Volumes hold data: remove one yourself only if no member uses it and you "
+            "no longer need it."
+        )

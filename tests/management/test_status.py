@@ -12,6 +12,7 @@ from django.utils import timezone
 from kombu.exceptions import OperationalError
 
 from clusters.actions.enqueue import enqueue_host_checks
+from clusters.core.observed import Orphan
 from clusters.management.progress import explain_delay
 from clusters.models import Installation, Rollout
 from etcdpanel.home import Home
@@ -130,6 +131,18 @@ def test_unusable_hosts_are_shown_to_those_whom_they_affect(manage, admin_user):
     assert "m1" not in run(
         token_actor(admin_user, clusters=["k8s"]), "status", "--json"
     )
+
+
+def test_a_volume_that_the_database_does_not_know_is_reported(manage, admin_user):
+    lost = Orphan(kind="volume", name="t-etcd1-data", cluster="t", since="", id="1")
+    builders.host_row("m1", orphans=(lost,))
+    for command in ("status", "list_hosts"):
+        assert "Orphaned resources on m1: 1. See: " in (manage(command).out)
+    assert manage("status", "--json").json()["hosts_with_orphans"] == ["m1"]
+    shown = manage("show_host", "m1").out
+    assert ["t", "t-etcd1-data", "volume"] in map(str.split, shown.splitlines())
+    assert "Volumes hold data" in shown
+    assert "m1" not in run(token_actor(admin_user, clusters=["t"]), "status")
 
 
 def test_a_request_says_that_the_panel_is_stopped(manage, home, caplog, monkeypatch):

@@ -5,12 +5,16 @@ absence alone is never a reason to act.
 """
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Any
+
+from django.db.models import QuerySet
 
 from clusters.core.errors import BackendError
-from clusters.core.names import LABEL
+from clusters.core.members.adoption import member_of_volume
+from clusters.core.names import LABEL, volume_name
 from clusters.core.observed import (
     ObservedInstance,
     ObservedObject,
@@ -21,8 +25,9 @@ from clusters.core.observed import (
 from clusters.drivers.base import Driver
 from clusters.engine import epochs
 from clusters.engine.hosts.listings import Listing
-from clusters.models import Cluster, Host, Observation, Operation
+from clusters.models import Cluster, Host, Member, Observation, Operation
 from clusters.models.clock import database_now
+from clusters.models.compiled import compiled_once
 from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)
@@ -43,13 +48,17 @@ class _KnownClusters:
 
 
 def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
-    """Return the listed objects that belong to no known cluster, each with the time
+    """Return the listed objects that no known cluster has, each with the time
     when it was first found. Without a listing, return the stored ones."""
     if listing is None:
         return tuple(_load_previous_orphans(host).values())
     known = _load_known_clusters()  # after listing, to include concurrent creates
     unknown = listing.select(lambda found: not known.has(_get_cluster_label(found)))
-    if not (objects := list(_list_objects(unknown))):
+    objects = list(_list_objects(unknown))
+    idle = known.clusters - known.busy
+    volumes = [v for v in listing.volumes.values() if _get_cluster_label(v) in idle]
+    objects += [(OrphanKind.VOLUME, v) for v in _select_unrecorded(host, volumes)]
+    if not objects:
         return ()
     before, now = _load_previous_orphans(host), _now(host).isoformat()
     return tuple(
@@ -65,6 +74,47 @@ def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
         )
         for kind, observed in objects
     )
+
+
+def _select_unrecorded(
+    host: Host, volumes: Sequence[ObservedObject]
+) -> list[ObservedObject]:
+    """Return the members' volumes that their cluster neither uses nor retains.
+
+    While a cluster's definition is outdated, they may be the ones in use.
+    """
+    if not volumes:
+        return []
+    used = {own or volume_name(*names) for own, *names in _member_volumes(host.pk)}
+    others = [
+        volume
+        for volume in volumes
+        if volume.name not in used
+        and member_of_volume(_get_cluster_label(volume), volume.name)
+    ]
+    if not others:
+        return []
+    recorded = set(host.superseded.values_list("volume", flat=True))
+    current = set()
+    clusters = Cluster.objects.filter(name__in=set(map(_get_cluster_label, others)))
+    for cluster in clusters:
+        # Of all hosts: two of them may share an engine.
+        spec = cluster.to_spec()
+        recorded.update(map(spec.volume, spec.members))
+        recorded.update(old.volume for old in spec.old_data)
+        if not Observation.outdated(cluster):
+            current.add(cluster.name)
+    return [
+        volume
+        for volume in others
+        if volume.name not in recorded and _get_cluster_label(volume) in current
+    ]
+
+
+@compiled_once
+def _member_volumes(host_id: int) -> QuerySet[Member, Any]:
+    members = Member.objects.filter(host=host_id).order_by()
+    return members.values_list("volume", "cluster__name", "name")
 
 
 def _list_objects(listing: Listing) -> Iterator[tuple[OrphanKind, ObservedObject]]:

@@ -9,11 +9,12 @@ from django.utils.translation import gettext_noop
 from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.hosts import describe_orphans
 from clusters.management.list_tables import host_table
 
 
 class Command(PanelCommand):
-    """Prints one line per host, then the reason for each unusable one."""
+    """Prints one line per host, then why any is unusable, and which have orphans."""
 
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)
@@ -34,4 +35,6 @@ class Command(PanelCommand):
         for host in hosts:
             if host.reason:
                 self.print_line(f"{host.name}: {host.reason} {host.cure}".rstrip())
+        for line in describe_orphans(self, hosts):
+            self.print_line(line)
         return ExitCode.DONE

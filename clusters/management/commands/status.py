@@ -14,6 +14,7 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.management.base import MAX_LIMIT, ExitCode, PanelCommand
 from clusters.management.commands.list_clusters import all_clusters
+from clusters.management.hosts import describe_orphans
 from clusters.management.list_tables import (
     OK_STATES,
     SHORT_ID,
@@ -70,11 +71,14 @@ class Command(PanelCommand):
         panel = panel_summary(self.actor.scope, is_in_web_process=is_web)
         home = None if self.actor.user else panel_home()
         clusters, operations, alerts = [], [], dict.fromkeys(_ALERT_COUNTS, 0)
-        hosts, rollouts, failed = [], [], []
+        hosts, with_orphans, rollouts, failed = [], [], [], []
         if has_data := panel.state != RunState.NEVER_STARTED:
             clusters = self._find_clusters(args.name)
             operations = self._find_operations(args.name)
-            hosts = self._find_unusable_hosts(args.name)
+            # A limited token may not list hosts.
+            all_hosts = () if self.actor.is_cluster_limited else queries.host_list()
+            hosts = _select_unusable(all_hosts, args.name)
+            with_orphans = [h for h in all_hosts if h.orphans and not args.name]
             rollouts = rollout_list(self.actor.scope, cluster=args.name, only_open=True)
             failed = failed_rollouts(self.actor.scope, cluster=args.name)
             found = alert_counts(AlertFilter(cluster=args.name, scope=self.actor.scope))
@@ -87,6 +91,7 @@ class Command(PanelCommand):
                     "operations": [asdict(operation) for operation in operations],
                     "alerts": alerts,
                     "unusable_hosts": [host.name for host in hosts],
+                    "hosts_with_orphans": [host.name for host in with_orphans],
                     "rollouts": [asdict(rollout) for rollout in rollouts],
                     "failed_rollouts": [asdict(rollout) for rollout in failed],
                 }
@@ -96,7 +101,7 @@ class Command(PanelCommand):
             if has_data:
                 self._print_activity(args.name, operations, alerts)
                 self._print_rollouts([*failed, *rollouts])
-                self._print_hosts(hosts)
+                self._print_hosts(hosts, with_orphans)
                 self._print_clusters(clusters, is_named=bool(args.name))
                 self._print_next_step(args.name, clusters, alerts)
         critical = alerts["ongoing_critical"]
@@ -119,22 +124,17 @@ class Command(PanelCommand):
             )[0]
         ]
 
-    def _find_unusable_hosts(self, name: str) -> list[HostView]:
-        """Return those with members. A limited token may not list hosts."""
-        if self.actor.is_cluster_limited:
-            return []
-        hosts = [h for h in queries.host_list() if h.usable is False and h.members]
-        if name and hosts:
-            used = {member.host for member in queries.cluster_page(name).members}
-            return [host for host in hosts if host.name in used]
-        return hosts
-
-    def _print_hosts(self, hosts: Sequence[HostView]) -> None:
+    def _print_hosts(
+        self, hosts: Sequence[HostView], with_orphans: Sequence[HostView]
+    ) -> None:
         if hosts:
             self.print_line(_("Unusable hosts that have members: %d") % len(hosts))
         for host in hosts[:MAX_SHOWN]:
             self.print_line(f"{host.name}: {host.reason} {host.cure}".rstrip())
         self._print_rest(len(hosts), "list_hosts")
+        for line in describe_orphans(self, with_orphans[:MAX_SHOWN]):
+            self.print_line(line)
+        self._print_rest(len(with_orphans), "list_hosts")
 
     def _print_rollouts(self, rollouts: Sequence[RolloutView]) -> None:
         for rollout in rollouts[:MAX_SHOWN]:
@@ -203,6 +203,15 @@ class Command(PanelCommand):
         if total > MAX_SHOWN:
             rest = {"count": total - MAX_SHOWN, "command": self.command_line(module)}
             self.print_line(_("%(count)d more: %(command)s") % rest)
+
+
+def _select_unusable(hosts: Sequence[HostView], name: str) -> list[HostView]:
+    """Return the unusable hosts that have members, of the named cluster if any."""
+    unusable = [host for host in hosts if host.usable is False and host.members]
+    if name and unusable:
+        used = {member.host for member in queries.cluster_page(name).members}
+        return [host for host in unusable if host.name in used]
+    return unusable
 
 
 def _panel_lines(panel: PanelSummary, home: str | None) -> Iterator[str]:

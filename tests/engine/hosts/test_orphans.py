@@ -121,6 +121,28 @@ def test_orphaned_volumes_and_networks_are_reported_and_kept(unstarted, host, wo
     assert "gone-net" in world.things()["networks"]
 
 
+def add_volume(host, name):
+    labels = object_labels(
+        installation=Installation.mark(), cluster="a", operation="x", fence=1
+    )
+    wiring.driver_for(host).create_volume(name, labels)
+
+
+def test_a_volume_that_its_cluster_has_no_record_of_is_reported(create, finish, host):
+    finish(create())
+    for name in ("a-etcd1-data-0f3a", "a-etcd4-data", "a-trial", "a-etcd1-data-rescue"):
+        add_volume(host, name)
+    retained = {"member": "etcd4", "host": host.name, "volume": "a-etcd4-data"}
+    Cluster.objects.update(old_data=[retained])
+    assert orphaned_resources(host) == [("volume", "a-etcd1-data-0f3a", "a")]
+
+
+def test_a_volume_of_a_running_operation_is_no_orphan(create, host):
+    create()
+    add_volume(host, "a-etcd1-data-0f3a")
+    assert orphaned_resources(host) == []
+
+
 def test_orphan_that_has_run_is_never_removed(stray, host, world):
     stray()
     orphaned_instances(host)
