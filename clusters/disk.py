@@ -10,6 +10,7 @@ import sys
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -88,7 +89,7 @@ def read_json(path: Path) -> dict[str, Any]:
 
 
 def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None:
-    """Replace a file atomically. With `durable`, fsync its content first."""
+    """Replace a file atomically. With `durable`, it survives a power loss."""
     temp_path = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
     try:
         with temp_path.open("x") as file:
@@ -101,6 +102,8 @@ def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None
         with suppress(OSError):
             temp_path.unlink()
         raise
+    if durable:
+        sync_folder(path.parent)
 
 
 def write_secret(path: Path, text: str) -> None:
@@ -124,6 +127,26 @@ def start_writeback(file: int, start: int, end: int) -> None:
     if sys.platform == "linux":
         # Despite its name, DONTNEED starts writeback and keeps dirty pages.
         os.posix_fadvise(file, start, end - start, os.POSIX_FADV_DONTNEED)
+
+
+def make_folder(folder: Path, *, parents: bool = True) -> None:
+    """Create a private folder if it is missing, so that it survives a power failure."""
+    missing = list(takewhile(lambda p: not p.is_dir(), (folder, *folder.parents)))
+    if missing:
+        folder.mkdir(mode=0o700, parents=parents, exist_ok=True)
+    for created in missing:
+        sync_folder(created.parent)
+
+
+def sync_tree(folder: Path) -> None:
+    """Fsync a folder with all files and folders in it."""
+    for path in folder.iterdir():
+        if path.is_dir():
+            sync_tree(path)
+        else:
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+    sync_folder(folder)
 
 
 def sync_folder(folder: Path) -> None:

@@ -22,6 +22,13 @@ SESSION_SETTINGS = {
     "jit": "off",
 }
 
+# With `off`, a commit is reported before it is on disk. Every other value waits for the
+# local disk, and says how long to wait for replicas, which is the server's decision.
+_SYNC_COMMITS = (
+    "SELECT set_config('synchronous_commit', 'local', false) "
+    "WHERE current_setting('synchronous_commit') = 'off'"
+)
+
 # libpq would wait for minutes on a server whose machine is off. The URL can override.
 CONNECTION_OPTIONS = {
     "connect_timeout": 10,
@@ -36,11 +43,12 @@ def from_url(url: str) -> dict[str, object]:
     if config["ENGINE"] == "django.db.backends.sqlite3":
         _require_supported_sqlite()
         # With WAL, readers never wait for the writer. IMMEDIATE takes the write lock up
-        # front instead of failing on a contended upgrade from a read lock.
+        # front instead of failing on a contended upgrade from a read lock. FULL syncs
+        # each commit, except those of `clusters.models.unsynced`.
         options = {
             "transaction_mode": "IMMEDIATE",
             "timeout": 20,
-            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL;",
+            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;",
         }
         return {**config, "ENGINE": "etcdpanel.pooled_sqlite3", "OPTIONS": options}
     if config["ENGINE"] != "django.db.backends.postgresql":
@@ -88,6 +96,8 @@ def _configure_session(connection: Any, **_: object) -> None:
         for name, value in SESSION_SETTINGS.items()
         if name not in named
     ]
+    if "synchronous_commit" not in named:
+        statements.append(_SYNC_COMMITS)
     if statements:
         with connection.wrap_database_errors:
             connection.connection.execute("; ".join(statements))

@@ -1,5 +1,6 @@
 """The panel's home folder (ETCDPANEL_HOME), which holds its local state."""
 
+import errno
 import os
 import secrets
 from dataclasses import dataclass
@@ -85,7 +86,7 @@ class Home:
         data.
         """
         try:
-            self.path.mkdir(mode=0o700, parents=True, exist_ok=True)
+            _make_folder(self.path)
             self.path.chmod(0o700)
             for folder in (self.run, self.logs, self.broker, self.static):
                 folder.mkdir(mode=0o700, exist_ok=True)
@@ -100,16 +101,41 @@ def from_environment() -> Home:
 
 
 def write_private(path: Path, content: str) -> None:
-    """Atomically write a file that only its owner can read."""
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    """Atomically and durably write a file that only its owner can read."""
+    _make_folder(path.parent)
     temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(content)
+            file.flush()
+            os.fsync(descriptor)
         temporary.replace(path)
     finally:  # also after a full disk
         temporary.unlink(missing_ok=True)
+    sync(path.parent)
+
+
+def _make_folder(folder: Path) -> None:
+    missing = [path for path in (folder, *folder.parents) if not os.path.exists(path)]  # noqa: PTH110 (Path raises without permission)
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    for created in missing:
+        sync(created.parent)
+
+
+def sync(path: Path) -> None:
+    """Fsync a file, or a folder's entries. The launcher cannot use `clusters.disk`."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY)
+    except PermissionError:  # a folder above the home may be writable but not readable
+        return
+    try:
+        os.fsync(descriptor)
+    except OSError as error:
+        if error.errno != errno.EINVAL:  # some file systems cannot sync a folder
+            raise
+    finally:
+        os.close(descriptor)
 
 
 def read_lines(path: Path) -> list[str]:
@@ -135,4 +161,5 @@ def get_or_create_secret(path: Path) -> str:
             pass
         finally:
             temporary.unlink()
+        sync(path.parent)
     return path.read_text(encoding="utf-8").strip()

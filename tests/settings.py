@@ -29,6 +29,11 @@ if DATABASES["default"]["ENGINE"].endswith("sqlite3"):
     DATABASES["default"]["TEST"] = {
         "NAME": str(Path(os.environ["ETCDPANEL_HOME"]) / "test.sqlite3")
     }
+    # These databases are thrown away, so no test needs to wait for the disk.
+    _options = DATABASES["default"]["OPTIONS"]
+    DATABASES["default"]["OPTIONS"] = _options | {
+        "init_command": _options["init_command"] + "PRAGMA synchronous=NORMAL;"
+    }
 CELERY_BROKER_URL = PANEL_REDIS_URL = "memory://"
 PANEL_MEMORY_SOCKET = os.environ.get("ETCDPANEL_TEST_WORLD", "")
 PANEL_ETCD_IMAGE = SIMULATED["ETCDPANEL_ETCD_IMAGE"]

@@ -24,7 +24,7 @@ from clusters.core.backups.change_log import (
 )
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.disk import sync_folder, translate_os_errors
+from clusters.disk import make_folder, sync_folder, translate_os_errors
 
 if sys.version_info >= (3, 14):
     from compression import zstd
@@ -103,8 +103,8 @@ class ChangeLogFolder:
         """Write a temporary file, which is deleted unless it is passed to `publish`."""
         staged = self.path / f".{secrets.token_hex(8)}"
         with translate_os_errors(self.path):
-            self.path.parent.mkdir(mode=0o700, exist_ok=True)
-            self.path.mkdir(mode=0o700, exist_ok=True)
+            make_folder(self.path.parent, parents=False)
+            make_folder(self.path, parents=False)
             try:
                 with staged.open("xb") as file:
                     file.writelines(chunks)
@@ -113,11 +113,12 @@ class ChangeLogFolder:
                 yield staged
             finally:
                 staged.unlink(missing_ok=True)
-            sync_folder(self.path)
 
     def publish(self, staged: Path, segment: Segment) -> int:
-        """Return the file's size."""
-        return staged.replace(self.path / segment.name).stat().st_size
+        """Return the file's size. It is durable before the caller commits its row."""
+        size = staged.replace(self.path / segment.name).stat().st_size
+        sync_folder(self.path)
+        return size
 
     def receive(
         self, segment: Segment, chunks: Iterable[bytes]

@@ -23,7 +23,7 @@ from clusters.core.keyspace.encoding import key_to_text, prefix_end
 from clusters.core.keyspace.import_formats import FileFormat, FileKey, KeyFile
 from clusters.core.keyspace.parameters import field_error
 from clusters.core.text import Text, quote, say
-from clusters.disk import sync_folder, translate_os_errors
+from clusters.disk import make_folder, sync_folder, translate_os_errors
 
 LIFETIME_SECONDS = 3600
 _MAX_BATCH_KEYS = 1000
@@ -44,7 +44,7 @@ class KeyStaging:
     def receive(self) -> IO[bytes]:
         """Return a file without a name, for the upload."""
         with translate_os_errors(self._folder):
-            self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_folder(self._folder)
             return tempfile.TemporaryFile(dir=self._folder)
 
     def store(self, name: str, file: KeyFile, source: str, *, is_copy: bool) -> None:

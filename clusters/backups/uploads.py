@@ -33,7 +33,7 @@ from clusters.core.backups.manifest import DataComparison, Manifest
 from clusters.core.errors import Problem, SpecError
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.text import say
-from clusters.disk import translate_os_errors
+from clusters.disk import make_folder, translate_os_errors
 
 # No snapshot key starts like this, so the folder's content is never listed.
 _STAGING_FOLDER = ".arriving"
@@ -67,7 +67,7 @@ class UploadStaging:
         self.clean_up()
         folder = self.folder / f"{secrets.token_hex(8)}{_PART}"
         with translate_os_errors(self.folder):
-            self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_folder(self.folder)
             with self._lock_staging():
                 upload_lock = _open_locked(folder.with_suffix(_LOCK), "xb")
             folder.mkdir(mode=0o700)

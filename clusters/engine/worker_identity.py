@@ -14,6 +14,7 @@ from django.db.models import Q
 from clusters.core.errors import Unavailable
 from clusters.core.spec import LOCAL_KINDS
 from clusters.core.text import say
+from clusters.disk import make_folder, sync_folder
 from clusters.models import Host
 
 log = logging.getLogger(__name__)
@@ -118,7 +119,7 @@ def _create_once(path: Path) -> None:
     """Write a new ID. Unlike a rename, a link fails if another process was first."""
     new_id = uuid.uuid4().hex
     temporary = path.with_name(f".{path.name}.{new_id}")
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    make_folder(path.parent)
     try:
         temporary.touch(mode=0o600)
         with temporary.open("w") as file:
@@ -129,3 +130,4 @@ def _create_once(path: Path) -> None:
             os.link(temporary, path)
     finally:
         temporary.unlink(missing_ok=True)
+    sync_folder(path.parent)

@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.disk import read_json, sync_folder, translate_os_errors, write_json
+from clusters.disk import make_folder, read_json, translate_os_errors, write_json
 from clusters.models.installation import Installation
 from clusters.models.snapshot import Snapshot
 
@@ -54,10 +54,9 @@ def adopt_folder(root: Path, folder_id: str = "") -> None:
     """Make `root` the panel's snapshot folder, whichever it had before."""
     if not _read_marker(root):
         with translate_os_errors(root):
-            root.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_folder(root)
             content = {"id": folder_id or str(uuid.uuid4())}
             write_json(root / MARKER, content, durable=True)
-            sync_folder(root)
     Installation.objects.filter(pk=Installation.mark()).update(
         snapshot_folder_id=_read_marker(root),
         snapshot_folder_location=_location(root),

@@ -4,7 +4,7 @@ import uuid
 from datetime import timedelta
 from typing import Any, ClassVar, cast
 
-from django.db import models, transaction
+from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 from django.utils import timezone
@@ -20,6 +20,7 @@ from clusters.models.compiled import compiled_once
 from clusters.models.host import Host
 from clusters.models.store import Store
 from clusters.models.transition import StateTransition, transition_code
+from clusters.models.unsynced import unsynced_atomic
 
 # Health checks run every 5 s. A result this old is shown but not trusted.
 STALE_AFTER = timedelta(seconds=60)
@@ -113,7 +114,7 @@ class Observation(models.Model):
         """Replace the observation of one subject (cluster=, member=, host= or store=),
         and record a transition if its state changed."""
         fresh = {"status": status, "facts": facts, "seen_at": Now()}
-        with transaction.atomic():
+        with unsynced_atomic():
             row, is_new = cls.objects.select_for_update().get_or_create(
                 **subject, defaults={**fresh, "since": Now()}
             )

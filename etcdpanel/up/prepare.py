@@ -68,6 +68,9 @@ def collect_static(home: Home) -> None:
         version = static_version()
         # Clear the files of older versions, which would otherwise accumulate.
         call_command("collectstatic", interactive=False, clear=True, verbosity=0)
+        # After a power loss, the version must not vouch for empty files.
+        for path in home.static.rglob("*"):
+            panel_home.sync(path)
         write_private(home.static / ".version", version)
 
 

@@ -239,6 +239,26 @@ def test_postgres_sessions_have_the_panels_settings_unless_the_url_names_them(
     assert shown == expected
 
 
+@pytest.mark.real
+@pytest.mark.parametrize(
+    ("default", "options", "expected"),
+    [
+        ("off", "", "local"),
+        ("remote_apply", "", "remote_apply"),
+        ("on", "-c synchronous_commit=off", "off"),
+    ],
+)
+def test_postgres_syncs_commits_unless_the_url_turns_that_off(
+    default, options, expected, django_db_blocker, monkeypatch
+):
+    monkeypatch.setenv("PGOPTIONS", f"-c synchronous_commit={default}")
+    url = dependencies.postgres_url() + (options and f"?options={quote(options)}")
+    session = ConnectionHandler({"default": database.from_url(url)})["default"]
+
+    with django_db_blocker.unblock(), closing(session), session.cursor() as cursor:
+        assert cursor.execute("SHOW synchronous_commit").fetchone() == (expected,)
+
+
 def test_postgres_gets_no_startup_options_that_a_pooler_would_refuse():
     assert "options" not in database.from_url("postgres://u:p@db/panel")["OPTIONS"]
 

@@ -29,7 +29,12 @@ from clusters.core.backups.sas_tokens import READ_ACCESS, sas_problems
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.spec import HostKind
 from clusters.core.text import say
-from clusters.disk import describe_os_error, translate_os_errors, write_secret
+from clusters.disk import (
+    describe_os_error,
+    make_folder,
+    translate_os_errors,
+    write_secret,
+)
 from clusters.models import Cluster, Host, Installation
 from clusters.models.database_dump import (
     dump_database,
@@ -130,7 +135,7 @@ def restore_panel(
     _require_local(actor)
     home = Path(settings.PANEL_HOME)
     with translate_os_errors(home):
-        home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_folder(home)
         require_empty_database()
         with (
             while_stopped(),

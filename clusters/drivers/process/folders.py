@@ -19,7 +19,7 @@ from typing import Any
 from clusters.core.errors import BackendError
 from clusters.core.labels import is_created_by
 from clusters.core.text import say
-from clusters.disk import read_json, sync_folder, write_json
+from clusters.disk import make_folder, read_json, sync_folder, sync_tree, write_json
 from clusters.drivers import fence
 
 # Also valid as a Docker volume name. Staging folders begin with a dot.
@@ -99,7 +99,7 @@ class FolderStore:
         `fill` writes the content before the folder becomes visible.
         """
         target = self.path(name)
-        self._root.mkdir(mode=_PRIVATE_MODE, parents=True, exist_ok=True)
+        make_folder(self._root)
         self._remove_stale_staging()
         staging = self._root / f".new-{secrets.token_hex(8)}"
         staging.mkdir(mode=_PRIVATE_MODE)
@@ -108,6 +108,7 @@ class FolderStore:
                 (staging / folder).mkdir(mode=_PRIVATE_MODE)
             if fill is not None:
                 fill(staging)
+                sync_tree(staging)
             write_json(staging / self._metadata_file, metadata, durable=True)
             if self.exists(name):
                 raise _name_taken_error(name)
@@ -136,6 +137,7 @@ class FolderStore:
         for file, content in files.items():
             _replace_private(target / file, content)
         sync_folder(target)
+        sync_folder(target.parent)
 
     def remove(self, name: str) -> None:
         """Remove a folder if it exists, and finish any interrupted removal."""
@@ -153,6 +155,7 @@ class FolderStore:
         fence.check()
         with suppress(FileNotFoundError):
             path.rename(self._trash_path(name))
+            sync_folder(self._root)
             # The thread that waited for the process may be writing its exit code right
             # now.
             self.finish_removal(name)

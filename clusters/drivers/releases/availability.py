@@ -14,7 +14,7 @@ from pathlib import Path
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.releases import Version
-from clusters.disk import read_json, write_json
+from clusters.disk import make_folder, read_json, write_json
 from clusters.drivers.releases.cache import ReleaseCache
 
 _PROBE_SECONDS = 5.0
@@ -68,5 +68,5 @@ def _refresh(cache: ReleaseCache, file: Path, question: list[str]) -> list[str] 
 def _store(file: Path, question: list[str], found: Sequence[str] | None) -> None:
     record = {"question": question, "found": found, "at": time.time()}
     with suppress(OSError):
-        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_folder(file.parent)
         write_json(file, record, durable=False)

@@ -21,7 +21,13 @@ from typing import Self
 from clusters.core.errors import BackendError
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
 from clusters.core.text import quote, say
-from clusters.disk import read_json, translate_os_errors
+from clusters.disk import (
+    make_folder,
+    read_json,
+    sync_folder,
+    sync_tree,
+    translate_os_errors,
+)
 from clusters.drivers import fence
 from clusters.drivers.base import ProgressCallback, StopCheck
 from clusters.drivers.releases.archive import ArchiveError, unpack
@@ -139,6 +145,7 @@ class ReleaseCache:
                 if self._foreign:
                     raise _no_archive_error(version, self._foreign)
                 raise _not_runnable_error(version, url)
+            sync_tree(staging)  # members must start from it after a power loss
             self._install(staging, version)
 
     def remove_unused(self) -> None:
@@ -253,10 +260,11 @@ class ReleaseCache:
             if not self._is_intact(target, version):
                 target.rename(self._temporary_path())
                 staging.rename(target)
+        sync_folder(self._folder)
 
     @contextmanager
     def _staging_folder(self) -> Iterator[Path]:
-        self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_folder(self._folder)
         staging = self._temporary_path()
         staging.mkdir(mode=0o700)
         try:

@@ -10,7 +10,6 @@ import uuid
 from datetime import timedelta
 from typing import Any, NamedTuple
 
-from django.db import transaction
 from django.db.models import Exists, F, Q, QuerySet
 from django.db.models.functions import Now
 
@@ -19,6 +18,7 @@ from clusters.core.operations.kinds import select_kinds
 from clusters.engine import routing
 from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import ACTIVE_STATES
+from clusters.models.unsynced import unsynced_atomic
 
 MIN_INTERVAL_SECONDS = 5.0
 MAX_INTERVAL_SECONDS = 10.0
@@ -62,7 +62,7 @@ def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Clai
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
     if not _any_due(overdue_by, latest):
         return []
-    with transaction.atomic():
+    with unsynced_atomic():
         rows = _lock_due(overdue_by, latest, limit)
         Cluster.objects.filter(pk__in=[pk for pk, _ in rows]).update(
             next_check_at=Now() + timedelta(seconds=interval)

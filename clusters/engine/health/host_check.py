@@ -3,7 +3,6 @@
 from collections.abc import Callable
 from dataclasses import replace
 
-from django.db import transaction
 from django.db.models import Q, QuerySet
 
 from clusters.core.epochs import record_name
@@ -22,6 +21,7 @@ from clusters.engine.hosts.listings import Listing, list_host
 from clusters.models import Host, Installation, Observation
 from clusters.models.clock_guard import read_uptime
 from clusters.models.panel_state import get_panel_state
+from clusters.models.unsynced import unsynced_atomic
 
 _PINS = ("host_key", "jump_host_key")
 
@@ -66,7 +66,7 @@ def observe_host(
     if not is_repeat and is_outdated(began):
         return observe_host(host, is_repeat=True)
     status = "usable" if facts.usable else "unusable"
-    with transaction.atomic():
+    with unsynced_atomic():
         if _if_unchanged(host).select_for_update().exists():
             Observation.keep(status, facts.as_json(), host=host)
     return facts

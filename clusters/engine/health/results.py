@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Self
 
-from django.db import transaction
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
@@ -27,6 +26,7 @@ from clusters.models.compiled_writes import (
     parameters,
     update_statement,
 )
+from clusters.models.unsynced import unsynced_atomic
 
 log = logging.getLogger(__name__)
 
@@ -116,7 +116,7 @@ def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
     transaction has locked the cluster, so that one cluster cannot delay a batch.
     """
     by_id = {result.cluster.pk: result for result in results}
-    with transaction.atomic():
+    with unsynced_atomic():
         # Operations lock the cluster before they delete its observations.
         rows = _lock_clusters(frozenset(by_id), wait)
         current = [

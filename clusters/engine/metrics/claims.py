@@ -9,7 +9,6 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
-from django.db import transaction
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
@@ -17,6 +16,7 @@ from clusters.engine import routing
 from clusters.engine.health.claims import monitored_clusters
 from clusters.models import Cluster, MetricScrape
 from clusters.models.compiled import compiled_once
+from clusters.models.unsynced import unsynced_atomic
 
 _CLOCK_TOLERANCE = timedelta(seconds=10)
 
@@ -74,7 +74,7 @@ def claim_due(
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
     if not due.exists():
         return []
-    with transaction.atomic():
+    with unsynced_atomic():
         locked = due.select_for_update(skip_locked=True).order_by("next_scrape_at")
         rows = list(locked[:limit])
         claimed = MetricScrape.objects.filter(pk__in=[row.pk for row in rows])

@@ -3,7 +3,6 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from django.db import transaction
 from django.db.models import F
 
 from clusters.core.metrics.problems import ScrapeProblem
@@ -19,6 +18,7 @@ from clusters.models.compiled_writes import (
     parameters,
     update_statement,
 )
+from clusters.models.unsynced import unsynced_atomic
 
 # Samples wait in the cluster's row, so that most scrapes write nothing else.
 MAX_PENDING = 10
@@ -82,7 +82,7 @@ def store(results: Sequence[ScrapeResult]) -> None:
     ordered = sorted(results, key=lambda result: result.row.pk)  # or they may deadlock
     # Built before the write lock is taken; the row's version also covers its chunks.
     chunks = [history.build_chunks(one.row.pk, one.samples) for one in ordered]
-    with transaction.atomic():
+    with unsynced_atomic():
         for (row, _, forgotten), own in zip(ordered, chunks, strict=True):
             if not _update_if_unchanged(**vars(row)):
                 continue

@@ -8,12 +8,13 @@ import sys
 import tempfile
 import threading
 from collections.abc import Generator, Iterable, Iterator, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from getpass import getpass
 from pathlib import Path
 from typing import IO, Any
 
 from clusters.backups.member_files import is_locked
+from clusters.disk import sync_folder
 from clusters.management.terminal.interface import (
     CHUNK_BYTES,
     STANDARD_INPUT,
@@ -99,9 +100,14 @@ class LocalTerminal:
         with tempfile.TemporaryDirectory(dir=folder) as staging:
             for name, content in files.items():
                 Path(staging, name).touch(mode=0o600 if is_private else 0o666)
-                Path(staging, name).write_text(content, encoding="utf-8")
+                with Path(staging, name).open("w", encoding="utf-8") as file:
+                    file.write(content)
+                    file.flush()
+                    os.fsync(file.fileno())  # the panel keeps no client's key
             for name in files:
                 Path(staging, name).replace(Path(folder, name))
+        _sync_entries(Path(folder))
+        _sync_entries(Path(folder).absolute().parent)
 
     def wait(self, seconds: float) -> None:
         threading.Event().wait(seconds)
@@ -148,6 +154,8 @@ def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
             if target.exists():
                 shutil.copymode(target, partial)
             file.writelines(chunks)
+            file.flush()
+            os.fsync(file.fileno())
         try:
             partial.replace(target)
         except OSError as error:
@@ -156,3 +164,9 @@ def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
             shutil.copyfile(partial, target)
     finally:
         partial.unlink(missing_ok=True)
+    _sync_entries(target.parent)
+
+
+def _sync_entries(folder: Path) -> None:
+    with suppress(OSError):  # the user's folder may be unreadable, or on a share
+        sync_folder(folder)
