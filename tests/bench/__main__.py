@@ -25,6 +25,7 @@ from tests.bench.figures import (
     discovery,
     docker,
     drill,
+    durability,
     health,
     idle,
     key_restore,
@@ -96,13 +97,15 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "idle": idle.measure,
     "checks": idle.measure_checks,
     "busy": busy.measure,
+    "durable-create": durability.measure_create,
+    "durable-cpu": durability.measure_cpu,
     "limits": limits.measure,
     "readers": readers.measure,
     "refusals": readers.measure_refusals,
 }
 GROUPS = {
     group: [name for name in FIGURES if name.startswith(f"{group}-")]
-    for group in ("machines", "log")
+    for group in ("machines", "log", "durable")
 }
 PAIRS = 11
 

@@ -35,7 +35,7 @@ def running(
             panel.start()
             yield panel, PanelApi(panel.port, _token(panel))
         finally:
-            _stop(panel)
+            stop(panel)
 
 
 def _token(panel: Panel) -> str:
@@ -50,7 +50,7 @@ def _token(panel: Panel) -> str:
     return made.stdout.strip()
 
 
-def _stop(panel: Panel) -> None:
+def stop(panel: Panel) -> None:
     """Shut down gracefully so nothing is left; `end` kills whatever hangs."""
     if panel.process is not None and panel.process.poll() is None:
         panel.process.terminate()

@@ -35,10 +35,10 @@ def measure(_count: int) -> list[Outcome]:
     size, etcd = int(os.environ.get("CLUSTERS") or CLUSTERS), dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         try:
-            ports = _create_clusters(api, size, etcd.name)
-            with growing(ports, VALUE_BYTES), _reference(ports) as reference:
+            ports = create_clusters(api, size, etcd.name)
+            with growing(ports, VALUE_BYTES), run_reference(ports) as reference:
                 threading.Event().wait(WARM_UP_SECONDS)
-                outcome = _time_window(panel, reference, size)
+                outcome = time_window(panel, reference, size)
             states = [row["verdict"]["state"] for row in api.rest.results("/clusters/")]
             assert states == ["healthy"] * size, states
         finally:
@@ -46,7 +46,7 @@ def measure(_count: int) -> list[Outcome]:
     return [outcome]
 
 
-def _create_clusters(api: PanelApi, size: int, version: str) -> list[int]:
+def create_clusters(api: PanelApi, size: int, version: str) -> list[int]:
     """Return the client ports."""
 
     def create(number: int) -> int:
@@ -61,7 +61,7 @@ def _create_clusters(api: PanelApi, size: int, version: str) -> list[int]:
 
 
 @contextmanager
-def _reference(ports: list[int]) -> Iterator[psutil.Process]:
+def run_reference(ports: list[int]) -> Iterator[psutil.Process]:
     command = [sys.executable, "-m", "tests.bench.bare_checks", *map(str, ports)]
     with subprocess.Popen(command, cwd=ROOT) as process:
         try:
@@ -79,7 +79,7 @@ def _count_checks(panel: Panel) -> int:
         ]
 
 
-def _time_window(panel: Panel, reference: psutil.Process, size: int) -> Outcome:
+def time_window(panel: Panel, reference: psutil.Process, size: int) -> Outcome:
     def read() -> dict[str, float]:
         return dict(cpu_seconds(panel), reference=sum(reference.cpu_times()[:2]))
 
