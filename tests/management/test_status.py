@@ -142,7 +142,10 @@ def test_a_volume_that_the_database_does_not_know_is_reported(manage, admin_user
     shown = manage("show_host", "m1").out
     assert ["t", "t-etcd1-data", "volume"] in map(str.split, shown.splitlines())
     assert "Volumes hold data" in shown
-    assert "m1" not in run(token_actor(admin_user, clusters=["t"]), "status")
+    check_with("k8s", answers_of())
+    assert "m1" not in run(
+        token_actor(admin_user, clusters=["k8s"]), "status", "--json"
+    )
 
 
 def test_a_request_says_that_the_panel_is_stopped(manage, home, caplog, monkeypatch):
