@@ -59,7 +59,8 @@ bench: $(TOOLS) ## print the figures, each beside what it is compared with
 soak: $(TOOLS) ## run 300 random operations and faults on real etcd, then some with 500 MB
 	@exec $(PYTHON) -m tests.sequences $(if $(ON),--on '$(ON)') $(if $(STEPS),--steps '$(STEPS)') \
 	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') $(if $(TLS),--tls '$(TLS)') \
-	  $(if $(SEQUENCE),--sequence '$(SEQUENCE)') $(if $(CHECKOUT),--checkout '$(CHECKOUT)')
+	  $(if $(SEQUENCE),--sequence '$(SEQUENCE)') $(if $(CHECKOUT),--checkout '$(CHECKOUT)') \
+	  $(if $(DATABASE),--database '$(DATABASE)')
 
 # DATABASE=postgres: on PostgreSQL and Redis; ETCDPANEL_SEED repeats an earlier run.
 MINUTES ?= 3

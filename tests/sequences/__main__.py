@@ -13,9 +13,10 @@ import pytest
 
 from etcdpanel.home import ROOT
 from etcdpanel.up.console import say
+from tests.sequences.databases import DATABASES
 from tests.sequences.failures import SequenceError
 from tests.sequences.runner import HOSTS, Run, execute
-from tests.sequences.table import parse
+from tests.sequences.table import POWER_LOSS, parse
 
 STEPS = 300
 # With 500 MB, each copy of the data overlaps with the panel's background jobs.
@@ -57,6 +58,7 @@ def _runs() -> list[Run]:
     add("--seed", type=int, default=secrets.randbelow(10**6))
     add("--mb", type=count, help="data to load first (0; 500 for `large`)")
     add("--tls", choices=("yes", "no"), help="begin with TLS and authentication on")
+    add("--database", choices=DATABASES, default="sqlite")
     add("--checkout", type=Path, default=ROOT, help="run the panel from there")
     options = parser.parse_args()
     large = f"{LARGE} {LARGE_MIGRATION}"
@@ -69,12 +71,15 @@ def _runs() -> list[Run]:
         parse(sequence)
     except ValueError as error:
         parser.error(str(error))
+    if POWER_LOSS in sequence and options.database != "sqlite":
+        parser.error(f"{POWER_LOSS} needs SQLite: PostgreSQL's data is on another disk")
     if not (options.checkout / "manage.py").exists():
         parser.error(f"{options.checkout} is not a checkout of etcdpanel")
     same = {
         "host": options.on,
         "seed": options.seed,
         "tls": options.tls == "yes",
+        "database": options.database,
         "checkout": options.checkout.resolve(),
     }
     steps = 0 if sequence else STEPS

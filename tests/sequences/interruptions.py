@@ -1,14 +1,18 @@
-"""Interruptions of a running operation: cancel, pause, worker kill and reboot."""
+"""Interruptions of an operation: cancel, pause, worker kill, reboot, power loss."""
 
 import os
 import signal
 from typing import TYPE_CHECKING, Any
 
 from tests.sequences.backdating import REPAIRS, backdate
+from tests.sequences.failures import GuaranteeError
 from tests.up.panels import alive, until
 
 if TYPE_CHECKING:
     from tests.sequences.world import World
+
+# No row of these tables is deleted during a run.
+_KEPT = ("auth_user", "clusters_apitoken", "clusters_auditentry")
 
 
 def cancel(world: "World", operation: str) -> None:
@@ -42,11 +46,40 @@ def reboot(world: "World", operation: str = "") -> None:
     panel.start()
 
 
+def power_loss(world: "World", operation: str = "") -> None:
+    """Do as `reboot`, and lose what the panel and its processes have not synced."""
+    reported = _list_reported(world)
+    world.disk.cut_power()
+    reboot(world)
+    if lost := reported - _list_reported(world):
+        raise GuaranteeError(10, f"the power loss undid {sorted(lost)}")
+
+
+def _list_reported(world: "World") -> set[str]:
+    """Return what the panel has recorded as done, and never takes back."""
+    rows = world.rest.rows.ask
+    operations = rows("SELECT id, kind, state, finished_at FROM clusters_operation")
+    return {
+        *(f"the {row['kind']} {row['id']}" for row in operations),
+        *(
+            f"the end of the {row['kind']} {row['id']}: {row['state']}"
+            for row in operations
+            if row["finished_at"]
+        ),
+        *(
+            f"{table} {row['id']}"
+            for table in _KEPT
+            for row in rows(f"SELECT id FROM {table}")
+        ),
+    }
+
+
 INTERRUPTIONS = {
     "cancel": cancel,
     "pause": pause,
     "kill-worker": kill_worker,
     "reboot": reboot,
+    "power-loss": power_loss,
 }
 
 

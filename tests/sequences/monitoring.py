@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from clusters.core.alerts.rules import RuleName
-from tests.faults.panel.rows import Rows
 from tests.scenarios.alerts.on_call import change_rule, timestamp
 from tests.sequences.failures import SequenceError
 from tests.sequences.steps.migration import has_unaccepted_reset
@@ -50,7 +49,8 @@ class AlertTimeline:
     def record(self, world: World, row: StepDefinition, began: float) -> None:
         """Record a step that has just been checked."""
         has_failed = world.outcome.state not in ("done", "succeeded", "cancelled")
-        is_fault = row.is_fault or has_failed or world.step.interruption == "reboot"
+        was_off = world.step.interruption in ("reboot", "power-loss")
+        is_fault = row.is_fault or has_failed or was_off
         was_sound, self._was_sound = self._was_sound, _is_sound(world)
         if is_fault or not (was_sound and self._was_sound):
             self._faults_began.append(began)
@@ -136,9 +136,9 @@ def _await_log_line(world: World, member: str) -> None:
 
 def _check_metrics(world: World, ended: float) -> None:
     """Wait for a later scrape. REST rounds its time, so the database is read too."""
-    rows = Rows(f"sqlite:///{world.rest.panel.home.database}")
+    rows = world.rest.rows
     query = (
-        "SELECT recent FROM clusters_metricscrape "
+        "SELECT cast(recent AS text) AS recent FROM clusters_metricscrape "
         "JOIN clusters_cluster ON id = cluster_id WHERE name = %s"
     )
 

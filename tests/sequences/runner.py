@@ -14,8 +14,10 @@ from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, unique
 from tests.sequences.checks import check, check_at_end
 from tests.sequences.choices import check_choices
+from tests.sequences.databases import provide_database
 from tests.sequences.failures import SequenceError
 from tests.sequences.hosts import Docker, Packaged, Processes
+from tests.sequences.loop_disk import LoopDisk, can_mount
 from tests.sequences.machine_hosts import Engines, Machines
 from tests.sequences.monitoring import (
     METRICS_INTERVAL_SECONDS,
@@ -26,7 +28,7 @@ from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.steps.authentication import auth
 from tests.sequences.steps.change_log import CLOCK_FILE
-from tests.sequences.table import TABLE, choose, parse
+from tests.sequences.table import POWER_LOSS, TABLE, choose, parse
 from tests.sequences.world import World
 from tests.up.panels import Panel
 
@@ -50,12 +52,20 @@ class Run:
     megabytes: int = 0
     checkout: Path = ROOT
     tls: bool = False  # begin with TLS and authentication on
+    database: str = "sqlite"
     checks_choices: bool = True  # of `latest` and by name, which take a second each
+
+    @property
+    def has_loop_disk(self) -> bool:
+        """Return whether the power can be cut. PostgreSQL's data is on another disk."""
+        is_possible = self.database == "sqlite" and can_mount()
+        return POWER_LOSS in self.sequence or bool(self.steps and is_possible)
 
     def replay(self, steps: Iterable[Step]) -> str:
         words = " ".join(map(str, steps))
-        tls = " TLS=yes" if self.tls else ""
-        return f"make soak ON={self.host}{tls} MB={self.megabytes} SEQUENCE='{words}'"
+        more = " TLS=yes" if self.tls else ""
+        more += "" if self.database == "sqlite" else f" DATABASE={self.database}"
+        return f"make soak ON={self.host}{more} MB={self.megabytes} SEQUENCE='{words}'"
 
 
 def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
@@ -121,12 +131,17 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
         (offset := folder / CLOCK_FILE).write_bytes(bytes(8))
         settings["LD_PRELOAD"] = str(dependencies.clock_library())
         settings["CLOCK_AHEAD"] = str(offset)
-    panel = Panel(home_of(folder), free_port(), **settings)
-    panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
+    disk = LoopDisk(folder) if run.has_loop_disk else None
     with ExitStack() as stack:
+        settings |= stack.enter_context(provide_database(run.database))
+        if disk:  # with an empty home, so that its first start must survive too
+            stack.enter_context(disk.mounted())
+        panel = Panel(disk.home if disk else home_of(folder), free_port(), **settings)
+        panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
         stack.enter_context(host.running(prefix))
         stack.callback(panel.end)
         world = World(Rest(panel.start()), host, folder, prefix)
+        world.disk = disk
         stack.callback(world.stop_source)
         host.register(world.rest)
         world.create(run.megabytes, tls=run.tls)

@@ -11,6 +11,7 @@ from tests.sequences.steps import (
     authentication,
     backups,
     change_log,
+    damage,
     external,
     faults,
     keys,
@@ -31,8 +32,9 @@ Arguments = Callable[[World], Sequence[object]]
 INTERRUPT_RATE = 0.2  # of the interruptible steps
 WORKER = ("kill-worker",)
 ROLLING = (*WORKER, "cancel", "pause")
-RELOCATING = (*ROLLING, "reboot")
-RESTORING = (*WORKER, "cancel", "reboot")
+POWER_LOSS = "power-loss"
+RELOCATING = (*ROLLING, "reboot", POWER_LOSS)
+RESTORING = (*WORKER, "cancel", "reboot", POWER_LOSS)
 
 
 @dataclass(frozen=True)
@@ -167,6 +169,9 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(faults.kill, "repair", (all_up,), positions, is_fault=True),
     StepDefinition(faults.reboot, "repair", (all_up,), weight=1, is_fault=True),
+    StepDefinition(
+        faults.power_loss, "repair", (all_up, lambda w: w.disk), weight=6, is_fault=True
+    ),
     StepDefinition(faults.freeze, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.lose, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.heal, "start replace", (lambda w: w.down,), weight=12),
@@ -248,13 +253,16 @@ STEP_DEFINITIONS = (
     StepDefinition(backups.delete_snapshot, arguments=DELETABLE),
     StepDefinition(backups.upload, arguments=OWN, weight=1),
     StepDefinition(
-        backups.add_destination, needs=(lambda w: not w.has_destination,), weight=1
+        backups.add_destination, needs=(lambda w: not w.has_destination,), weight=8
     ),
     StepDefinition(
         backups.drill,
         "prove",
         (has_space, lambda w: w.has_destination),
         interruptions=(*WORKER, "cancel"),
+    ),
+    StepDefinition(
+        damage.damage, "restore", HEALTHY, damage.list_damage, 8, is_fault=True
     ),
     StepDefinition(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
     StepDefinition(
@@ -363,7 +371,9 @@ STEP_DEFINITIONS = (
     StepDefinition(tls.renew, "", (all_up, tls_is(ON, ROTATING))),
     StepDefinition(keys.edit_key, needs=HEALTHY, weight=1),
     StepDefinition(keys.delete_prefix, needs=HEALTHY, weight=1),
-    StepDefinition(keys.restore_keys, "restore_keys", HEALTHY, interruptions=WORKER),
+    StepDefinition(
+        keys.restore_keys, "restore_keys", HEALTHY, weight=4, interruptions=WORKER
+    ),
     StepDefinition(
         keys.rename_keys, "import_keys", HEALTHY, weight=1, interruptions=WORKER
     ),
@@ -371,23 +381,26 @@ STEP_DEFINITIONS = (
         keys.roll_forward, "rewind", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(keys.rewind, "rewind", HEALTHY, weight=1, interruptions=WORKER),
-    StepDefinition(change_log.record, needs=HEALTHY, weight=0),
+    StepDefinition(
+        change_log.record, needs=(*HEALTHY, unless(World.is_recording)), weight=6
+    ),
+    StepDefinition(change_log.stop_recording, needs=RECORDED, weight=4),
     StepDefinition(
         change_log.step_clock, "", RECORDED, lambda w: [-300, 7200], 0, is_fault=True
     ),
     StepDefinition(
-        change_log.restore_revision, "restore", RECORDED, weight=0, interruptions=WORKER
+        change_log.restore_revision, "restore", RECORDED, weight=6, interruptions=WORKER
     ),
     StepDefinition(
         change_log.recover_stale,
         "recover",
         (*RECORDED, redundant),
-        weight=0,
+        weight=4,
         interruptions=WORKER,
         is_fault=True,
     ),
     StepDefinition(
-        keys.import_keys, "import_keys", HEALTHY, weight=0, interruptions=WORKER
+        keys.import_keys, "import_keys", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(rollouts.apply, "configure", HEALTHY, weight=0),
     StepDefinition(
@@ -455,7 +468,10 @@ def choose(world: World, rng: random.Random) -> Step:
     choices = {name: row.choices(world) for name, row in TABLE.items()}
     names = [name for name in choices if choices[name]]
     (name,) = rng.choices(names, [TABLE[name].weigh(world) for name in names])
-    argument, interruptions = rng.choice(choices[name]), TABLE[name].interruptions
+    argument = rng.choice(choices[name])
+    interruptions = [
+        one for one in TABLE[name].interruptions if one != POWER_LOSS or world.disk
+    ]
     if interruptions and all_up(world) and rng.random() < INTERRUPT_RATE:
         return Step(name, argument, rng.choice(interruptions), rng.randrange(90))
     return Step(name, argument)

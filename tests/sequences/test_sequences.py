@@ -90,6 +90,27 @@ RUNS = {
         sequence="fill fix-space:raise+cancel@50 fix-space:keep fill "
         "fix-space:raise+kill-worker@50 fix-space:keep+pause@50",
     ),
+    "power loss": Run(
+        host="processes",
+        tls=True,
+        sequence="power-loss replace-ca power-loss snapshot restore:4+power-loss@60 "
+        "record restore-keys power-loss restore-revision",
+    ),
+    "damaged files": Run(
+        host="processes",
+        tls=True,
+        sequence="damage:local.snapshot.change add-destination "
+        "damage:local.snapshot.truncate damage:copy.snapshot.delete "
+        "damage:local.manifest.change record damage:local.segment.change "
+        "damage:both.segment.truncate drill",
+    ),
+    "PostgreSQL": Run(
+        host="processes",
+        database="postgres",
+        tls=True,
+        sequence="snapshot age:2 renew record roll-forward restore:1+reboot@70 "
+        "stop-recording import-keys",
+    ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),
 }

@@ -22,6 +22,7 @@ from tests.sequences.history_model import Branch
 from tests.sequences.hosts import Processes
 from tests.sequences.interruptions import Interrupter
 from tests.sequences.key_model import KeyModel, Keys
+from tests.sequences.loop_disk import LoopDisk
 from tests.sequences.notation import Step
 from tests.sequences.rest import OPERATION_SECONDS, Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots
@@ -61,6 +62,7 @@ class World:
         self.refused: ClientFiles | None = None  # revoked, or of a CA that was dropped
         self.branch = Branch(0)
         self.undo: Snapshot | None = None
+        self.disk: LoopDisk | None = None  # of the home, if its power can be cut
         self.megabytes = 0  # of bulk data, which each source gets too
         self.source: Source | None = None
         self.migration: Migration | None = None

@@ -5,8 +5,9 @@ from itertools import pairwise
 from typing import Any
 
 from tests.sequences.checks import check_keys
-from tests.sequences.etcd import Connection, call
+from tests.sequences.etcd import Connection, Contents, call
 from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.key_model import Keys
 from tests.sequences.steps.restores import confirm, switch_model
 from tests.sequences.world import World
 from tests.up.panels import until
@@ -19,12 +20,19 @@ def _window(world: World) -> Any:
 
 
 def record(world: World, _: str) -> None:
-    """Turn on continuous backup for the rest of the sequence."""
-    body = {"continuous": True, "hours": 1}
+    """Turn on continuous backup, until `stop_recording` or a delete."""
+    _set_schedule(world, {"continuous": True, "hours": 1})
+    await_recorded(world)
+
+
+def stop_recording(world: World, _: str) -> None:
+    _set_schedule(world, {"continuous": False})
+
+
+def _set_schedule(world: World, body: dict[str, Any]) -> None:
     status, answer = world.rest.ask("PATCH", world.path("snapshots/schedule/"), body)
     if status >= 400:
         raise SequenceError(f"continuous backup is refused: {answer}")
-    await_recorded(world)
 
 
 def await_recorded(world: World) -> int:
@@ -32,7 +40,9 @@ def await_recorded(world: World) -> int:
     revision = world.read().revision
 
     def is_recorded() -> bool:
-        return any(one["last_revision"] >= revision for one in _window(world)["ranges"])
+        # An earlier range may have higher revisions, of data that was replaced.
+        newest = _window(world)["ranges"][-1:]
+        return any(one["last_revision"] >= revision for one in newest)
 
     until(is_recorded, 300, explain=lambda: _window(world))
     world.await_idle()
@@ -63,17 +73,32 @@ def _await_gap(world: World, known: int, reasons: set[str]) -> None:
 
 def restore_revision(world: World, _: str) -> None:
     """Restore a recorded revision in place, in one request."""
-    with world.writer.paused:
-        then = call(world.endpoints()[0], Connection.read)
-        world.write(3)
-        await_recorded(world)
+    then = record_revision(world)
     before = world.acknowledged()
     body = {"revision": then.revision, "in_place": True}
     world.expect(confirm(world, world.path("restore/"), body))
+    follow_revision(world, then, before, body)
+
+
+def record_revision(world: World) -> Contents:
+    """Return the data of a revision that the log has, and no snapshot."""
+    await_recorded(world)  # a new log needs its base snapshot first
+    with world.writer.paused:
+        world.write(1)
+        then = call(world.endpoints()[0], Connection.read)
+        world.write(3)
+        await_recorded(world)
+    return then
+
+
+def follow_revision(
+    world: World, then: Contents, before: Keys, body: dict[str, Any]
+) -> None:
+    """Check the restore of a revision that has succeeded, and update the model."""
     switch_model(world, then, "", may_go_down="raise_revision" in body)
     world.note_restore(then.cluster_id)
     rows = world.snapshots.new_rows()
-    (saved,) = (row for row in rows if row["reason"] == "before_restore")
+    saved, *_ = (row for row in rows if row["reason"] == "before_restore")
     if not before.items() <= world.snapshots.read(saved).keys.items():
         raise GuaranteeError(1, "the snapshot before the restore lacks writes")
     world.undo = None

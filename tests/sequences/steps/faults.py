@@ -19,6 +19,10 @@ def reboot(world: World, _: str) -> None:
     interruptions.reboot(world)
 
 
+def power_loss(world: World, _: str) -> None:
+    interruptions.power_loss(world)
+
+
 def freeze(world: World, position: str) -> None:
     member = world.member(position)
     world.down[member] = "frozen"

@@ -8,6 +8,7 @@ from tests.sequences.etcd import Connection, call, prefix_range
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.notation import Step
 from tests.sequences.steps.backups import snapshot
+from tests.sequences.steps.change_log import await_recorded
 from tests.sequences.world import World
 from tests.up.panels import until
 
@@ -79,6 +80,10 @@ def restore_keys(world: World, _: str) -> None:
 
 def roll_forward(world: World, _: str) -> None:
     """Do as `rewind`, with a snapshot that is written from the change log."""
+    if world.is_recording():
+        await_recorded(world)
+        rewind(world, "log")
+        return
     schedule, count = world.path("snapshots/schedule/"), len(_ranges(world))
     before = world.rest.get(schedule)["hours"]
     _send(world, "PATCH", schedule, {"continuous": True, "hours": before or 1})
