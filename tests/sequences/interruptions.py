@@ -11,8 +11,12 @@ from tests.up.panels import alive, until
 if TYPE_CHECKING:
     from tests.sequences.world import World
 
-# No row of these tables is deleted during a run.
-_KEPT = ("auth_user", "clusters_apitoken", "clusters_auditentry")
+# No row of these tables is deleted during a run. The column tells the rows apart.
+_KEPT = {
+    "auth_user": "username",
+    "clusters_apitoken": "created",
+    "clusters_auditentry": "at",
+}
 
 
 def cancel(world: "World", operation: str) -> None:
@@ -67,9 +71,9 @@ def _list_reported(world: "World") -> set[str]:
             if row["finished_at"]
         ),
         *(
-            f"{table} {row['id']}"
-            for table in _KEPT
-            for row in rows(f"SELECT id FROM {table}")
+            f"{table} {row[column]}"
+            for table, column in _KEPT.items()
+            for row in rows(f"SELECT {column} FROM {table}")
         ),
     }
 

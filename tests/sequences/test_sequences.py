@@ -91,9 +91,12 @@ RUNS = {
         "fix-space:raise+kill-worker@50 fix-space:keep+pause@50",
     ),
     "power loss": Run(
+        host="processes", tls=True, checks_choices=False, sequence="power-loss"
+    ),
+    "power losses and backups": Run(
         host="processes",
         tls=True,
-        sequence="power-loss replace-ca power-loss snapshot restore:4+power-loss@60 "
+        sequence="replace-ca power-loss snapshot restore:3+power-loss@60 "
         "record restore-keys power-loss restore-revision",
     ),
     "damaged files": Run(
