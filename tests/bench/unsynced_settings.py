@@ -1,6 +1,9 @@
 """The panel's settings, except that SQLite syncs no commit: a benchmark's reference."""
 
-from etcdpanel.settings import *  # noqa: F403
-from etcdpanel.settings import DATABASES
+from etcdpanel import settings as _production
 
-DATABASES["default"]["OPTIONS"]["init_command"] += "PRAGMA synchronous=NORMAL;"
+globals().update(
+    {name: value for name, value in vars(_production).items() if name.isupper()}
+)
+_options = _production.DATABASES["default"]["OPTIONS"]
+_options["init_command"] += "PRAGMA synchronous=NORMAL;"
