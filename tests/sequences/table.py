@@ -384,7 +384,7 @@ STEP_DEFINITIONS = (
     StepDefinition(
         change_log.record, needs=(*HEALTHY, unless(World.is_recording)), weight=6
     ),
-    StepDefinition(change_log.stop_recording, needs=RECORDED, weight=4),
+    StepDefinition(change_log.stop_recording, "snapshot", RECORDED, weight=4),
     StepDefinition(
         change_log.step_clock, "", RECORDED, lambda w: [-300, 7200], 0, is_fault=True
     ),

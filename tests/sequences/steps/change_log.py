@@ -8,6 +8,7 @@ from tests.sequences.checks import check_keys
 from tests.sequences.etcd import Connection, Contents, call
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.key_model import Keys
+from tests.sequences.steps.backups import snapshot
 from tests.sequences.steps.restores import confirm, switch_model
 from tests.sequences.world import World
 from tests.up.panels import until
@@ -26,7 +27,9 @@ def record(world: World, _: str) -> None:
 
 
 def stop_recording(world: World, _: str) -> None:
+    """Turn it off, and take a snapshot: the model cannot replay the log's deletes."""
     _set_schedule(world, {"continuous": False})
+    snapshot(world, "")
 
 
 def _set_schedule(world: World, body: dict[str, Any]) -> None:
