@@ -11,7 +11,7 @@ from clusters.actions.enqueue import enqueue_host_checks, enqueue_snapshot_maint
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.epochs import CODES, PanelState
-from clusters.models import Installation, Operation, Place, TlsDelivery
+from clusters.models import Installation, Operation, Place, PlaceCopy, TlsDelivery
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, Via
 from clusters.models.panel_state import get_panel_state
 
@@ -28,6 +28,8 @@ def mark_restored() -> None:
     active = Operation.objects.filter(state__in=ACTIVE_STATES)
     active.update(owner="", lease_until=None, rung_at=None)
     Place.objects.update(owner="", busy_until=None, listed_at=None, next_try_at=None)
+    # Retention may have deleted copies since, so their absence is no loss.
+    PlaceCopy.objects.update(listed_size=None)
 
 
 @action("panel.take_over", Policy.MANAGE_HOSTS)

@@ -128,6 +128,11 @@ class ChangeLogFolder:
             activity = self.measure(segment, staged)
             return self.publish(staged, segment), activity
 
+    def measure_file(self, name: str) -> int | None:
+        with suppress(FileNotFoundError):  # merged or expired meanwhile
+            return (self.path / name).stat().st_size
+        return None
+
     def remove(self, name: str) -> None:
         with translate_os_errors(self.path):
             (self.path / name).unlink(missing_ok=True)

@@ -1,7 +1,8 @@
 """The segments of change logs at a destination, named as on the panel's disk."""
 
 import re
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from clusters.backups.encryption import decrypt_stream
@@ -17,35 +18,43 @@ _PATH = re.compile(rf"([0-9a-f-]{{36}})/{SEGMENT_FOLDER}/([^/]+)")
 class ChangeLogDestination(EpochDestination):
     """A destination with its segments, which are encrypted if the snapshots are."""
 
-    def list_segments(self) -> set[tuple[str, str]]:
-        """Return the cluster UUID and the name of each segment."""
+    def list_segments(self) -> dict[tuple[str, str], int]:
+        """Map the cluster UUID and the name of each segment to its stored size."""
         if self._location.is_bucket:
-            paths = list(self._list_files())
+            sizes = {path: listed.size for path, listed in self._list_files().items()}
         else:
-            with translate_os_errors(root := Path(self._location.address)):
-                files = root.glob(f"*/{SEGMENT_FOLDER}/*")
-                paths = [str(file.relative_to(root)) for file in files]
+            sizes = dict(self._list_segment_files())
         suffix = self._suffix("")
-        own = (path.removesuffix(suffix) for path in paths if path.endswith(suffix))
-        matches = filter(None, map(_PATH.fullmatch, own))
-        return {(found[1], found[2]) for found in matches if Segment.parse(found[2])}
+        own = (path.removesuffix(suffix) for path in sizes if path.endswith(suffix))
+        return {
+            (found[1], found[2]): sizes[found[0] + suffix]
+            for found in filter(None, map(_PATH.fullmatch, own))
+            if Segment.parse(found[2])
+        }
 
-    def save_segment(self, cluster_uuid: str, name: str, content: bytes) -> None:
+    def _list_segment_files(self) -> Iterator[tuple[str, int]]:
+        with translate_os_errors(root := Path(self._location.address)):
+            for file in root.glob(f"*/{SEGMENT_FOLDER}/*"):
+                with suppress(FileNotFoundError):  # merged meanwhile
+                    yield str(file.relative_to(root)), file.stat().st_size
+
+    def save_segment(self, cluster_uuid: str, name: str, content: bytes) -> int:
+        """Return the size of the stored file."""
         if not self._location.is_bucket:  # its disk may have been unmounted since
             self.initialize("", is_known=True)
-        path = self._locate(cluster_uuid, name)
+        path = self.segment_path(cluster_uuid, name)
         chunks = self._encrypt_if_enabled([content])
         if len(content) > _MAX_SINGLE_REQUEST_BYTES:
-            self._upload(path, chunks, len(content))
-        else:
-            self._write_small(path, b"".join(chunks))
+            return self._upload(path, chunks, len(content))
+        self._write_small(path, stored := b"".join(chunks))
+        return len(stored)
 
     def read_segment(self, cluster_uuid: str, name: str) -> Generator[bytes]:
-        stream = self._download(self._locate(cluster_uuid, name), "")
+        stream = self._download(self.segment_path(cluster_uuid, name), "")
         return decrypt_stream(stream, self._identity) if self._identity else stream
 
     def remove_segment(self, cluster_uuid: str, name: str) -> None:
-        self._delete(self._locate(cluster_uuid, name))
+        self._delete(self.segment_path(cluster_uuid, name))
 
-    def _locate(self, cluster_uuid: str, name: str) -> str:
+    def segment_path(self, cluster_uuid: str, name: str) -> str:
         return f"{cluster_uuid}/{SEGMENT_FOLDER}/{name}{self._suffix('')}"

@@ -1,6 +1,10 @@
-"""The SHA-256 trailer that etcd appends to the database in a snapshot."""
+"""Check a snapshot against etcd's SHA-256 trailer, or against its manifest."""
 
 import hashlib
+from collections.abc import Iterable, Iterator
+
+from clusters.core.errors import BackendError
+from clusters.core.text import say
 
 TRAILER_BYTES = 32
 
@@ -31,3 +35,20 @@ class Checksum:
         digest = self._body.copy()
         digest.update(self._last)
         return digest.hexdigest()
+
+
+class ChecksumError(BackendError):
+    """The data's SHA-256 differs from that in its manifest."""
+
+
+def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
+    """Yield the chunks, then raise ChecksumError if their SHA-256 differs."""
+    digest = hashlib.sha256()
+    for chunk in chunks:
+        digest.update(chunk)
+        yield chunk
+    if sha256 and digest.hexdigest() != sha256:
+        text = say(
+            "The data read back from the destination differs from the data written."
+        )
+        raise ChecksumError(text, code="copy_altered")

@@ -11,7 +11,7 @@ import base64
 import json
 import os
 import re
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -28,13 +28,18 @@ from clusters.backups.destination_errors import (
     translate_store_errors,
 )
 from clusters.backups.encryption import (
+    MAX_HEADER_BYTES,
+    KeyMatch,
     decrypt_stream,
     encrypt_stream,
+    get_encrypted_size,
     lock_identity,
+    match_key,
     new_identity,
     unlock_identity,
 )
 from clusters.backups.object_stores import (
+    ListedFile,
     Store,
     list_folder_files,
     open_bucket_store,
@@ -42,7 +47,12 @@ from clusters.backups.object_stores import (
 )
 from clusters.core.backups import panel_archives
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
-from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
+from clusters.core.backups.key_file import (
+    KEY_FILE,
+    MARKER_FILE,
+    KeyFiles,
+    key_file_error,
+)
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
@@ -90,7 +100,7 @@ class SnapshotDestination:
     ) -> None:
         self.is_versioned: bool | None = None
         self._location = location
-        self._listing: dict[str, datetime] | None = None
+        self._listing: dict[str, ListedFile] | None = None
         self._identity = secrets.identity
         self._locked_identity = base64.b64decode(secrets.locked_identity)
         self._translate_errors = partial(translate_store_errors, location, secrets)
@@ -128,10 +138,14 @@ class SnapshotDestination:
             )
         created_identity = ""
         if marker is None:
-            self._list_files()  # a wrong address fails here, before anything is written
-            if passphrase:
+            # A wrong address fails here. Without a key, this lists unencrypted copies.
+            has_plain_copies = bool(self.keys())
+            has_key_file = self._read_small(KEY_FILE) is not None
+            # If only the marker was lost, it must not hide the copies.
+            encrypts = has_key_file or (bool(passphrase) and not has_plain_copies)
+            if encrypts and not has_key_file:
                 created_identity = self._create_identity(passphrase)
-            marker = encode_marker(is_encrypted=bool(passphrase))
+            marker = encode_marker(is_encrypted=encrypts)
             self._create(MARKER_FILE, marker)
             self._detect_versioning(MARKER_FILE)
             marker = (
@@ -184,48 +198,79 @@ class SnapshotDestination:
         return f"{cluster_uuid}/{_TLS_KEYS_FILE}"
 
     def keys(self) -> frozenset[str]:
-        """Return FOLDER/NAME of every complete snapshot at the destination."""
+        """Return FOLDER/NAME of every snapshot that has both its files."""
         return frozenset(self.manifest_times())
 
     def manifest_times(self) -> dict[str, datetime]:
         """Map each complete snapshot's key to its manifest's modification time."""
-        names = self._list_files()
-        data_suffix, manifest_suffix = (
-            self._suffix(_DATA_SUFFIX),
-            self._suffix(_MANIFEST_SUFFIX),
-        )
-        keys = (
-            name.removesuffix(manifest_suffix)
-            for name in names
-            if name.endswith(manifest_suffix)
-        )
-        return {
-            k: names[f"{k}{manifest_suffix}"]
-            for k in keys
-            if KEY.fullmatch(k) and f"{k}{data_suffix}" in names
-        }
+        found = self.list_snapshots().items()
+        return {key: both[1].modified for key, both in found if both[0] and both[1]}
 
-    def clean_up(self) -> None:
-        """Delete unfinished copies that a killed panel left more than a day ago."""
+    def list_snapshots(self) -> dict[str, tuple[ListedFile | None, ListedFile | None]]:
+        """Map each key to its data and its manifest, one of which may be missing."""
+        names = self._list_files()
+        suffix = self._suffix(_MANIFEST_SUFFIX)
+        stems = {name.removesuffix(suffix) for name in names if name.endswith(suffix)}
+        keys = {key for key in stems if self.data_path(key) in names}
+        own = filter(None, map(_OWN_FILE.fullmatch, names))
+        keys |= {file["key"] for file in own if file["key"]}
+        found = {
+            key: (names.get(self.data_path(key)), names.get(self.manifest_path(key)))
+            for key in filter(KEY.fullmatch, keys)
+        }
+        return {key: both for key, both in found.items() if any(both)}
+
+    def clean_up(self, is_obsolete: Callable[[str], bool]) -> None:
+        """Delete unfinished copies that a killed panel left more than a day ago.
+
+        Data without a manifest may also have lost it, so its key must be obsolete.
+        """
         cutoff = datetime.now(UTC) - _ABANDONED_AFTER
         found = self._list_files()
-        data_suffix, manifest_suffix = (
-            self._suffix(_DATA_SUFFIX),
-            self._suffix(_MANIFEST_SUFFIX),
-        )
-        for name, modified in found.items():
+        for name, listed in found.items():
             file = _OWN_FILE.fullmatch(name)
-            if file is None or modified >= cutoff:
+            if file is None or listed.modified >= cutoff:
                 continue
             if file["unfinished"] and not self._location.is_bucket:
                 path = Path(self._location.address, name)
                 with translate_os_errors(path):
                     path.unlink(missing_ok=True)
             elif (
-                file["ending"] == data_suffix
-                and f"{file['key']}{manifest_suffix}" not in found
+                file["ending"] == self._suffix(_DATA_SUFFIX)
+                and self.manifest_path(file["key"]) not in found
+                and is_obsolete(file["key"])
             ):
                 self.remove(file["key"])
+
+    def is_complete(self, path: str, plain_size: int) -> bool:
+        """Return whether a file has the size of that content, and the panel's key."""
+        if (found := self._read_start(path)) is None:
+            return False
+        start, size = found
+        if not self._identity:
+            return size == plain_size
+        is_own = match_key(start, self._identity) is KeyMatch.OWN
+        return is_own and size == get_encrypted_size(start, plain_size)
+
+    def _read_start(self, path: str) -> tuple[bytes, int] | None:
+        """Return a file's first bytes and its size; None if it is missing."""
+        try:
+            with self._translate_errors(reading=path):
+                found = obstore.get(self._store, path)
+                size = found.meta["size"]
+                chunks = found.stream(min_chunk_size=MAX_HEADER_BYTES)
+                return bytes(next(iter(chunks), b""))[:MAX_HEADER_BYTES], size
+        except BackendError as error:
+            if error.code != MISSING:
+                raise
+            return None
+
+    def require_key_file(self) -> None:
+        """Raise unless the destination holds the key that new files would get."""
+        if self._identity:
+            found = self._read_small(KEY_FILE) or b""
+            if KeyFiles(self._locked_identity, found, is_tested=False).is_faulty:
+                raise key_file_error()
 
     def manifest(self, key: str) -> Manifest | None:
         """Return a snapshot's manifest, or None if it is unreadable."""
@@ -241,13 +286,15 @@ class SnapshotDestination:
             )
         return None
 
-    def save(
-        self, manifest: Manifest, chunks: Iterable[bytes], panel: str = ""
-    ) -> None:
-        """Upload a snapshot. If reading `chunks` fails, nothing is left behind."""
+    def save(self, manifest: Manifest, chunks: Iterable[bytes], panel: str = "") -> int:
+        """Upload a snapshot, and return the size of its stored data.
+
+        If reading `chunks` fails, nothing is left behind.
+        """
         name = self.data_path(manifest.key)
-        self._upload(name, self._encrypt_if_enabled(chunks), manifest.size)
+        size = self._upload(name, self._encrypt_if_enabled(chunks), manifest.size)
         self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
+        return size
 
     def pin(self, key: str, *, pinned: bool) -> None:
         """Record a pin in the manifest, where other panels see it."""
@@ -256,22 +303,19 @@ class SnapshotDestination:
 
     def read_chunks(self, key: str) -> Generator[bytes]:
         """Stream a snapshot's data, decrypted if necessary."""
-        return self.decrypt(self.read_stored(key))
+        return self.decrypt(self._download(key, self._suffix(_DATA_SUFFIX)))
 
-    def read_stored(self, key: str, offset: int = 0) -> Generator[bytes]:
-        """Stream a snapshot's file as it is stored, from an offset."""
-        return self._download(key, self._suffix(_DATA_SUFFIX), offset)
+    def read_file(self, path: str, offset: int = 0) -> Generator[bytes]:
+        """Stream a file as it is stored, from an offset."""
+        return self._download(path, "", offset)
 
     def decrypt(self, stored: Iterable[bytes]) -> Generator[bytes]:
         yield from decrypt_stream(stored, self._identity) if self._identity else stored
 
-    def stat_snapshot(self, key: str) -> tuple[int, str]:
+    def stat(self, path: str) -> tuple[int, str]:
         """Return the stored file's size, and a text that changes if it is replaced."""
-        return self._stat(key, self._suffix(_DATA_SUFFIX))
-
-    def _stat(self, key: str, suffix: str) -> tuple[int, str]:
-        with self._translate_errors(reading=key):
-            found = obstore.head(self._store, f"{key}{suffix}")
+        with self._translate_errors(reading=path):
+            found = obstore.head(self._store, path)
         return found["size"], f"{found['e_tag']} {found['last_modified']}"
 
     def remove(self, key: str) -> None:
@@ -284,8 +328,8 @@ class SnapshotDestination:
         if not self._identity:
             return {}
         return {
-            name.partition("/")[0]: modified
-            for name, modified in self._list_files().items()
+            name.partition("/")[0]: listed.modified
+            for name, listed in self._list_files().items()
             if KEY.fullmatch(name) and name.endswith(f"/{_TLS_KEYS_FILE}")
         }
 
@@ -322,26 +366,37 @@ class SnapshotDestination:
         """Upload an archive, which is encrypted already."""
         self._upload(name, chunks, size)
 
-    def read_archive(self, name: str, offset: int = 0) -> Generator[bytes]:
-        return self._download(name, "", offset)
+    def read_archive(self, name: str) -> Generator[bytes]:
+        return self.read_file(name)
 
-    def stat_archive(self, name: str) -> tuple[int, str]:
-        return self._stat(name, "")
+    def get_listed_size(self, path: str) -> int | None:
+        listed = self._list_files().get(path)
+        return listed.size if listed else None
 
     def remove_archive(self, name: str) -> None:
         self._delete(name)
 
-    def _upload(self, name: str, chunks: Iterable[bytes], size: int) -> None:
+    def _upload(self, name: str, chunks: Iterable[bytes], size: int) -> int:
+        """Return the bytes written; `size` is only an estimate."""
+        written = 0
+
+        def count() -> Iterator[bytes]:
+            nonlocal written
+            for chunk in chunks:
+                written += len(chunk)
+                yield chunk
+
         with self._translate_errors():
             obstore.put(
                 self._uploads,
                 name,
-                iter(chunks),
+                count(),
                 use_multipart=True,
                 chunk_size=max(_MIN_PART_BYTES, size // _MAX_PARTS),
                 max_concurrency=2,
             )
         self._sync(name)
+        return written
 
     def _download(self, key: str, suffix: str, offset: int = 0) -> Generator[bytes]:
         options: Any = {"range": {"offset": offset}} if offset else None
@@ -360,8 +415,7 @@ class SnapshotDestination:
         ):
             obstore.delete(self._store, name)
 
-    def _list_files(self) -> dict[str, datetime]:
-        """Map each file name to its modification time."""
+    def _list_files(self) -> dict[str, ListedFile]:
         if self._listing is not None:
             return self._listing
         if not self._location.is_bucket:
@@ -369,7 +423,7 @@ class SnapshotDestination:
         with self._translate_errors():
             pages = obstore.list(self._store)
             return {
-                entry["path"]: entry["last_modified"]
+                entry["path"]: ListedFile(entry["last_modified"], entry["size"])
                 for page in pages
                 for entry in page
             }
@@ -413,6 +467,8 @@ class SnapshotDestination:
         self._write_small(name, b"".join(chunks))
 
     def _encrypt_if_enabled(self, chunks: Iterable[bytes]) -> Iterable[bytes]:
+        if not self._location.is_bucket:  # another disk can be mounted at any time
+            self.require_key_file()
         return encrypt_stream(chunks, self._identity) if self._identity else chunks
 
     def _suffix(self, suffix: str) -> str:
@@ -490,7 +546,8 @@ class SnapshotDestination:
         path = Path(self._location.address, name)
         with translate_os_errors(path), path.open("rb") as file:
             os.fsync(file.fileno())
-            sync_folder(path.parent)
+            for folder in Path(name).parents:  # the upload may have created them
+                sync_folder(Path(self._location.address, folder))
 
 
 def encode_marker(*, is_encrypted: bool) -> bytes:

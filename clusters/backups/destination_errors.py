@@ -8,12 +8,15 @@ from datetime import UTC, datetime
 from obstore import exceptions as obstore_errors
 
 from clusters.backups.machine_identity import IdentitySource, find_identity_source
+from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.sas_tokens import sas_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, quote, say
 
 UNSUPPORTED, MISSING = "place_unsupported", "copy_missing"
+# Error codes that mean a bad copy rather than an unreachable destination.
+DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", MISSING)
 # Azure deletes in batches, whose errors have the second form.
 _STATUS = re.compile(r"(?:status |\()code: (\d{3})")
 # Most errors also carry a code: <Code>SignatureDoesNotMatch</Code>.
@@ -299,3 +302,8 @@ def _extract_cause(message: str) -> str:
     if inner := _INNERMOST.findall(message):
         return str(inner[-1])
     return _DEBUG_SUFFIX.sub("", message).rpartition(" - ")[2].strip()
+
+
+def is_damage(error: BackendError) -> bool:
+    """Return whether reading failed because the file is damaged or missing."""
+    return error.code in {*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged"}

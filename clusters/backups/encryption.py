@@ -6,9 +6,12 @@ panel therefore needs only the destination and the passphrase. To decrypt by han
 snapshot.db`.
 """
 
+import math
 import os
+import re
 import threading
 from collections.abc import Callable, Generator, Iterable
+from enum import Enum, auto
 from io import BufferedReader, RawIOBase
 from typing import IO, BinaryIO
 
@@ -19,6 +22,39 @@ from clusters.core.errors import BackendError
 from clusters.core.text import say
 
 _CHUNK_SIZE = 1 << 20
+# An age file has a header of random length, a nonce, and a tag for each block.
+MAX_HEADER_BYTES, _NONCE_BYTES, _TAG_BYTES, _BLOCK_BYTES = 4096, 16, 16, 1 << 16
+_HEADER = re.compile(rb"age-encryption\.org/v1\n.*?\n--- \S{43}\n", re.DOTALL)
+
+
+class KeyMatch(Enum):
+    """For which key a file was encrypted, according to its header."""
+
+    OWN = auto()
+    OTHER = auto()
+    UNREADABLE = auto()
+
+
+def match_key(start: bytes, identity: str) -> KeyMatch:
+    """Judge a file by its first bytes."""
+    if not (header := _HEADER.match(start)):
+        return KeyMatch.UNREADABLE
+    try:  # with no block, it fails after it has checked the header
+        key = x25519.Identity.from_str(identity)
+        pyrage.decrypt(header[0] + bytes(_NONCE_BYTES), [key])
+    except pyrage.DecryptError as error:
+        if "No matching keys" in str(error):
+            return KeyMatch.OTHER
+        if "file is truncated" in str(error):
+            return KeyMatch.OWN
+    return KeyMatch.UNREADABLE
+
+
+def get_encrypted_size(start: bytes, plain_size: int) -> int:
+    """Return the size that a complete file with these first bytes has."""
+    header, blocks = _HEADER.match(start), max(math.ceil(plain_size / _BLOCK_BYTES), 1)
+    overhead = _NONCE_BYTES + blocks * _TAG_BYTES
+    return (header.end() if header else 0) + overhead + plain_size
 
 
 def new_identity() -> str:

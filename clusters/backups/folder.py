@@ -10,6 +10,7 @@ import shutil
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from glob import escape
 from pathlib import Path
 from typing import Any
 
@@ -21,9 +22,15 @@ from clusters.backups.uploads import UploadStaging
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
-from clusters.disk import read_json, start_writeback, sync_folder, translate_os_errors
+from clusters.disk import (
+    make_folder,
+    read_json,
+    start_writeback,
+    sync_folder,
+    translate_os_errors,
+)
 
-PART_SUFFIX = ".part"
+PART_SUFFIX, DOWNLOAD_SUFFIX = ".part", ".download-"
 _DATA_SUFFIX, _MANIFEST_SUFFIX = ".db", ".json"
 # Start writeback after this many bytes, so the disk works while more data arrives.
 _WRITEBACK_BYTES = 8 * 1024**2
@@ -63,7 +70,7 @@ class SnapshotFolder:
 
     def free(self) -> int:
         """Return the free bytes on the folder's disk."""
-        self._root.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_folder(self._root)
         return shutil.disk_usage(self._root).free
 
     def save(
@@ -82,7 +89,7 @@ class SnapshotFolder:
         data = self.data(manifest.key)
         parts = [data_part := _part_path(data)]
         with translate_os_errors(data.parent):
-            data.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_folder(data.parent)
             try:
                 size, digest = _write_data(data_part, chunks)
                 manifest = replace(manifest, size=size, sha256=digest)
@@ -133,13 +140,24 @@ class SnapshotFolder:
             self.replace_manifest(key, replace(found, **changes))
 
     def has_damaged_manifest(self, key: str) -> bool:
-        """Return whether the file can be read, but has no manifest."""
+        """Return whether the data is there, but its manifest is missing or invalid."""
         path = self._path(key, _MANIFEST_SUFFIX)
         try:
             Manifest.from_json(read_json(path))
         except ValueError:
-            return os.access(path, os.R_OK)
+            is_missing = not os.path.lexists(path) and self.measure(key) is not None
+            return is_missing or os.access(path, os.R_OK)
         return False
+
+    def measure(self, key: str) -> int | None:
+        """Return the size of a snapshot's data, or None if that cannot be read."""
+        with suppress(OSError):
+            return self.data(key).stat().st_size
+        return None
+
+    def measure_downloads(self, key: str) -> int:
+        with translate_os_errors(self._root):
+            return sum(part.stat().st_size for part in find_downloads(self.data(key)))
 
     def replace_manifest(self, key: str, manifest: Manifest) -> None:
         manifest_path = self._path(key, _MANIFEST_SUFFIX)
@@ -148,13 +166,15 @@ class SnapshotFolder:
         with translate_os_errors(self._root):
             _write_manifest(part, manifest)
             part.rename(manifest_path)
+            sync_folder(manifest_path.parent)
 
     def remove(self, key: str) -> None:
         """Delete a snapshot if it exists; the manifest goes first to unlist it."""
         with translate_os_errors(self._root):
             self._path(key, _MANIFEST_SUFFIX).unlink(missing_ok=True)
             self.data(key).unlink(missing_ok=True)
-            with suppress(OSError):  # not empty
+            with suppress(OSError):  # gone, or not empty
+                sync_folder(self.data(key).parent)
                 self.data(key).parent.rmdir()
 
     def discard_partial(self, key: str) -> None:
@@ -172,8 +192,11 @@ class SnapshotFolder:
         )
         with translate_os_errors(self._root), suppress(FileNotFoundError):
             _part_path(data).unlink(missing_ok=True)
+            for download in find_downloads(data):
+                download.unlink()
             if data.exists() and not manifest_path.exists():
                 _part_path(manifest_path).rename(manifest_path)
+                sync_folder(data.parent)
             _part_path(manifest_path).unlink()
 
     def unfinished(self) -> frozenset[str]:
@@ -198,6 +221,11 @@ class SnapshotFolder:
         if KEY.fullmatch(key) is None:
             raise ValueError(f"not the key of a snapshot: {key!r}")
         return self._root / f"{key}{suffix}"
+
+
+def find_downloads(data: Path) -> set[Path]:
+    """Return the unfinished downloads of a file."""
+    return set(data.parent.glob(f"{escape(data.stem)}{DOWNLOAD_SUFFIX}*"))
 
 
 def _part_path(path: Path) -> Path:

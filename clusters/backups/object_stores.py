@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 from urllib.request import getproxies_environment
 
@@ -193,13 +193,20 @@ def open_folder_store(location: DestinationAddress) -> LocalStore:
         return LocalStore(location.address)
 
 
-def list_folder_files(root: Path) -> dict[str, datetime]:
-    """Map FOLDER/NAME to modification time for files one level below `root`.
+class ListedFile(NamedTuple):
+    """What a listing shows of a file."""
+
+    modified: datetime
+    size: int
+
+
+def list_folder_files(root: Path) -> dict[str, ListedFile]:
+    """List the files one level below `root`, by FOLDER/NAME.
 
     The client's own listing walks the whole disk, fails at lost+found, and hides
     unfinished files.
     """
-    found: dict[str, datetime] = {}
+    found: dict[str, ListedFile] = {}
     with translate_os_errors(root):
         folders = list(root.iterdir())
     for folder in folders:
@@ -213,13 +220,14 @@ def list_folder_files(root: Path) -> dict[str, datetime]:
     return found
 
 
-def _files_in(folder: Path) -> Iterator[tuple[str, datetime]]:
+def _files_in(folder: Path) -> Iterator[tuple[str, ListedFile]]:
     if not folder.is_dir():
         return
     for file in folder.iterdir():
         with suppress(FileNotFoundError):  # deleted meanwhile
-            modified = datetime.fromtimestamp(file.stat().st_mtime, UTC)
-            yield f"{folder.name}/{file.name}", modified
+            found = file.stat()
+            modified = datetime.fromtimestamp(found.st_mtime, UTC)
+            yield f"{folder.name}/{file.name}", ListedFile(modified, found.st_size)
 
 
 def _is_uuid(name: str) -> bool:

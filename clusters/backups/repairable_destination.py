@@ -4,10 +4,10 @@ import hashlib
 import json
 from collections.abc import Iterable
 from contextlib import suppress
-from datetime import UTC, datetime
 
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination import encode_marker
+from clusters.backups.encryption import KeyMatch, match_key
 from clusters.core.backups.drill import FileFault
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
@@ -24,8 +24,11 @@ class RepairableDestination(ChangeLogDestination):
         """Return whether a small file exists now, whatever the listing showed."""
         return self._read_small(path) is not None
 
-    def segment_path(self, cluster_uuid: str, name: str) -> str:
-        return self._locate(cluster_uuid, name)
+    def list_used_keys(self) -> set[KeyMatch]:
+        """Read the headers of the snapshots and CA keys; segments need a snapshot."""
+        paths = (path for path in self._list_files() if path.endswith(".age"))
+        starts = filter(None, map(self._read_start, (p for p in paths if "/" in p)))
+        return {match_key(start, self._identity) for start, _ in starts}
 
     def find_marker_fault(self) -> FileFault | None:
         """A marker of another format or setup is no fault; `initialize` refuses it."""
@@ -54,11 +57,10 @@ class RepairableDestination(ChangeLogDestination):
             self._write_small(f"{KEY_FILE}.replaced-{digest}", previous)
         self._write_small(KEY_FILE, content)
 
-    def replace_data(self, manifest: Manifest, chunks: Iterable[bytes]) -> None:
+    def replace_data(self, manifest: Manifest, chunks: Iterable[bytes]) -> int:
+        """Return the size of the stored file."""
         encrypted = self._encrypt_if_enabled(chunks)
-        self._upload(self.data_path(manifest.key), encrypted, manifest.size)
+        return self._upload(self.data_path(manifest.key), encrypted, manifest.size)
 
     def replace_manifest(self, manifest: Manifest, panel: str) -> None:
         self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
-        if self._listing is not None:
-            self._listing[self.manifest_path(manifest.key)] = datetime.now(UTC)

@@ -111,6 +111,11 @@ def storage_warnings(destinations: Sequence[DestinationRow]) -> Iterator[str]:
             yield f"{destination.name}: {on_panel_disk}"
         if destination.is_versioned:
             yield f"{destination.name}: {versioned}"
+        if destination.faulty_files:
+            faulty = _("Damaged or missing files: %(count)s. To list them: %(command)s")
+            command = f"etcdpanel destination repair {destination.name}"
+            values = {"count": len(destination.faulty_files), "command": command}
+            yield f"{destination.name}: {faulty % values}"
         if destination.credentials_note:
             yield f"{destination.name}: {destination.credentials_note}"
 

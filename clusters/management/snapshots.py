@@ -71,7 +71,9 @@ def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
 
 
 def _notes(row: SnapshotRow) -> Iterator[str]:
-    if row.proof_failed:
+    if row.availability == "lost":
+        yield row.proof
+    elif row.proof_failed:
         yield _("verification failed")
     elif row.proven_at:
         yield _("verified")

@@ -81,9 +81,9 @@ class Analysis(Leased):
 
 
 def readable_snapshots(cluster: Cluster) -> QuerySet[Snapshot]:
-    """Select the cluster's snapshots on the panel's disk, newest first."""
+    """Select the cluster's intact snapshots on the panel's disk, newest first."""
     own = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    return own.filter(is_here=True)
+    return own.here()
 
 
 def find_latest_snapshot(cluster: Cluster) -> Snapshot | None:

@@ -24,6 +24,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
+from clusters.models.availability import Copy, CopyQuerySet, SegmentQuerySet
 from clusters.models.destination import Place
 from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
@@ -121,8 +122,12 @@ class ChangeSegment(models.Model):
     wanted_here = models.BooleanField(default=False)
     # Found at a destination, for a cluster that this panel does not record.
     is_foreign = models.BooleanField(default=False)
-    places = models.ManyToManyField(Place, related_name="segments")
+    places = models.ManyToManyField(
+        Place, through="SegmentCopy", related_name="segments"
+    )
     deleted_at = models.DateTimeField(null=True)
+
+    objects = SegmentQuerySet["ChangeSegment"].as_manager()
 
     class Meta:
         default_permissions = ()
@@ -167,22 +172,22 @@ class ChangeSegment(models.Model):
         return int(hours or DEFAULT_WINDOW_HOURS)
 
     @classmethod
-    def intact(cls, cluster_uuid: str) -> models.QuerySet[Self]:
-        """Select the segments and mismatch files that are not deleted or damaged."""
-        rows = cls.objects.filter(cluster_uuid=cluster_uuid)
-        return rows.filter(deleted_at=None, is_damaged=False)
+    def intact(cls, cluster_uuid: str) -> SegmentQuerySet["ChangeSegment"]:
+        """Select the segments and mismatch files that are not deleted or lost."""
+        rows = cls.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None)
+        return rows.restorable()
 
     @classmethod
-    def usable(cls, cluster_uuid: str) -> models.QuerySet[Self]:
+    def usable(cls, cluster_uuid: str) -> SegmentQuerySet["ChangeSegment"]:
         """Select the intact segments, without the mismatch files."""
         return cls.intact(cluster_uuid).exclude(name__endswith=MISMATCH_SUFFIX)
 
     @classmethod
     def pending_uploads(
         cls, destination: Place, overdue_seconds: float = 0
-    ) -> models.QuerySet[Self]:
+    ) -> SegmentQuerySet["ChangeSegment"]:
         due = timezone.now().timestamp() - overdue_seconds
-        rows = cls.objects.filter(is_here=True, is_damaged=False, deleted_at=None)
+        rows = cls.objects.here().filter(deleted_at=None)
         rows = rows.filter(is_foreign=False, held_until__lte=due)
         if overdue_seconds:
             rows = rows.filter(until__lt=due)
@@ -191,9 +196,31 @@ class ChangeSegment(models.Model):
     @classmethod
     def of(
         cls, cluster_uuid: str, segments: Iterable[Segment]
-    ) -> models.QuerySet[Self]:
+    ) -> SegmentQuerySet["ChangeSegment"]:
         names = [segment.name for segment in segments]
         return cls.objects.filter(cluster_uuid=cluster_uuid, name__in=names)
+
+
+class SegmentCopy(Copy):
+    """One segment at one destination."""
+
+    changesegment = models.ForeignKey(
+        ChangeSegment, on_delete=models.CASCADE, related_name="copies"
+    )
+    place = models.ForeignKey(
+        Place, on_delete=models.CASCADE, related_name="segment_copies"
+    )
+
+    objects = CopyQuerySet["SegmentCopy"].as_manager()
+
+    class Meta:
+        # The names are those of the table that Django made for the field `places`.
+        db_table = "clusters_changesegment_places"
+        unique_together: ClassVar = [("changesegment", "place")]
+        default_permissions = ()
+
+    def __str__(self) -> str:
+        return f"{self.changesegment} ({self.place})"
 
 
 def load_window(cluster_uuid: str) -> RestoreWindow:
@@ -273,14 +300,12 @@ def find_ttl_sources(
     run = load_window(cluster).find_run(get_log(source.change_log), revision)
     rows = ChangeSegment.of(cluster, run.select_around(at) if run else ())
     end = min(at + PERIOD_SECONDS, max(at, requested_at))
-    is_downloaded = models.Q(places__code="", until__lte=end)
-    readable = rows.filter(models.Q(is_here=True) | is_downloaded)
-    own = Snapshot.taken.filter(
-        cluster_uuid=cluster,
-        deleted_at=None,
-        is_here=True,
-        manifest__cluster_id=source.cluster_id,
-    ).order_by("revision", "taken_at")
+    fetched = rows.filter(copies__in=SegmentCopy.objects.reachable(), until__lte=end)
+    readable = rows.here() | fetched
+    own = Snapshot.taken.here().filter(
+        cluster_uuid=cluster, deleted_at=None, manifest__cluster_id=source.cluster_id
+    )
+    own = own.order_by("revision", "taken_at")
     nearest = (
         own.filter(revision__gte=revision).first(),
         own.filter(revision__lt=revision).last(),
@@ -293,11 +318,12 @@ def find_ttl_sources(
 
 def require_local(cluster_uuid: str, segments: Collection[Segment]) -> None:
     """Request the segments that are only at destinations, and raise ConflictError."""
-    remote = ChangeSegment.of(cluster_uuid, segments).filter(is_here=False)
+    remote = ChangeSegment.of(cluster_uuid, segments).fetchable()
     if not remote.exists():
         return
     remote.update(wanted_here=True)
-    places = list(Place.objects.filter(segments__in=remote))
+    copies = SegmentCopy.objects.usable().filter(changesegment__in=remote)
+    places = list(Place.objects.filter(segment_copies__in=copies))
     text = say("The change log is being copied to the panel's disk.")
     if places and all(place.code for place in places):
         text = say(
@@ -312,7 +338,8 @@ def require_local(cluster_uuid: str, segments: Collection[Segment]) -> None:
 
 def discard_damaged(cluster_uuid: str, segment: Segment) -> None:
     """Let a copy replace a damaged file; without one, the log has a gap."""
-    copied = ChangeSegment.of(cluster_uuid, [segment]).exclude(places=None)
+    usable = SegmentCopy.objects.usable()
+    copied = ChangeSegment.of(cluster_uuid, [segment]).filter(copies__in=usable)
     if not copied.update(is_here=False, wanted_here=True):
         mark_damaged(cluster_uuid, [segment])
 
@@ -321,6 +348,11 @@ def discard_damaged(cluster_uuid: str, segment: Segment) -> None:
 def mark_damaged(cluster_uuid: str, segments: Iterable[Segment]) -> None:
     ChangeSegment.of(cluster_uuid, segments).update(is_damaged=True, wanted_here=False)
     record_damage_gap(cluster_uuid)
+
+
+def record_if_lost(row: ChangeSegment) -> None:
+    if ChangeSegment.objects.filter(pk=row.pk, deleted_at=None).lost().exists():
+        record_damage_gap(row.cluster_uuid)
 
 
 def record_damage_gap(cluster_uuid: str) -> None:

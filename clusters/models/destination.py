@@ -9,6 +9,7 @@ from django.db import models
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.models.availability import Copy, CopyQuerySet
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.models.lease import Leased
 from clusters.models.snapshot import Snapshot
@@ -59,6 +60,8 @@ class Place(Leased):
     drills_since = models.DateTimeField(null=True, editable=False)
     # The names of files that a drill found faulty, and that the next sync copies again.
     files_to_repair = models.JSONField(null=True, editable=False)
+    # The paths of the manifests that the last listing lacked or could not read.
+    unreadable_files = models.JSONField(null=True, editable=False)
     # The passphrase has decrypted the stored copy of the key file.
     is_key_file_tested = models.BooleanField(
         default=False, db_default=False, editable=False
@@ -148,7 +151,7 @@ class Place(Leased):
         self.release(Place.objects.filter(pk=self.pk), owner)
 
 
-class PlaceCopy(models.Model):
+class PlaceCopy(Copy):
     """One snapshot at one destination; `compared_at` is when it was read back."""
 
     place = models.ForeignKey(Place, on_delete=models.CASCADE, related_name="copies")
@@ -156,12 +159,16 @@ class PlaceCopy(models.Model):
         Snapshot, on_delete=models.CASCADE, related_name="copies"
     )
     compared_at = models.DateTimeField(null=True)
-    # A download found it damaged.
-    is_damaged = models.BooleanField(default=False, db_default=False)
+    # The size of its manifest when that was last read; None if it could not be.
+    manifest_size = models.BigIntegerField(null=True)
+    # The disk cap removes the local file as soon as a sync has read this copy back.
+    replaces_original = models.BooleanField(default=False, db_default=False)
     # Another panel wrote it. This one deletes it only after a user accepts a warning.
     is_foreign = models.BooleanField(default=False, db_default=False)
     # The pin in its remote manifest when last read or written; None if not read yet.
     pinned = models.BooleanField(null=True)
+
+    objects = CopyQuerySet["PlaceCopy"].as_manager()
 
     class Meta:
         constraints: ClassVar = [
@@ -174,6 +181,6 @@ class PlaceCopy(models.Model):
         return f"{self.snapshot} ({self.place})"
 
     @classmethod
-    def usable(cls) -> models.QuerySet[Self]:
+    def usable(cls) -> models.QuerySet["PlaceCopy"]:
         """Return the copies that are not known to be damaged."""
-        return cls.objects.filter(is_damaged=False)
+        return cls.objects.usable()

@@ -81,7 +81,7 @@ def _register(root: Path) -> bool:
 
 def _matches_index(root: Path) -> bool:
     """Recognize a folder that predates marker files by the snapshots in it."""
-    rows = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    rows = Snapshot.objects.on_disk().filter(deleted_at=None)
     keys = list(rows.values_list("key", flat=True))
     with translate_os_errors(root):
         return not keys or any((root / f"{key}.db").exists() for key in keys)

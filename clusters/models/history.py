@@ -9,6 +9,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.plan import StepKind
+from clusters.models.availability import is_here
 from clusters.models.change_log import load_window
 from clusters.models.cluster import Cluster
 from clusters.models.observation import Observation
@@ -18,7 +19,12 @@ from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_damage import find_lost_keys
 from clusters.models.step import StepRecord, StepState
 
-_DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
+_DAMAGED_SNAPSHOT = (
+    "restore_failed",
+    "snapshot_damaged",
+    "snapshot_differs",
+    "snapshot_useless",
+)
 
 
 def load_history(cluster_uuid: str) -> History:
@@ -44,7 +50,7 @@ def load_history(cluster_uuid: str) -> History:
         )
     history = History(stored, load_window(cluster_uuid), times, state)
     history.lost = find_lost_keys(rows)
-    history.remote = {row.key for row in rows if not row.is_here}
+    history.remote = {row.key for row in rows if not is_here(row)}
     history.local = {row.key for row in rows if row.is_for_analysis and not row.pinned}
     if cluster:
         _load_failures(history, cluster, rows)

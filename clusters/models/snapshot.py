@@ -13,6 +13,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.backups.manifest import Manifest, SnapshotReason, get_snapshot_id
 from clusters.core.backups.retention import ANALYSIS_SECONDS, RetentionEntry
 from clusters.core.clock import MAX_SKEW
+from clusters.models.availability import SnapshotQuerySet, is_here, is_on_disk
 
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
@@ -22,24 +23,28 @@ ORDER = Coalesce("ordered_at", "taken_at")
 IS_BACKUP = models.Q(is_point_in_time=False, is_for_analysis=False)
 # Those that are deleted soon, and therefore are not copied to destinations.
 STAYS_LOCAL = models.Q(is_for_analysis=True, pinned=False)
-# Without `has_key`, its negation would also drop the manifests that lack the key.
-IS_DAMAGED = models.Q(manifest__has_key="damaged", manifest__damaged=True)
-IS_COPYABLE = models.Q(~STAYS_LOCAL, ~IS_DAMAGED, is_here=True, deleted_at=None)
-# Those to download from a destination: on request, or to replace a damaged file.
-NEEDS_DOWNLOAD = models.Q(deleted_at=None) & (
-    models.Q(wanted_here=True, is_here=False) | models.Q(IS_DAMAGED, is_here=True)
-)
 
 
-class _TakenManager(models.Manager["Snapshot"]):
+class _Snapshots(SnapshotQuerySet["Snapshot"]):
+    """Snapshots, with or without those that are no backup."""
+
+    def plausible(self) -> Self:
+        """Leave out those with a time in the future, whose age is unknown."""
+        return self.filter(taken_at__lte=timezone.now() + timedelta(seconds=MAX_SKEW))
+
+    def copyable(self) -> Self:
+        """Select the local files that every destination should have."""
+        return self.here().filter(~STAYS_LOCAL, deleted_at=None)
+
+
+_Manager = models.Manager.from_queryset(_Snapshots)
+
+
+class _TakenManager(_Manager["Snapshot"]):
     """The snapshots that `IS_BACKUP` selects."""
 
     def get_queryset(self) -> models.QuerySet["Snapshot"]:
         return super().get_queryset().filter(IS_BACKUP)
-
-    def plausible(self) -> models.QuerySet["Snapshot"]:
-        """Leave out those with a time in the future, whose age is unknown."""
-        return self.filter(taken_at__lte=timezone.now() + timedelta(seconds=MAX_SKEW))
 
 
 def of_last_cluster(rows: models.QuerySet["Snapshot"]) -> models.QuerySet["Snapshot"]:
@@ -57,8 +62,8 @@ class Snapshot(models.Model):
     """The index row of one manifest. The snapshot folder is the source of truth.
 
     User changes flow from the row to the folder, and `is_settled` is set once they are
-    applied. A row with `deleted_at` is hidden, and is removed with its files. If
-    `is_here` is false, the files are only at a destination (PlaceCopy).
+    applied. A row with `deleted_at` is hidden, and is removed with its files.
+    clusters/models/availability.py says where an intact file is.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, editable=False)
@@ -87,8 +92,8 @@ class Snapshot(models.Model):
         default=False, db_default=False, editable=False
     )
 
-    objects: ClassVar[models.Manager["Snapshot"]] = models.Manager()
-    taken: ClassVar[_TakenManager] = _TakenManager()
+    objects = _Manager()
+    taken = _TakenManager()
 
     class Meta:
         ordering: ClassVar = [ORDER.desc(), "-revision"]
@@ -101,7 +106,9 @@ class Snapshot(models.Model):
     def __str__(self) -> str:
         return self.key
 
-    def as_taken(self, *, in_use: bool = False) -> RetentionEntry:
+    def as_taken(
+        self, *, in_use: bool = False, is_lost: bool = False
+    ) -> RetentionEntry:
         """Return the fields that retention rules need."""
         since = timezone.now() - _UNCAPPED_AFTER_FETCH
         is_uncapped = self.fetched_at is not None and self.fetched_at > since
@@ -114,19 +121,20 @@ class Snapshot(models.Model):
             order=(self.ordered_at or self.taken_at).timestamp(),
             expires_at=expires_at,
             reason=SnapshotReason.parse(self.manifest.get("reason")),
+            after_writes=self.manifest.get("after_writes", False),
             keys=self.manifest.get("keys", 0),
             keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
             in_use=in_use,
-            size=self.size if self.is_here and not is_uncapped else 0,
+            size=self.size if is_on_disk(self) and not is_uncapped else 0,
             pinned=self.pinned,
             verified=self.proven_at is not None,
-            is_damaged=bool(self.manifest.get("damaged")),
+            is_damaged=is_lost or (is_on_disk(self) and not is_here(self)),
         )
 
     @classmethod
     def copyable(cls) -> models.QuerySet["Snapshot"]:
         """Select the local files that every destination should have."""
-        return cls.objects.filter(IS_COPYABLE)
+        return cls.objects.copyable()
 
     @staticmethod
     def id_of(key: str) -> uuid.UUID:

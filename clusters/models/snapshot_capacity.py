@@ -21,6 +21,7 @@ from clusters.models.operation import (
     OperationState,
 )
 from clusters.models.snapshot import Snapshot
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.models.snapshot_schedule import SnapshotSchedule
 
 SnapshotsByCluster = dict[str, list[RetentionEntry]]
@@ -68,10 +69,12 @@ def get_available_bytes(
 def load_snapshots_by_cluster() -> SnapshotsByCluster:
     """Return all snapshots that are not deleted, by cluster UUID."""
     rows = list(Snapshot.objects.filter(deleted_at=None))
-    in_use = get_keys_in_use()
+    in_use, lost = get_keys_in_use(), find_lost_keys(rows)
     clusters: SnapshotsByCluster = defaultdict(list)
     for row in rows:
-        clusters[row.cluster_uuid].append(row.as_taken(in_use=row.key in in_use))
+        clusters[row.cluster_uuid].append(
+            row.as_taken(in_use=row.key in in_use, is_lost=row.key in lost)
+        )
     return clusters
 
 

@@ -7,14 +7,14 @@ from datetime import datetime
 from pathlib import Path
 
 from django.db import transaction
-from django.db.models import Q
 from django.utils import timezone
 
 from clusters.core.backups.manifest import FILE_DAMAGED
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
+from clusters.models.availability import is_here, is_on_disk
 from clusters.models.destination import PlaceCopy
-from clusters.models.snapshot import NEEDS_DOWNLOAD, Snapshot
+from clusters.models.snapshot import Snapshot
 
 
 @transaction.atomic
@@ -31,11 +31,8 @@ def record_damage(key: str) -> None:
 
 
 def find_lost_keys(rows: Iterable[Snapshot]) -> set[str]:
-    """Return the snapshots of which every file is known to be damaged."""
-    ids = [row.pk for row in rows if not row.is_here or row.manifest.get("damaged")]
-    is_damaged = Q(is_here=True) | Q(copies__is_damaged=True)
-    lost = Snapshot.objects.filter(is_damaged, pk__in=ids)
-    return set(lost.exclude(copies__is_damaged=False).values_list("key", flat=True))
+    ids = [row.pk for row in rows if not is_here(row)]
+    return set(Snapshot.objects.filter(pk__in=ids).lost().values_list("key", flat=True))
 
 
 def confirm_damage(root: Path, key: str) -> ConflictError | None:
@@ -46,10 +43,10 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
     """
     if (row := Snapshot.objects.filter(key=key).first()) is None:
         return None
-    copies = row.copies.select_related("place").order_by("is_damaged", "place__name")
-    if not row.is_here:
-        best = copies.first()
-        return _copy_damaged_error(best) if best and best.is_damaged else None
+    copies = PlaceCopy.objects.filter(snapshot=row).order_by("place__name")
+    if not is_on_disk(row):
+        damaged = None if copies.usable().exists() else copies.first()
+        return _copy_damaged_error(damaged) if damaged else None
     path = root / f"{key}.db"
     try:
         with path.open("rb") as file:
@@ -66,7 +63,7 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
         id=str(row.pk)[:8],
     )
     # Only now: a download may have failed while the file was read.
-    if usable := copies.filter(is_damaged=False).first():
+    if usable := copies.usable().first():
         advice = say(
             "The destination {name} has a copy. Try again when the panel has replaced "
             "{path} with it.",
@@ -79,9 +76,7 @@ def confirm_damage(root: Path, key: str) -> ConflictError | None:
 def is_being_replaced(key: str, since: datetime) -> bool:
     """Return whether a copy has replaced the file `since` then, or is about to."""
     rows = Snapshot.objects.filter(key=key)
-    needed = rows.filter(NEEDS_DOWNLOAD)
-    copies = PlaceCopy.usable().filter(snapshot__in=needed, place__code="")
-    if copies.exists():
+    if PlaceCopy.objects.reachable().filter(snapshot__in=rows.to_download()).exists():
         return True
     return rows.filter(fetched_at__range=(since, timezone.now())).exists()
 

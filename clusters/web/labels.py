@@ -243,7 +243,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "target_has_keys": _("the target's own keys are replaced"),
     "leases_renewed": _("leases that clients still renew expire on the target"),
     "exceeds_quota": _("the restored cluster refuses writes"),
-    "snapshot_damaged": _("the snapshot is damaged"),
+    "newer_data_unreadable": _("the newer data is not restored"),
     "keys_of_other_cluster": _("the keys come from another cluster"),
     "shrinks": _("members are removed"),
     "history_lost": _("the history of all keys ends"),

@@ -27,6 +27,7 @@ from clusters.core.backups.sas_tokens import sas_problems
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
+from clusters.models.availability import is_here, is_on_disk
 from clusters.models.encryption import DecryptionError
 from clusters.queries.backups.destinations import (
     destination_name_problems,
@@ -41,15 +42,7 @@ def add_destination(
     actor: Actor, request: DestinationRequest, *, weekly_drill: bool = False
 ) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
-    if request.where.machine_identity:
-        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
-    request = parse_request(request)
-    if errors := (
-        *destination_problems(request),
-        *sas_problems(request.secrets, timezone.now().timestamp()),
-        *destination_name_problems(request.name),
-    ):
-        raise SpecError(errors)
+    request = validate_request(actor, request)
     _reject_snapshot_folder(request)
     destination = Place(
         name=request.name,
@@ -67,6 +60,20 @@ def add_destination(
         raise SpecError(destination_name_problems(request.name)) from error
     transaction.on_commit(enqueue_snapshot_maintenance)
     return destination
+
+
+def validate_request(actor: Actor, request: DestinationRequest) -> DestinationRequest:
+    """Return the parsed request, without contacting the destination."""
+    if request.where.machine_identity:
+        authorize(actor, AccessLevel.USE_MACHINE_IDENTITY)
+    request = parse_request(request)
+    if errors := (
+        *destination_problems(request),
+        *sas_problems(request.secrets, timezone.now().timestamp()),
+        *destination_name_problems(request.name),
+    ):
+        raise SpecError(errors)
+    return request
 
 
 def _reject_snapshot_folder(request: DestinationRequest) -> None:
@@ -192,7 +199,7 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
 def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     """Download a snapshot that exists only at a destination, or is damaged here."""
     row = get_snapshot(snapshot_id)
-    if row.is_here and not (row.manifest.get("damaged") and row.copies.exists()):
+    if is_here(row) or (is_on_disk(row) and not row.copies.exists()):
         return row
     if not row.copies.exists():
         text = say("No backup destination has this snapshot anymore.")

@@ -158,7 +158,7 @@ def _ask_worker(
     }
     # Only some workers can reach the members of a process host.
     host = cluster.members.values_list("host__name", flat=True).first() or ""
-    wanted = Snapshot.objects.filter(key=source.get("snapshot", ""), wanted_here=True)
+    wanted = Snapshot.objects.requested().filter(key=source.get("snapshot", ""))
     was_wanted = wanted.exists()
     with count_waiting_read(), closing(LiveReader(Installation.mark())) as reader:
         read = reader.start(kind, host, params, uses_host=False)

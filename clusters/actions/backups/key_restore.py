@@ -47,7 +47,7 @@ from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.restore_validation import unverified_problems
+from clusters.queries.backups.restore_validation import unusable_problems
 
 _CLUSTER_ID = re.compile(r"[0-9a-f]{0,16}")
 # How long a request to restore may compare for the sake of its warnings.
@@ -178,7 +178,7 @@ def _build_query(selection: KeySelection, revision: int) -> ComparisonQuery:
 def _source_warnings(cluster: Cluster, row: Snapshot) -> tuple[Problem, ...]:
     is_own = row.cluster_uuid == str(cluster.pk)
     other = () if is_own else (other_cluster_warning(cluster.name),)
-    return *unverified_problems(row), *other
+    return *unusable_problems(row), *other
 
 
 def _find_kubernetes_warnings(

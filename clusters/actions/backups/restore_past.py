@@ -44,7 +44,7 @@ from clusters.queries.backups.restore_preview import (
     build_restore_request,
     successor_notes,
 )
-from clusters.queries.backups.restore_validation import unverified_problems
+from clusters.queries.backups.restore_validation import unusable_problems
 
 
 @action("cluster.restore", Policy.CHANGE_MANAGED_CLUSTER, cluster="name")
@@ -145,7 +145,7 @@ def restore_past_keys(
 
     def submit() -> Operation:
         choice, warnings = choose_after_check(actor, target)
-        unverified = unverified_problems(row) if (row := _find_source(choice)) else ()
+        unverified = unusable_problems(row) if (row := _find_source(choice)) else ()
         require_accepted(actor, (*warnings, *unverified), accept)
         params = _build_params(choice) | {"cluster_id": cluster.etcd_id}
         if "point" in params:

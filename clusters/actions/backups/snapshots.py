@@ -27,6 +27,7 @@ from clusters.core.backups.manifest import FOLDER, SnapshotReason, snapshot_file
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.models import Operation, PlaceCopy, Snapshot
+from clusters.models.availability import is_on_disk
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
 from clusters.models.snapshot_capacity import get_keys_in_use, get_keys_of_cut_overs
@@ -119,7 +120,7 @@ def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
     row = get_snapshot(snapshot_id)
     if damage := confirm_damage(Path(settings.PANEL_HOME) / FOLDER, row.key):
         raise damage
-    if not row.is_here:
+    if not is_on_disk(row):
         raise NotFoundError(
             say("This snapshot is stored only at a backup destination."),
             code="snapshot_away",

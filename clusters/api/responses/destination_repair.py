@@ -7,9 +7,10 @@ from clusters.queries.backups.destination_repair import DestinationRepair
 
 @derived_from(DestinationRepair)
 class DestinationRepairAnswer(Answer):
-    """The faulty files of each cluster's last drill, by their paths there."""
+    """Damaged copies and the files of each cluster's last drill, by their paths."""
 
     files = described("The panel can copy these again.")
     lost = described("The panel no longer has these. Take a new snapshot.")
+    unreadable = described("Manifests of other panels that are missing or damaged.")
     pending = described("A worker has yet to write these.")
     needs_passphrase = described("A request without `passphrase` is refused.")

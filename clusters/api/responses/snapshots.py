@@ -51,7 +51,11 @@ class SnapshotAnswer(Answer):
     proven_at = described("When a test restore verified the snapshot.")
     path = described("The file, below ETCDPANEL_HOME.")
     is_here = described("False: the snapshot is stored only at backup destinations.")
-    damaged_places = described("The `places` whose copy a download found damaged.")
+    damaged_places = described("The `places` whose copy is damaged or missing.")
+    availability = described(
+        "`here`: an intact file is on the panel's disk. `fetchable`: only a "
+        "destination has one. `lost`: none is left."
+    )
     is_coming = described("It is being copied to the panel's disk.")
     places = described("Backup destinations that have a copy.")
     manifest = described("The manifest stored next to the file, as JSON.")
@@ -63,6 +67,7 @@ class PlaceAnswer(Answer):
 
     address = described("A folder, s3://BUCKET/FOLDER or az://CONTAINER/FOLDER.")
     endpoint = described("URL of the S3 server or Azure Blob service.")
+    faulty_files = described("The paths of the files that are damaged or unreadable.")
     account = described("The storage account of an Azure container; otherwise empty.")
     machine_identity = described("It uses the identity of the panel's machine.")
     sas_expires_at = described("When its SAS token expires, if the token says so.")

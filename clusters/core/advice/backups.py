@@ -4,7 +4,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from clusters.core.advice import drills
+from clusters.core.advice import damaged_copies, drills
+from clusters.core.advice.damaged_copies import DamagedCopy
 from clusters.core.advice.drills import DrillFacts
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.clock import DAY, format_date, format_time
@@ -32,6 +33,7 @@ LABELS = {
     "destination_failing": say("destination failing"),
     SAS_EXPIRING: say("SAS token expiring"),
     "key_copy_newer": say("CA keys not saved"),
+    damaged_copies.FAULTY_COPIES: damaged_copies.LABEL,
     **drills.LABELS,
 }
 _HOUR = 3600
@@ -69,6 +71,7 @@ class Destination:
     copied: Mapping[str, float] = field(default_factory=dict)
     late_changes: Collection[str] = ()
     newer_keys: Collection[str] = ()
+    damaged: Mapping[str, Sequence[DamagedCopy]] = field(default_factory=dict)
     near_sas_expiry: float | None = None
 
 
@@ -208,6 +211,8 @@ def _copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
             uuid=facts.uuid,
         )
         yield _finding("key_copy_newer", what, Remedy(text=do))
+    if damaged := place.damaged.get(facts.uuid):
+        yield damaged_copies.judge_damaged_copies(damaged)
     if place.near_sas_expiry and (facts.newest or facts.interval_hours):
         yield expiring_sas(name, place.near_sas_expiry)
     if place.failure:

@@ -10,6 +10,11 @@ from clusters.core.text import Text, say
 
 # The next step is a repair of the destination, or a new snapshot.
 FILES_FAULTY, FILES_LOST = "drill_files_faulty", "drill_files_lost"
+UNREADABLE = say(
+    "These manifests are missing or cannot be read, so their snapshots are not listed. "
+    "The data file beside each may be intact: decrypt it with age if necessary, and "
+    "upload it as a snapshot."
+)
 
 
 def is_repairable(file: FaultyFile) -> bool:

@@ -3,7 +3,13 @@
 import re
 from dataclasses import dataclass, field
 
+from clusters.core.errors import BackendError
+from clusters.core.text import NOTHING, Text, say
+
 MARKER_FILE, KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
+KEY_FILE_DIFFERS, KEY_FILE_IN_USE = "key_file_differs", "key_file_in_use"
+# With these errors, a new panel cannot open the destination's copies.
+UNOPENABLE_CODES = (KEY_FILE_DIFFERS, KEY_FILE_IN_USE, "place_empty", "place_unknown")
 # age's header for a passphrase, then a nonce, an identity of 74 characters and a tag.
 _BINARY = re.compile(
     rb"age-encryption\.org/v1\n-> scrypt (?P<salt>[A-Za-z0-9+/]{22}) \d+\n"
@@ -11,6 +17,15 @@ _BINARY = re.compile(
     re.DOTALL,
 )
 _ARMORED = b"-----BEGIN AGE ENCRYPTED FILE-----"
+
+
+def key_file_error(advice: Text = NOTHING) -> BackendError:
+    text = say(
+        "The file {name} is missing, or differs from the panel's copy. A new panel may "
+        "be unable to open the copies, so nothing is written there.",
+        name=KEY_FILE,
+    )
+    return BackendError(text, code=KEY_FILE_DIFFERS, advice=advice)
 
 
 def is_well_formed(content: bytes) -> bool:

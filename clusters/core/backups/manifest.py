@@ -7,6 +7,7 @@ the snapshot's consistency and how to create a similar cluster.
 import re
 import uuid
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, fields
 from enum import StrEnum
 from typing import Any, Self
@@ -226,6 +227,15 @@ class Manifest:
             return cls(**known)
         except TypeError as error:
             raise ValueError("no manifest of a snapshot") from error
+
+
+def parse_key(key: str) -> tuple[int, float] | None:
+    """Return the revision and the Unix time that a snapshot's key shows."""
+    found = re.search(r"/(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z-r(\d{1,19})", key)
+    with suppress(ValueError):
+        if found:
+            return int(found[5]), parse_time("{}T{}:{}:{}Z".format(*found.groups()))
+    return None
 
 
 def get_snapshot_id(key: str) -> uuid.UUID:

@@ -4,7 +4,7 @@ A name never selects an abandoned branch, nor older data than the last restore g
 Repeating a restore by name gives the same data, unless a newer backup exists.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from clusters.core.backups.history import Branch, History
 from clusters.core.backups.manifest import Manifest, SnapshotReason
@@ -13,9 +13,14 @@ _AROUND_RESTORE = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.AFTER_RESTORE)
 
 
 def find_named(history: History) -> Manifest | None:
-    """Return None if the cluster has no backup of the data that it last served."""
-    if found := next(filter(None, map(_find_on, history.live)), None):
-        return found
+    """Return None if the cluster has no backup of the data that it last served.
+
+    A lost snapshot is returned only if there is no other, so that an error names it.
+    """
+    for lost in (history.lost, ()):
+        found = (_find_on(branch, lost) for branch in history.live)
+        if first := next(filter(None, found), None):
+            return first
     state, current = history.state, history.current
     if state and current and (state.is_restored or current.reset):
         return None if current.reset else state.restored
@@ -39,12 +44,14 @@ def find_last_before_loss(history: History, snapshot: Manifest) -> Manifest | No
     return find_last_before_reset(history, snapshot) or dropped
 
 
-def _find_on(branch: Branch) -> Manifest | None:
-    own = _backups(branch)
+def _find_on(branch: Branch, lost: Collection[str] = ()) -> Manifest | None:
+    own = [one for one in _backups(branch) if one.key not in lost]
     restored = [
         one
         for one in (_backups(branch.parent) if branch.parent else ())
-        if one.revision == branch.fork and one.order <= branch.fork_order
+        if one.revision == branch.fork
+        and one.order <= branch.fork_order
+        and one.key not in lost
     ]
     return (
         _newest([one for one in own if one.reason not in _AROUND_RESTORE])

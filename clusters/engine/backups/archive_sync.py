@@ -17,6 +17,7 @@ from django.db.models import Model
 from django.utils import timezone
 
 from clusters import models
+from clusters.backups.checksum import verify_checksum
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.panel_archive import read_chunks, write_archive
 from clusters.core.backups.panel_archives import (
@@ -27,7 +28,6 @@ from clusters.core.backups.panel_archives import (
 )
 from clusters.core.errors import BackendError
 from clusters.disk import translate_os_errors
-from clusters.engine.backups.copier import verify_checksum
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.models import Installation, Operation, Place
 from clusters.models.database_dump import dump_database
@@ -104,7 +104,7 @@ class ArchiveSync:
         self._may_write = may_write  # reads the destination's epoch
 
     def index(self) -> None:
-        """Record what is there. If the last upload is not the newest, one is due."""
+        """Record what is there. One is due if the last upload is gone or cut short."""
         row = self._rows.get()
         if not (row.approved_for_archives or row.archive_count):
             return
@@ -114,7 +114,9 @@ class ArchiveSync:
             written_at = datetime.strptime(archives[-1].time, TIME_FORMAT).replace(
                 tzinfo=UTC
             )
-            if archives[-1].name == (row.last_archive or {}).get("name"):
+            known, name = row.last_archive or {}, archives[-1].name
+            size = self._files.get_listed_size(name)
+            if (name, size) == (known.get("name"), known.get("size", size)):
                 last = row.last_archive
         self._rows.update(
             archive_count=len(archives), archived_at=written_at, last_archive=last

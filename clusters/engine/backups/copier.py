@@ -1,10 +1,9 @@
 """Upload, download and delete snapshot copies at a backup destination."""
 
 import fcntl
-import hashlib
 import logging
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
@@ -13,16 +12,20 @@ from pathlib import Path
 from django.db.models import QuerySet
 from django.utils import timezone
 
+from clusters.backups.checksum import ChecksumError, verify_checksum
 from clusters.backups.destination import SnapshotDestination
+from clusters.backups.destination_errors import DAMAGED_COPY_CODES, MISSING, is_damage
+from clusters.backups.downloads import Observer, download_snapshot
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError
+from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
-from clusters.models.snapshot import NEEDS_DOWNLOAD
+from clusters.models.availability import ABSENT
 from clusters.models.snapshot_capacity import get_keys_in_use
 from clusters.models.snapshot_damage import record_damage
 
@@ -31,8 +34,6 @@ log = logging.getLogger(__name__)
 _CHUNK_BYTES = 1 << 20
 # Reading back every copy would double the traffic cost.
 _READ_BACK_INTERVAL = timedelta(days=1)
-# Error codes that mean a bad copy rather than an unreachable destination.
-DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 
 
 def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
@@ -49,8 +50,23 @@ def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
 
 def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
     """Return the copies that are needed on the panel's disk."""
-    wanted = Snapshot.objects.filter(NEEDS_DOWNLOAD)
+    wanted = Snapshot.objects.to_download()
     return PlaceCopy.usable().filter(place=destination, snapshot__in=wanted)
+
+
+def pending_evictions(destination: Place) -> QuerySet[PlaceCopy]:
+    """Return the copies to read back, so that the disk cap can remove the file."""
+    copies = PlaceCopy.usable().filter(place=destination, replaces_original=True)
+    return copies.filter(snapshot__in=Snapshot.copyable().filter(pinned=False))
+
+
+def read_back(
+    files: SnapshotDestination, manifest: Manifest, interrupter: Interrupter
+) -> None:
+    """Raise BackendError unless the copy has the manifest's checksum."""
+    chunks = verify_checksum(files.read_chunks(manifest.key), manifest.sha256)
+    for _chunk in interrupter.wrap(chunks):
+        pass
 
 
 class SnapshotCopier:
@@ -79,17 +95,10 @@ class SnapshotCopier:
             if not pending.exists():
                 return
             manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
-            self._catalog.folder.discard_partial(row.key)
-            chunks = verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
             try:
-                self._catalog.folder.save(
-                    manifest, self._pace.wrap(chunks), self._pace.check
-                )
+                self._fetch(manifest)
             except BackendError as error:
-                if error.code not in {*DAMAGED_COPY_CODES, "snapshot_damaged"}:
-                    raise
-                log.warning("%s at %s: %s", row, self._destination, error.text)
-                pending.update(is_damaged=True)
+                self._record_damage(pending, error)
                 return
             rows = Snapshot.objects.filter(pk=row.pk)
             rows.update(is_here=True, wanted_here=False, fetched_at=timezone.now())
@@ -97,6 +106,44 @@ class SnapshotCopier:
             if manifest.damaged:
                 log.warning("%s was damaged; its copy has replaced it", row)
                 self._catalog.clear_damage(row.key)
+
+    def _fetch(self, manifest: Manifest) -> None:
+        folder = self._catalog.folder
+        room = folder.free() + folder.measure_downloads(manifest.key)
+        if room >= 2 * manifest.size + DISK_NEEDED:
+            download_snapshot(self._files, manifest, folder, Observer(self._pace.check))
+            return
+        folder.clean_up(manifest.key)  # only the decrypted file fits
+        chunks = verify_checksum(self._files.read_chunks(manifest.key), manifest.sha256)
+        folder.save(manifest, self._pace.wrap(chunks), self._pace.check)
+
+    def _record_damage(self, copies: QuerySet[PlaceCopy], error: BackendError) -> None:
+        """Mark the copy that could not be read, and raise any other error."""
+        if not is_damage(error):
+            raise error
+        log.warning("%s: %s", copies.first(), error.text)
+        absence = {"listed_size": ABSENT} if error.code == MISSING else {}
+        copies.update(is_damaged=True, **absence)
+
+    def evict_next(self) -> bool:
+        """Remove a local file if its copy is intact; return whether any was waiting."""
+        if (copy := pending_evictions(self._destination).first()) is None:
+            return False
+        row, own = copy.snapshot, PlaceCopy.objects.filter(pk=copy.pk)
+        try:
+            read_back(self._files, Manifest.from_json(row.manifest), self._pace)
+        except BackendError as error:
+            self._record_damage(own, error)
+            return True
+        self._files.require_key_file()
+        if self.index.read(row.key):  # a new panel needs the manifest too
+            still = pending_evictions(self._destination).filter(pk=copy.pk)
+            rows = Snapshot.objects.filter(copies__in=still)
+            rows.update(is_here=False, is_settled=False)
+        else:  # the next listing reads and replaces it
+            own.update(manifest_size=None)
+        own.update(replaces_original=False, compared_at=timezone.now())
+        return True
 
     def delete_removed(self) -> None:
         """Delete the copies of deleted snapshots, unless another panel needs them."""
@@ -112,6 +159,12 @@ class SnapshotCopier:
         self._pace.check()
         self._catalog.repair_manifest(row.key)
         manifest = self._catalog.folder.manifest(row.key)
+        if manifest is None and self._catalog.folder.measure(row.key) not in {
+            None,
+            row.size,
+        }:
+            record_damage(row.key)
+            return False
         if manifest is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
             raise BackendError(
                 say(
@@ -125,7 +178,9 @@ class SnapshotCopier:
             return False
         chunks = verify_checksum(self._read(row.key), manifest.sha256)
         try:
-            self._files.save(manifest, self._pace.wrap(chunks), Installation.mark())
+            size = self._files.save(
+                manifest, self._pace.wrap(chunks), Installation.mark()
+            )
         except ChecksumError:
             log.warning("%s is damaged, so it is not copied", row)
             record_damage(row.key)
@@ -134,7 +189,9 @@ class SnapshotCopier:
             self._files.remove(row.key)  # or it would be indexed as new
             return False
         copy, _ = PlaceCopy.objects.get_or_create(
-            place=self._destination, snapshot=row, defaults={"pinned": manifest.pinned}
+            place=self._destination,
+            snapshot=row,
+            defaults={"pinned": manifest.pinned, "listed_size": size},
         )
         if self._needs_read_back(row):
             self._read_back(copy, manifest)
@@ -152,11 +209,7 @@ class SnapshotCopier:
     def _read_back(self, copy: PlaceCopy, manifest: Manifest) -> None:
         """Read a copy back: a server may accept an upload but store other bytes."""
         try:
-            downloaded = verify_checksum(
-                self._files.read_chunks(manifest.key), manifest.sha256
-            )
-            for _chunk in self._pace.wrap(downloaded):
-                pass
+            read_back(self._files, manifest, self._pace)
         except (BackendError, Interrupted) as error:
             code = error.code if isinstance(error, BackendError) else ""
             # Without upload checksums, only a copy that was read back counts.
@@ -186,20 +239,3 @@ def _lock_folder(folder: Path) -> Iterator[None]:
         yield
     finally:
         os.close(handle)
-
-
-class ChecksumError(BackendError):
-    """The data's SHA-256 differs from that in its manifest."""
-
-
-def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
-    """Yield the chunks, then raise ChecksumError if their SHA-256 differs."""
-    digest = hashlib.sha256()
-    for chunk in chunks:
-        digest.update(chunk)
-        yield chunk
-    if sha256 and digest.hexdigest() != sha256:
-        text = say(
-            "The data read back from the destination differs from the data written."
-        )
-        raise ChecksumError(text, code="copy_altered")

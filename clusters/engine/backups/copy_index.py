@@ -10,8 +10,12 @@ from django.db import transaction
 from django.db.models import F, QuerySet
 
 from clusters.backups.destination import SnapshotDestination, StoredManifest
+from clusters.backups.object_stores import ListedFile
+from clusters.engine.backups.copy_inspection import is_manifest_intact
 from clusters.engine.backups.interruption import Interrupter
 from clusters.models import Cluster, Installation, Place, PlaceCopy, Snapshot
+from clusters.models.availability import ABSENT, is_here, is_on_disk
+from clusters.models.panel_state import may_make_changes
 
 _CLOCK_SKEW = timedelta(minutes=15)
 
@@ -32,24 +36,88 @@ class CopyIndex:
         self._files = files
         self._interrupter = interrupter
 
-    def refresh(self) -> None:
-        """List the destination and read new or changed manifests."""
-        remote = self._files.manifest_times()
-        known = dict(self._destination.copies.values_list("snapshot__key", "pinned"))
+    def refresh(self) -> set[str]:
+        """List the destination, and check each file that is new or has changed.
+
+        Return the keys of the snapshots whose manifest is missing or unreadable.
+        """
+        remote, unreadable = self._files.list_snapshots(), set()
+        rows = self._destination.copies.select_related("snapshot")
+        known = {copy.snapshot.key: copy for copy in rows}
         for key in known.keys() - remote.keys():
-            self._destination.copies.filter(snapshot__key=key).delete()
-        listed = self._destination.listed_at
+            self._record_absence(known[key])
         for key in sorted(remote, key=lambda key: key.rpartition("/")[2], reverse=True):
             self._interrupter.check()
-            has_changed = listed is None or remote[key] > listed - _CLOCK_SKEW
-            if has_changed or known.get(key) is None:
-                self.read(key)
+            (data, manifest), copy = remote[key], known.get(key)
+            is_readable = manifest is not None
+            if manifest and self._has_changed(copy, manifest):
+                copy = (found := self.read(key)) or copy
+                is_readable = found is not None
+            if not is_readable:
+                unreadable.add(key)
+            if copy:
+                self._check_copy(copy, data, manifest, is_readable=is_readable)
+        return unreadable
 
-    def read(self, key: str) -> None:
-        """Update the index from one manifest. This can cancel a pending deletion."""
+    def _record_absence(self, copy: PlaceCopy) -> None:
+        """Keep the copy as damaged if that is a loss, which must be reported.
+
+        Another panel may have deleted its own copy, or one that this panel knows only
+        from a backup of its database (it has no `listed_size` then).
+        """
+        row, was_own = (
+            copy.snapshot,
+            not copy.is_foreign and copy.listed_size is not None,
+        )
+        if was_own and may_make_changes() and not (row.deleted_at or is_here(row)):
+            copy.record_size(ABSENT, is_complete=False)
+        else:
+            copy.delete()
+
+    def _has_changed(self, copy: PlaceCopy | None, manifest: ListedFile) -> bool:
+        listed = self._destination.listed_at
+        return (
+            copy is None
+            or listed is None
+            or manifest.modified > listed - _CLOCK_SKEW
+            or manifest.size != copy.manifest_size
+        )
+
+    def _check_copy(
+        self,
+        copy: PlaceCopy,
+        data: ListedFile | None,
+        manifest: ListedFile | None,
+        *,
+        is_readable: bool,
+    ) -> None:
+        if manifest is None and copy.is_foreign:  # its owner is deleting it
+            copy.delete()
+            return
+        size = manifest.size if manifest and is_readable else None
+        if size != copy.manifest_size:
+            PlaceCopy.objects.filter(pk=copy.pk).update(manifest_size=size)
+        if data is None:
+            copy.record_size(ABSENT, is_complete=False)
+        # With an unreadable manifest, the data may have another key too.
+        elif data.size != copy.listed_size or not is_readable:
+            path = self._files.data_path(copy.snapshot.key)
+            is_complete = self._files.is_complete(path, copy.snapshot.size)
+            copy.record_size(data.size, is_complete=is_complete)
+
+    def read(self, key: str) -> PlaceCopy | None:
+        """Update the index from one manifest; return None if that is damaged.
+
+        This can cancel a pending deletion.
+        """
         stored = self._files.read_stored_manifest(key)
-        if stored is not None and stored.manifest.key == key:
-            self._record(key, stored)
+        if stored is None or stored.manifest.key != key:
+            return None
+        copy = self._record(key, stored)
+        is_intact = copy.is_foreign or is_manifest_intact(
+            stored.manifest, copy.snapshot
+        )
+        return copy if is_intact else None
 
     def write_pins(self) -> None:
         for copy in unwritten_pins(self._destination).select_related("snapshot"):
@@ -58,7 +126,7 @@ class CopyIndex:
             PlaceCopy.objects.filter(pk=copy.pk).update(pinned=copy.snapshot.pinned)
 
     @transaction.atomic
-    def _record(self, key: str, stored: StoredManifest) -> None:
+    def _record(self, key: str, stored: StoredManifest) -> PlaceCopy:
         new = Snapshot.of(key, stored.manifest)
         new.is_here = False
         Snapshot.objects.bulk_create([new], ignore_conflicts=True)
@@ -69,14 +137,16 @@ class CopyIndex:
             copy.is_foreign = _is_foreign(row, stored)
         pinned = stored.manifest.pinned
         changed_remotely = pinned not in {copy.pinned, row.pinned}
+        is_only_theirs = copy.is_foreign and not is_on_disk(row)
         if changed_remotely and pinned:
             rows.update(pinned=True, deleted_at=None, is_settled=False)
-        elif changed_remotely and copy.pinned and copy.is_foreign and not row.is_here:
+        elif changed_remotely and copy.pinned and is_only_theirs:
             rows.update(pinned=False, is_settled=False)  # its owner has unpinned it
         if copy.is_foreign:  # no user has accepted the warning
             rows.update(deleted_at=None)
         copy.pinned = pinned
         copy.save(update_fields=["pinned", "is_foreign"])
+        return copy
 
 
 def _is_foreign(row: Snapshot, stored: StoredManifest) -> bool:
@@ -87,4 +157,4 @@ def _is_foreign(row: Snapshot, stored: StoredManifest) -> bool:
     if stored.panel:
         return stored.panel != Installation.mark()
     clusters = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
-    return not (row.is_here or row.deleted_at or row.cluster_uuid in clusters)
+    return not (is_on_disk(row) or row.deleted_at or row.cluster_uuid in clusters)

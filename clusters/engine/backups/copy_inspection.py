@@ -9,9 +9,10 @@ from dataclasses import dataclass, replace
 
 from django.utils import timezone
 
+from clusters.backups.destination_errors import MISSING, is_damage
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.backups.change_log import LOG_DAMAGED, Segment
+from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.faulty_files import describe_untested, faulty_files_error
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
@@ -19,14 +20,21 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
-from clusters.engine.backups.copier import DAMAGED_COPY_CODES
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.key_sync import read_key_backup
-from clusters.models import ChangeSegment, Cluster, Installation, Place, Snapshot
+from clusters.models import (
+    ChangeSegment,
+    Cluster,
+    Installation,
+    Place,
+    PlaceCopy,
+    Snapshot,
+)
+from clusters.models.availability import is_here
+from clusters.models.change_log import SegmentCopy
 from clusters.models.key_backups import current_backups
 from clusters.models.key_files import load_key_files, store_found_key_file
 
-_BAD_FILE_CODES = (*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged")
 # A segment that waited for its upload interval may arrive after a later one.
 _UPLOAD_SECONDS = 30
 ARCHIVE_UNTESTED = say("The panel's archive was not tested.")
@@ -97,9 +105,8 @@ class CopyInspector:
     def inspect(self) -> Inspection:
         """List the destination, and read its small files."""
         # Another panel's retention may delete that panel's copies.
-        own = self._snapshots.filter(
-            copies__place=self._place, copies__is_foreign=False
-        )
+        copies = PlaceCopy.usable().filter(place=self._place, is_foreign=False)
+        own = self._snapshots.filter(copies__in=copies)
         keys = set(own.values_list("key", flat=True))
         copied = self._segments.filter(places=self._place, is_foreign=False)
         segments = {row.segment for row in copied.only("name")}
@@ -116,6 +123,8 @@ class CopyInspector:
                 *self._find_missing_segments(segments),
                 *(self._check_tls_keys(paths) if had_tls_keys else ()),
             )
+        if faults:  # the listing reads all manifests, and replaces what it can
+            Place.objects.filter(pk=self._place.pk).update(listed_at=None)
         not_compared = key_file.not_compared + newest.not_compared
         return Inspection(faults, not_compared, newest.archive)
 
@@ -136,15 +145,22 @@ class CopyInspector:
         """Record what reading a copy showed, for the disk cap and for downloads."""
         self._place.copies.filter(snapshot__key=key).update(is_damaged=is_damaged)
 
+    def forget_archive(self) -> None:
+        """Have the next sync write a new archive."""
+        Place.objects.filter(pk=self._place.pk).update(last_archive=None)
+
     def find_segment_fault(
         self, segment: Segment, error: BackendError
     ) -> FaultyFile | None:
         """Do as `find_snapshot_fault`; a merge deletes segments too."""
-        row = self._segments.filter(name=segment.name, is_damaged=False).first()
+        row = self._segments.restorable().filter(name=segment.name).first()
         if _is_missing(error) and (row is None or row.is_foreign):
             return None
         if row is None and self._is_replaced(segment):
             return None
+        if not _is_missing(error):
+            copy = SegmentCopy.objects.filter(place=self._place, changesegment=row)
+            copy.update(is_damaged=True)
         path = self._files.segment_path(self._uuid, segment.name)
         return _build_fault(path, row, error)
 
@@ -268,12 +284,13 @@ class CopyInspector:
     def _find_missing_snapshots(
         self, keys: Collection[str], paths: Collection[str]
     ) -> Iterator[FaultyFile]:
-        for key, is_here in self._snapshots.values_list("key", "is_here"):
+        here = set(self._snapshots.here().values_list("key", flat=True))
+        for key in self._snapshots.values_list("key", flat=True):
             data, manifest = self._files.data_path(key), self._files.manifest_path(key)
             if key in keys and data not in paths:
-                yield _missing(data, is_here=is_here)
+                yield _missing(data, has_original=key in here)
             if key in keys and manifest not in paths:  # the row has its content
-                yield _missing(manifest, is_here=is_here or data in paths)
+                yield _missing(manifest, has_original=key in here or data in paths)
 
     def _find_damaged_manifests(self) -> Iterator[FaultyFile]:
         """One that the index lacks counts only if it is the newest."""
@@ -295,18 +312,18 @@ class CopyInspector:
         listed = set(self._list_segments())
         window = RestoreWindow(listed, ())
         ends = {one.log: one.first for one in sorted(copied)}
-        rows = self._segments.filter(is_damaged=False, is_foreign=False)
+        rows = self._segments.restorable().filter(is_foreign=False)
         due = timezone.now().timestamp() - _UPLOAD_SECONDS
-        for row in rows.only("name", "is_here", "held_until").order_by("until"):
+        for row in rows.defer("activity").order_by("until"):
             if (one := row.segment) in listed:
                 continue
             run = window.find_run(one.log, one.last)
             is_covered = one.is_mismatch or (run and run.start < one.first)
             has_later_copy = one.first <= one.last < ends.get(one.log, 0)
-            is_due = row.is_here and row.held_until < due
+            is_due = is_here(row) and row.held_until < due
             if one in copied or (has_later_copy and is_due and not is_covered):
                 path = self._files.segment_path(self._uuid, row.name)
-                yield _missing(path, is_here=row.is_here)
+                yield _missing(path, has_original=is_here(row))
 
     def _expects_tls_keys(self) -> bool:
         own = self._place.key_copies.filter(cluster_uuid=self._uuid, is_foreign=False)
@@ -319,21 +336,19 @@ class CopyInspector:
             yield FaultyFile(name=path, fault=fault, is_here=True)
 
 
-def _missing(path: str, *, is_here: bool) -> FaultyFile:
-    return FaultyFile(name=path, fault=FileFault.MISSING, is_here=is_here)
+def _missing(path: str, *, has_original: bool) -> FaultyFile:
+    return FaultyFile(name=path, fault=FileFault.MISSING, is_here=has_original)
 
 
 def _is_missing(error: BackendError) -> bool:
     """Tell a missing file from a damaged one, and raise any other error."""
-    if error.code not in _BAD_FILE_CODES:
+    if not is_damage(error):
         raise error
-    return error.code == "copy_missing"
+    return error.code == MISSING
 
 
 def _build_fault(
     path: str, row: Snapshot | ChangeSegment | None, error: BackendError
 ) -> FaultyFile:
     fault = FileFault.MISSING if _is_missing(error) else FileFault.DAMAGED
-    is_damaged = isinstance(row, Snapshot) and row.manifest.get("damaged")
-    is_here = bool(row and row.is_here and not is_damaged)
-    return FaultyFile(name=path, fault=fault, is_here=is_here)
+    return FaultyFile(name=path, fault=fault, is_here=bool(row and is_here(row)))

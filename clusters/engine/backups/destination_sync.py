@@ -14,23 +14,30 @@ from django.db.models import QuerySet
 from django.utils import timezone
 
 from clusters.backups.change_log_destination import ChangeLogDestination
-from clusters.backups.destination_errors import UNSUPPORTED
+from clusters.backups.destination_errors import DAMAGED_COPY_CODES, UNSUPPORTED
 from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.backups.key_file import KEY_FILE
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.engine import epochs
 from clusters.engine.backups.archive_sync import ArchiveSync, has_pending_archive
 from clusters.engine.backups.copier import (
-    DAMAGED_COPY_CODES,
     SnapshotCopier,
     pending_deletions,
     pending_downloads,
+    pending_evictions,
     pending_uploads,
 )
 from clusters.engine.backups.copy_index import unwritten_pins
-from clusters.engine.backups.copy_repair import CopyRepair, repair_marker
+from clusters.engine.backups.copy_repair import (
+    CopyRepair,
+    dequeue_repair,
+    pending_repairs,
+    repair_marker,
+)
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupted, Interrupter
+from clusters.engine.backups.key_file_check import check_key_file
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.backups.segment_copies import (
     SegmentCopier,
@@ -83,6 +90,8 @@ def _is_due(destination: Place, now: datetime) -> bool:
     work = (
         pending_uploads(destination),
         pending_deletions(destination),
+        pending_evictions(destination),
+        *pending_repairs(destination),
         unwritten_pins(destination),
         ChangeSegment.pending_uploads(destination, _SEGMENT_GRACE_SECONDS),
     )
@@ -178,10 +187,11 @@ def _sync_with_fallback(
 
 
 class _Sync:
-    """One sync: downloads, repairs, index, keys, archives, deletions, pins, uploads.
+    """One sync: downloads, index, keys, archives, deletions, pins, uploads, repairs.
 
     A failed part does not stop the next; the first error is raised at the end. An
     earlier failure stays on the destination until a copy succeeds or all work is done.
+    With another key file there, the sync ends after the downloads.
     A panel that may not make changes stops after the index.
     """
 
@@ -214,6 +224,7 @@ class _Sync:
                         destination, files, self._catalog, interrupter
                     ).download(copy.snapshot)
             self._repeat(self._segments(files).download, interrupter)
+            self._check_key_file(files)
         # A newly requested download interrupts even a running upload.
         newly_wanted = pending_downloads(destination).exclude(
             pk__in=[copy.pk for copy in wanted]
@@ -230,20 +241,32 @@ class _Sync:
             repair = CopyRepair(destination, files, self._catalog, interrupter)
             with self._collect_errors():
                 self._repair(files, repair)
+            copier = SnapshotCopier(destination, files, self._catalog, interrupter)
             self._update(
                 files,
                 repair,
-                SnapshotCopier(destination, files, self._catalog, interrupter),
+                copier,
                 ArchiveSync(destination, files, interrupter, home, may_write),
             )
             segments = self._segments(files)
-            self._repeat(
-                lambda: may_make_changes() and segments.update() and may_write(),
-                interrupter,
-            )
+            for step in (segments.update, repair.replace_next, copier.evict_next):
+                self._repeat(partial(self._write, files, step), interrupter)
+            if may_make_changes():
+                repair.request_originals()
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
+
+    def _check_key_file(self, files: RepairableDestination) -> None:
+        try:
+            check_key_file(self._destination, files)
+        finally:
+            if KEY_FILE in (self._destination.files_to_repair or ()):
+                dequeue_repair(self._destination, KEY_FILE)
+
+    def _write(self, files: ChangeLogDestination, step: Callable[[], bool]) -> bool:
+        """Run a step that changes the destination; return whether to repeat it."""
+        return may_make_changes() and step() and self._may_write(files)
 
     def _repair(self, files: RepairableDestination, repair: CopyRepair) -> None:
         """Try each file once, so that one that is refused blocks nothing.
@@ -255,7 +278,7 @@ class _Sync:
                 return
             with self._collect_errors():
                 repair.repair(path)
-            repair.dequeue(path)
+            dequeue_repair(self._destination, path)
 
     def _update(
         self,
@@ -271,18 +294,21 @@ class _Sync:
         with files.one_listing():
             # First, so that no snapshot is offered for a restore without its keys.
             index_keys(self._destination, files)
-            with self._collect_errors():
-                repair.restore_manifests()
-            copier.index.refresh()
+            unreadable = copier.index.refresh()
             segments.index(known_segments)
             archives.index()
-            _update_destination(self._destination, listed_at=began)
+            with self._collect_errors():
+                unreadable -= repair.replace_manifests(unreadable if may_write else ())
+            paths = _name_unreadable_files(self._destination, files, unreadable)
+            _update_destination(
+                self._destination, listed_at=began, unreadable_files=paths or None
+            )
             if wanted_at:
                 own.filter(listing_wanted_at=wanted_at).update(listing_wanted_at=None)
             if not may_write:
                 return
             with self._collect_errors():
-                files.clean_up()
+                files.clean_up(partial(_is_obsolete, self._destination))
         with self._collect_errors():
             write_keys(self._destination, files)
         with self._collect_errors():
@@ -319,6 +345,8 @@ class _Sync:
         """Read the epoch, record the panel's, and return whether it makes changes."""
         if not _renew(self._destination):
             raise Interrupted
+        if may_make_changes():
+            files.require_key_file()
         if epochs.read_destination_epoch(self._destination, files):
             with self._collect_errors():  # deletions must still free a full disk
                 epochs.record_at_destination(self._destination, files)
@@ -368,6 +396,25 @@ class _Sync:
         if not self._errors:
             self._errors.append(error)
             _record_failure(self._destination, error)
+
+
+def _name_unreadable_files(
+    destination: Place, files: ChangeLogDestination, keys: set[str]
+) -> list[str]:
+    """Leave out the manifests that this sync deletes, or writes with their data."""
+    rows = Snapshot.objects.filter(key__in=keys)
+    copied = pending_uploads(destination) | Snapshot.objects.exclude(deleted_at=None)
+    handled = rows.filter(pk__in=copied).values_list("key", flat=True) if keys else ()
+    return sorted(map(files.manifest_path, keys.difference(handled)))
+
+
+def _is_obsolete(destination: Place, key: str) -> bool:
+    """Return whether this panel has copied a later snapshot, and does not know this."""
+    cluster_uuid = key.partition("/")[0]
+    own = PlaceCopy.usable().filter(place=destination, is_foreign=False)
+    later = own.filter(snapshot__cluster_uuid=cluster_uuid, snapshot__key__gt=key)
+    is_known = Snapshot.objects.filter(key=key, deleted_at=None).exists()
+    return later.exists() and not is_known
 
 
 def open_destination(destination: Place) -> RepairableDestination:

@@ -97,7 +97,7 @@ def find_snapshot_file(key: str, advice_if_away: Text) -> tuple[Path, str]:
             code="snapshot_missing",
             advice=USE_A_COPY,
         )
-    if not PlaceCopy.usable().filter(snapshot__key=key, place__code="").exists():
+    if not PlaceCopy.objects.reachable().filter(snapshot__key=key).exists():
         raise ConflictError(status, code="snapshot_away", advice=advice_if_away)
     advice = say("Try again in a moment.")
     raise ConflictError(status, code=SNAPSHOT_DOWNLOADING, advice=advice)

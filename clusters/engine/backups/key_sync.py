@@ -131,10 +131,11 @@ def _import_records(backup: KeyBackup) -> None:
 
 def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> None:
     found = _load(files, cluster_uuid)
+    own = destination.key_copies.filter(cluster_uuid=cluster_uuid, is_foreign=False)
     if found is None:
         log.warning("The TLS keys of %s at %s are damaged.", cluster_uuid, destination)
+        own.update(is_written=False)
         return
-    own = destination.key_copies.filter(cluster_uuid=cluster_uuid, is_foreign=False)
     if own.exists():  # `write_keys` merges the two
         own.exclude(digest=found.backup.digest()).update(is_written=False)
         return

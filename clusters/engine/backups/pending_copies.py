@@ -2,7 +2,7 @@
 
 from clusters.core.advice.backups import MAX_LAG_SECONDS
 from clusters.engine.backups.copier import pending_uploads
-from clusters.models import ChangeSegment, Place, Snapshot
+from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
 from clusters.models.history import load_history
 
 
@@ -19,4 +19,4 @@ def has_current_copies(place: Place, cluster_uuid: str) -> bool:
         return False
     branches = load_history(cluster_uuid).live
     keys = [one.key for branch in branches for one in branch.snapshots]
-    return place.copies.filter(snapshot__key__in=keys).exists()
+    return PlaceCopy.usable().filter(place=place, snapshot__key__in=keys).exists()

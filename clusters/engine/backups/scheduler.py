@@ -33,6 +33,7 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
+from clusters.models.availability import SnapshotQuerySet
 from clusters.models.compiled import compiled_once
 from clusters.models.credentials import LoginLostError
 from clusters.models.event import LogLine
@@ -244,7 +245,7 @@ def start_due_verification() -> int:
 
 
 def _verify_one(schedules: QuerySet[SnapshotSchedule]) -> int:
-    now, local = timezone.now(), _current_snapshots().filter(is_here=True)
+    now, local = timezone.now(), _current_snapshots().here()
     owners = set(local.order_by().values_list("cluster_uuid", flat=True).distinct())
     if not owners:
         return 0
@@ -308,7 +309,7 @@ def _find_verified_clusters(now: datetime) -> set[str]:
     return set(rows.order_by().values_list("cluster_uuid", flat=True))
 
 
-def _current_snapshots() -> QuerySet[Snapshot]:
+def _current_snapshots() -> SnapshotQuerySet[Snapshot]:
     """Leave out those that a migration's target had before its cut-over."""
     rows = Snapshot.taken.filter(deleted_at=None)
     switched = ClusterMigration.objects.filter(switched_at__isnull=False)

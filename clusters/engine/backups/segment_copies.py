@@ -11,26 +11,25 @@ from django.db.models import QuerySet
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.change_log_destination import ChangeLogDestination
+from clusters.backups.destination_errors import MISSING, is_damage
 from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.errors import BackendError
-from clusters.engine.backups.copier import DAMAGED_COPY_CODES
-from clusters.engine.backups.copy_inspection import open_read_only
 from clusters.engine.snapshot_catalog.change_logs import removable_segments
 from clusters.models import ChangeRecorder, ChangeSegment, Place
-from clusters.models.change_log import discard_damaged, mark_damaged
+from clusters.models.change_log import SegmentCopy, discard_damaged, record_if_lost
 
 log = logging.getLogger(__name__)
 
 # Segments are small, so a transfer takes about one round trip.
 _THREADS, _BATCH = 8, 64
 
-_BAD_FILE_CODES = {*DAMAGED_COPY_CODES, LOG_DAMAGED}
-_DAMAGED_CODES = _BAD_FILE_CODES - {"copy_missing"}
-_Copy = ChangeSegment.places.through
+# The cluster's UUID and the segment's name.
+_Key = tuple[str, str]
 
 
 def pending_segment_downloads(destination: Place) -> QuerySet[ChangeSegment]:
-    return destination.segments.filter(wanted_here=True, is_here=False)
+    copied = SegmentCopy.objects.usable().filter(place=destination)
+    return ChangeSegment.objects.to_download().filter(copies__in=copied)
 
 
 class SegmentCopier:
@@ -41,29 +40,54 @@ class SegmentCopier:
     ) -> None:
         self._destination, self._files, self._root = destination, files, root
 
-    def load_copies(self) -> dict[tuple[str, str], int]:
-        """Map the cluster UUID and name of each known copy to its segment's ID."""
-        copies = self._destination.segments.values_list("cluster_uuid", "name", "pk")
-        return {(uuid, name): pk for uuid, name, pk in copies}
+    def load_copies(self) -> dict[_Key, SegmentCopy]:
+        copies = self._destination.segment_copies.select_related("changesegment")
+        rows = copies.defer("changesegment__activity")
+        return {(c.changesegment.cluster_uuid, c.changesegment.name): c for c in rows}
 
-    def index(self, known: Mapping[tuple[str, str], int]) -> None:
+    def index(self, known: Mapping[_Key, SegmentCopy]) -> None:
         """Load `known` before the listing, or a newer copy would be forgotten."""
         found = self._files.list_segments()
-        self._forget([known[key] for key in known.keys() - found])
-        if not (new := found - known.keys()):
-            return
+        self._forget([known[key].changesegment_id for key in known.keys() - found])
+        new = found.keys() - known.keys()
+        copies = self._add(new) if new else known
+        listed = [(copies[key], found[key]) for key in copies.keys() & found]
+        self._check_sizes({c: size for c, size in listed if size != c.listed_size})
+        # A new copy may be intact, where all earlier files were damaged.
+        ids = {copies[key].changesegment_id for key in new & copies.keys()}
+        given_up = ChangeSegment.objects.given_up()
+        retried = ids.intersection(given_up.values_list("pk", flat=True) if ids else ())
+        given_up.filter(pk__in=retried).update(
+            is_damaged=False, is_here=False, wanted_here=True
+        )
+
+    def _add(self, new: set[_Key]) -> dict[_Key, SegmentCopy]:
         recorded = set(map(str, ChangeRecorder.objects.values_list("pk", flat=True)))
         for is_foreign in (False, True):
             names = (key for key in new if (key[0] not in recorded) == is_foreign)
             ChangeSegment.add_names(names, is_here=False, is_foreign=is_foreign)
         rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "pk")
-        self._remember(ids := [pk for uuid, name, pk in rows if (uuid, name) in new])
-        # A new copy may be intact, where all earlier ones were damaged.
-        given_up = ChangeSegment.objects.filter(is_damaged=True)
-        retried = set(given_up.values_list("pk", flat=True)).intersection(ids)
-        given_up.filter(pk__in=retried).update(
-            is_damaged=False, is_here=False, wanted_here=True
-        )
+        self._remember({pk: None for uuid, name, pk in rows if (uuid, name) in new})
+        return self.load_copies()
+
+    def _check_sizes(self, sizes: Mapping[SegmentCopy, int]) -> None:
+        """A segment that was never read has no known size, so a change fetches it."""
+        copies = {copy.changesegment: copy for copy in sizes}
+
+        def check(row: ChangeSegment) -> bool:
+            path = self._files.segment_path(row.cluster_uuid, row.name)
+            if row.size:
+                return self._files.is_complete(path, row.size)
+            return sizes[copies[row]] > 0
+
+        with ThreadPoolExecutor(_THREADS) as threads:
+            results = list(threads.map(check, copies))
+        for (row, copy), is_complete in zip(copies.items(), results, strict=True):
+            if not row.size and copy.listed_size is not None:
+                ChangeSegment.objects.filter(pk=row.pk).update(wanted_here=True)
+            copy.record_size(sizes[copy], is_complete=is_complete)
+            if not is_complete:
+                record_if_lost(row)
 
     def update(self) -> bool:
         """Upload a batch, or else delete one; return whether there was any.
@@ -71,8 +95,9 @@ class SegmentCopier:
         Uploads go first, so a merged segment arrives before its parts are deleted.
         """
         rows = list(ChangeSegment.pending_uploads(self._destination)[:_BATCH])
-        failures = self._transfer(self._upload, rows)
-        self._remember([row.pk for row in rows if row not in failures])
+        sizes: dict[int, int | None] = {}
+        failures = self._transfer(lambda r: sizes.update({r.pk: self.upload(r)}), rows)
+        self._remember(sizes)
         for row in [row for row in failures if failures[row].code == LOG_DAMAGED]:
             discard_damaged(row.cluster_uuid, row.segment)
             del failures[row]
@@ -86,42 +111,25 @@ class SegmentCopier:
         return bool(rows)
 
     def download(self) -> bool:
-        """Download a batch of the requested segments; return whether there was any."""
+        """Download a batch of the requested segments; return whether there was any.
+
+        A damaged copy is marked and not tried again. The destination is not at fault.
+        """
         rows = list(pending_segment_downloads(self._destination)[:_BATCH])
         failures = self._transfer(self._download, rows)
         for row in (row for row in rows if row not in failures):
             fields = {"size": row.size, "activity": row.activity}
             ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
         for row, error in failures.items():
-            if error.code == "copy_missing":
+            if error.code == MISSING:
                 self._forget([row.pk])
-            elif error.code in _DAMAGED_CODES:
-                self._download_elsewhere(row, error)
+            elif is_damage(error):
+                log.warning("%s at %s: %s", row, self._destination, error.text)
+                row.copies.filter(place=self._destination).update(is_damaged=True)
+                record_if_lost(row)
             else:
                 raise error
         return bool(rows)
-
-    def _download_elsewhere(self, row: ChangeSegment, damage: BackendError) -> None:
-        """Use another destination's copy, or give up a segment that has no intact one.
-
-        Raise `damage` while a copy cannot be read. A missing copy counts as unreadable,
-        since its disk may not be mounted.
-        """
-        is_undecided = False
-        for other in row.places.exclude(pk=self._destination.pk):
-            try:
-                chunks = open_read_only(other).read_segment(row.cluster_uuid, row.name)
-                size, activity = self._folder(row).receive(row.segment, chunks)
-            except BackendError as error:
-                is_undecided |= error.code not in _DAMAGED_CODES
-                continue
-            log.warning("%s at %s: %s", row, self._destination, damage.text)
-            fields = {"size": size, "activity": activity.as_json()}
-            ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
-            return
-        if is_undecided:
-            raise damage
-        mark_damaged(row.cluster_uuid, [row.segment])
 
     def _transfer(
         self, call: Callable[[ChangeSegment], None], rows: Sequence[ChangeSegment]
@@ -132,7 +140,7 @@ class SegmentCopier:
             try:
                 # Each further call would wait as long for an unreachable server.
                 for error in list(failures.values()):
-                    if error.code not in _BAD_FILE_CODES:
+                    if not is_damage(error):
                         raise error
                 call(row)
             except BackendError as error:
@@ -143,9 +151,10 @@ class SegmentCopier:
                 list(threads.map(attempt, rows))
         return failures
 
-    def _upload(self, row: ChangeSegment) -> None:
+    def upload(self, row: ChangeSegment) -> int:
+        """Return the size of the stored file."""
         content = self._folder(row).read_bytes(row.segment)
-        self._files.save_segment(row.cluster_uuid, row.name, content)
+        return self._files.save_segment(row.cluster_uuid, row.name, content)
 
     def _remove(self, row: ChangeSegment) -> None:
         self._files.remove_segment(row.cluster_uuid, row.name)
@@ -159,10 +168,13 @@ class SegmentCopier:
     def _folder(self, row: ChangeSegment) -> ChangeLogFolder:
         return ChangeLogFolder(self._root, row.cluster_uuid)
 
-    def _remember(self, ids: Sequence[int]) -> None:
-        copies = [_Copy(changesegment_id=pk, place=self._destination) for pk in ids]
+    def _remember(self, sizes: Mapping[int, int | None]) -> None:
+        copies = [
+            SegmentCopy(changesegment_id=pk, place=self._destination, listed_size=size)
+            for pk, size in sizes.items()
+        ]
         with suppress(IntegrityError):  # a row was deleted; the next sync repeats this
-            _Copy.objects.bulk_create(copies, ignore_conflicts=True)
+            SegmentCopy.objects.bulk_create(copies, ignore_conflicts=True)
 
     def _forget(self, ids: Sequence[int]) -> None:
         self._destination.segments.remove(*ids)

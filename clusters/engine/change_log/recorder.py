@@ -94,6 +94,7 @@ class Recorder:
         deadline = time.monotonic() + _REOPEN_SECONDS
         try:
             files = open_destination(destination)
+            files.require_key_file()
             epochs.read_destination_epoch(destination, files)
             copier = SegmentCopier(destination, files, self._catalog.folder.root)
             while time.monotonic() < deadline and may_make_changes():

@@ -41,12 +41,15 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.scheduler import start_base_snapshot
 from clusters.engine.change_log.leases import LEASE_DURATION
-from clusters.engine.change_log.previous_panel import find_later_run, require_listings
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
 from clusters.engine.health.threads import database_slot
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.snapshot_catalog.change_logs import measure_logs
+from clusters.engine.snapshot_catalog.previous_panel import (
+    find_later_run,
+    require_listings,
+)
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.keyspace.change_stream import ChangeStream
 from clusters.models import ChangeRecorder, ChangeSegment

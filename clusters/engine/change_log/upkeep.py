@@ -52,7 +52,7 @@ class LogUpkeep:
         self._row, self._snapshots, self._pace = row, catalog.folder, pace
         self._cluster = str(row.pk)
         self._folder = ChangeLogFolder(catalog.folder.root, self._cluster)
-        self._local = ChangeSegment.usable(self._cluster).filter(is_here=True)
+        self._local = ChangeSegment.usable(self._cluster).here()
 
     def run(self) -> None:
         if self._row.schedule.upload_seconds == DEFAULT_UPLOAD_SECONDS:
@@ -113,8 +113,8 @@ class LogUpkeep:
             rows.exclude(name=merged.name).update(deleted_at=timezone.now())
 
     def _verify(self, run: Run) -> None:
-        rows = ChangeSegment.objects.filter(
-            cluster_uuid=self._cluster, name__startswith=run.log, is_damaged=False
+        rows = ChangeSegment.objects.restorable().filter(
+            cluster_uuid=self._cluster, name__startswith=run.log
         )
         verified = rows.aggregate(last=Max("verified_revision"))["last"] or 0
         for base, following in pairwise(run.intact_bases):
@@ -126,7 +126,7 @@ class LogUpkeep:
         source, expected = map(self._snapshots.manifest, (base.key, following.key))
         segments = run.select(base.revision, following.revision)
         rows = ChangeSegment.of(self._cluster, segments)
-        is_local = not rows.filter(is_here=False).exists()
+        is_local = not rows.off_disk().exists()
         if not (is_local and source and expected):
             return
         changes = partial(self._folder.read_events, segments)

@@ -1,31 +1,26 @@
 """Download a drill's files, in slices that stay within a task's time limit."""
 
-import hashlib
-import os
 import shutil
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections import deque
+from collections.abc import Iterable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from contextlib import closing
-from functools import partial
-from pathlib import Path
-from typing import IO
 
 from django.db import connection
 from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
+from clusters.backups.checksum import ChecksumError, verify_checksum
 from clusters.backups.destination_errors import MISSING
+from clusters.backups.downloads import Observer, download_file, download_snapshot
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import DRILL, GAP, FaultyFile, FileFault
-from clusters.core.errors import BackendError, Unavailable
+from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.disk import translate_os_errors
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine import shutdown
-from clusters.engine.backups.copier import verify_checksum
 from clusters.engine.backups.copy_inspection import (
     ARCHIVE_UNTESTED,
     CopyInspector,
@@ -40,7 +35,7 @@ SLICE_SECONDS = 60.0
 # Segments are uploaded in parallel and merged, so one listing may show a false gap.
 GAP_PAUSE_SECONDS, _GAP_LISTINGS = 2.0, 3
 _MAX_LISTINGS = 20
-_THREADS, _CHUNK_BYTES, _POLL_SECONDS = 8, 1 << 20, 0.1
+_THREADS, _POLL_SECONDS = 8, 0.1
 _OUTAGE_CODES = ("place_silent", "place_failed")
 
 
@@ -106,6 +101,7 @@ class _Download:
         self._files, uuid = open_read_only(place), str(self._cluster.pk)
         self._inspector = CopyInspector(place, self._files, uuid, work.pace)
         self._log = ChangeLogFolder(work.folder.root, uuid)
+        self._observer = Observer(work.pace, work.require_space, self._advance)
         self._until = time.monotonic() + SLICE_SECONDS
 
     def run(self) -> bool:
@@ -180,80 +176,41 @@ class _Download:
             self._work.progress.faulty.append(segment.name)
 
     def _check_archive(self, name: str, sha256: str) -> None:
-        work, files = self._work, self._files
-        path = work.folder.root / "archive"
+        work = self._work
+
+        def check(chunks: Iterable[bytes]) -> None:
+            deque(verify_checksum(chunks, sha256), maxlen=0)
+
         try:
-            with translate_os_errors(work.folder.root):
-                read = partial(files.read_archive, name)
-                self._continue_file(path, read, *files.stat_archive(name))
-                with path.open("rb") as file:
-                    found = hashlib.file_digest(file, "sha256").hexdigest()
-            if found != sha256:
-                fault = FaultyFile(name=name, fault=FileFault.DAMAGED, is_here=True)
-                work.update_report(files=(*work.report.files, fault))
+            path = work.folder.root / "archive"
+            download_file(self._files, name, path, self._observer, check)
+        except ChecksumError:
+            fault = FaultyFile(name=name, fault=FileFault.DAMAGED, is_here=True)
+            work.update_report(files=(*work.report.files, fault))
+            self._inspector.forget_archive()
         except BackendError as error:
             if error.code != MISSING:  # newer archives may have replaced it
                 raise
             work.progress.notes.append(ARCHIVE_UNTESTED.as_json())
-        path.unlink(missing_ok=True)
         work.progress.archive = []
 
     def _fetch_snapshot(self) -> None:
         work, source = self._work, self._work.source
         if work.folder.manifest(source.key):
             return
-        path = work.folder.root / work.folder.data(source.key).name
         try:
-            with translate_os_errors(work.folder.root):
-                read = partial(self._files.read_stored, source.key)
-                self._continue_file(path, read, *self._files.stat_snapshot(source.key))
-                work.folder.discard_partial(source.key)
-                with path.open("rb") as file:
-                    stored = iter(partial(file.read, _CHUNK_BYTES), b"")
-                    chunks = verify_checksum(self._files.decrypt(stored), source.sha256)
-                    work.folder.save(source, work.paced(chunks), work.pace)
+            download_snapshot(self._files, source, work.folder, self._observer)
             self._inspector.mark_copy(source.key, is_damaged=False)
         except BackendError as error:
             work.pace()
-            path.unlink(missing_ok=True)
             self._add_fault(
                 self._inspector.find_snapshot_fault(source.key, error), error
             )
-        path.unlink(missing_ok=True)
 
-    def _continue_file(
-        self,
-        path: Path,
-        read: Callable[[int], Generator[bytes]],
-        size: int,
-        version: str,
-    ) -> None:
-        """Append the stored bytes: decryption cannot begin in the middle of a file."""
-        work = self._work
-        work.pace()
-        is_same = version == work.progress.version and path.exists()
-        work.progress.version = version
-        with path.open("r+b" if is_same else "wb") as file:
-            start = file.seek(0, os.SEEK_END)
-            if 0 < size <= start:  # a proxy may answer HEAD with length 0
-                return
-            work.require_space(size - start)
-            try:
-                self._append(file, read(start), size)
-            except Unavailable as error:
-                if file.tell() == start:
-                    raise
-                raise _UnfinishedError from error
-
-    def _append(self, file: IO[bytes], chunks: Generator[bytes], size: int) -> None:
-        work = self._work
-        with closing(chunks):
-            for chunk in work.paced(chunks):
-                self._count(file.write(chunk))
-                work.job.progress(
-                    {"current": file.tell(), "total": size, "unit": "bytes"}
-                )
-                self._check_time()
+    def _advance(self, size: int, current: int, total: int) -> None:
+        self._count(size)
+        self._work.job.progress({"current": current, "total": total, "unit": "bytes"})
+        self._check_time()
 
     def _add_fault(self, fault: FaultyFile | None, error: BackendError) -> None:
         """Without a fault, retention or a merge has deleted the file: choose again."""

@@ -33,9 +33,8 @@ class Progress:
     revision: int = 0
     segments: list[str] = field(default_factory=list)
     ttl_segments: list[str] = field(default_factory=list)
-    # The segments that could not be read, and the version of the file in download.
+    # The segments that could not be read.
     faulty: list[str] = field(default_factory=list)
-    version: str = ""
     # The name and the SHA-256 of the panel's archive, until it has been read.
     archive: list[str] = field(default_factory=list)
     # Messages about files that could not be checked.
@@ -63,6 +62,7 @@ class Workspace:
         self._path = self.folder.root / "progress.json"
         stored = read_json(self._path)
         self.report = DrillReport.from_json(stored.pop("report", {"passed": False}))
+        stored.pop("version", None)  # of 0.6.0
         self.progress = Progress(**stored)
 
     @property

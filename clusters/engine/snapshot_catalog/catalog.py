@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any
 
 from django.db import transaction
-from django.db.models import Q
 from django.utils import timezone
 
 from clusters.backups.folder import SnapshotFolder
@@ -19,6 +18,7 @@ from clusters.core.errors import BackendError
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import Text, say
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, index_segments
+from clusters.engine.snapshot_catalog.previous_panel import report_lost_bases
 from clusters.engine.snapshot_catalog.retention import (
     apply_retention,
     spare_newest_data,
@@ -36,19 +36,20 @@ from clusters.models import (
     Snapshot,
     SnapshotSchedule,
 )
-from clusters.models.change_log import load_window, record_damage_gap
+from clusters.models.availability import Availability, get_availability, is_on_disk
 from clusters.models.clock_guard import check_clock
 from clusters.models.folder_identity import require_folder
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.panel_state import may_make_changes
-from clusters.models.snapshot import IS_DAMAGED, NEEDS_DOWNLOAD, STAYS_LOCAL
+from clusters.models.snapshot import STAYS_LOCAL
 from clusters.models.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
     get_keys_in_use,
     load_snapshots_by_cluster,
 )
+from clusters.models.snapshot_damage import record_damage
 
 log = logging.getLogger(__name__)
 
@@ -82,7 +83,7 @@ class SnapshotCatalog:
         if (free := self.folder.free()) >= needed:
             return free
         self._read_protections()
-        rows = Snapshot.objects.filter(STAYS_LOCAL, is_here=True, deleted_at=None)
+        rows = Snapshot.objects.on_disk().filter(STAYS_LOCAL, deleted_at=None)
         rows = rows.filter(copies=None).exclude(key__in={keep, *get_keys_in_use()})
         for key in rows.order_by("taken_at").values_list("key", flat=True):
             if free < needed and spare_newest_data({key}):
@@ -150,9 +151,8 @@ class SnapshotCatalog:
 
     def find_local(self, key: str) -> Manifest | None:
         """Return a snapshot's manifest, unless its file must be downloaded first."""
-        damaged = Snapshot.objects.filter(IS_DAMAGED, key=key, deleted_at=None)
-        has_copy = PlaceCopy.usable().filter(snapshot__in=damaged).exists()
-        return None if has_copy else self.folder.manifest(key)
+        is_replaced = Snapshot.objects.on_disk().to_download().filter(key=key).exists()
+        return None if is_replaced else self.folder.manifest(key)
 
     def request_download(self, key: str) -> Text | None:
         """Request a remote-only or damaged snapshot and return the download's status.
@@ -162,7 +162,7 @@ class SnapshotCatalog:
         require_folder(self.folder.root)
         self.repair_manifest(key)
         rows = Snapshot.objects.filter(key=key, deleted_at=None)
-        remote = rows.filter(Q(is_here=False) | IS_DAMAGED)
+        remote = rows.fetchable()
         copies = PlaceCopy.usable().filter(snapshot__in=remote)
         destinations = list(Place.objects.filter(copies__in=copies))
         if not destinations:
@@ -177,11 +177,11 @@ class SnapshotCatalog:
         return say("The snapshot is being copied to the panel's disk.")
 
     def repair_manifest(self, key: str) -> None:
-        """Write a manifest again from its row, if the file is damaged."""
+        """Write a manifest again from its row, if the file is damaged or gone."""
         if not self.folder.has_damaged_manifest(key):
             return
         with transaction.atomic():
-            rows = Snapshot.objects.filter(key=key, is_here=True, deleted_at=None)
+            rows = Snapshot.objects.on_disk().filter(key=key, deleted_at=None)
             if row := rows.select_for_update().first():
                 log.warning("The manifest of %s was damaged; writing it again", row)
                 manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
@@ -216,6 +216,7 @@ class SnapshotCatalog:
         self.folder.imports.expire(Operation.get_import_files)
         self._remove_partial_files()
         self.index()
+        self._check_sizes()
         with _logging_failure(SEGMENT_FOLDER):
             index_segments(self.folder.root)
         if not may_make_changes():
@@ -236,12 +237,19 @@ class SnapshotCatalog:
         apply_retention(clusters, self.max_bytes, logs, undecided, clock=clock)
         self._apply_pending_changes()
 
+    def _check_sizes(self) -> None:
+        rows = Snapshot.objects.here().filter(deleted_at=None)
+        for key, size in rows.values_list("key", "size"):
+            if self.folder.measure(key) not in {None, size}:
+                log.warning("The file of %s has the wrong size", key)
+                record_damage(key)
+
     def _read_protections(self) -> None:
         """Load pins and key-drop protections from the manifests.
 
         A manifest wins over its row, which may come from an older database.
         """
-        rows = Snapshot.objects.filter(is_here=True, is_settled=True, pinned=False)
+        rows = Snapshot.objects.on_disk().filter(is_settled=True, pinned=False)
         for key, dropped_at in rows.values_list("key", "manifest__keys_dropped_at"):
             found = self.folder.protections(key)
             if "pinned" in found:
@@ -274,17 +282,20 @@ class SnapshotCatalog:
         """
         require_folder(self.folder.root, writing=False)
         rows = Snapshot.objects.order_by()
-        known = dict(rows.values_list("key", "is_here"))
+        known = set(rows.values_list("key", flat=True))
+        local = set(rows.on_disk().values_list("key", flat=True))
         on_disk = self.folder.keys()
-        self._mark_missing({key for key, is_here in known.items() if is_here} - on_disk)
-        remote = {key for key, is_here in known.items() if not is_here}
-        for key in remote & on_disk:  # unless it is being evicted
+        if gone := local - on_disk:
+            for key in gone:
+                with _logging_failure(key):
+                    self.repair_manifest(key)
+            gone -= self.folder.keys()
+        self._mark_missing(gone)
+        for key in (known - local) & on_disk:  # unless it is being evicted
             rows.filter(key=key, is_settled=True).update(
                 is_here=True, wanted_here=False
             )
-        found = (
-            (key, self.folder.manifest(key)) for key in sorted(on_disk - known.keys())
-        )
+        found = ((key, self.folder.manifest(key)) for key in sorted(on_disk - known))
         new = [Snapshot.of(key, manifest) for key, manifest in found if manifest]
         Snapshot.objects.bulk_create(new, ignore_conflicts=True)
 
@@ -292,13 +303,9 @@ class SnapshotCatalog:
         """Mark files as missing locally; drop rows that have no copy either."""
         for key in gone:
             Snapshot.objects.filter(key=key).update(is_here=False)
-        without_files = Snapshot.objects.filter(
-            is_here=False, is_settled=True, copies=None
-        )
-        for row in without_files.filter(deleted_at=None):
-            if row.key in load_window(row.cluster_uuid).base_keys:
-                record_damage_gap(row.cluster_uuid)
-        without_files.delete()
+        without_files = Snapshot.objects.without_files().filter(is_settled=True)
+        awaited = report_lost_bases(without_files.filter(deleted_at=None))
+        without_files.exclude(key__in=awaited).delete()
 
     def _apply_pending_changes(self) -> None:
         """Apply pending deletions, then pins: writing a pin needs free space."""
@@ -315,7 +322,8 @@ class SnapshotCatalog:
             pinned=row.pinned,
             deleted_at__isnull=not row.deleted_at,
         )
-        is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
+        is_fetchable = get_availability(row) is Availability.FETCHABLE
+        is_evicted = is_fetchable and not (is_on_disk(row) or row.pinned)
         if row.deleted_at is None:
             self._update_manifest(row.key, pinned=row.pinned)
         if row.deleted_at is None and not is_evicted:
@@ -341,7 +349,7 @@ class SnapshotCatalog:
         }
         migrations = ClusterMigration.objects.filter(operation__in=running)
         busy |= set(map(str, migrations.values_list("source", flat=True)))
-        downloading = Snapshot.objects.filter(Q(wanted_here=True) | NEEDS_DOWNLOAD)
+        downloading = Snapshot.objects.to_download()
         for key in unfinished - set(downloading.values_list("key", flat=True)):
             if key.partition("/")[0] not in busy:
                 with _logging_failure(key):

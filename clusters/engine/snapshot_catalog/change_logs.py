@@ -1,7 +1,6 @@
 """Index the local segments, and delete those outside the window or over the cap."""
 
 from collections.abc import Iterator
-from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
@@ -20,7 +19,13 @@ from clusters.models import (
     Place,
     SnapshotSchedule,
 )
-from clusters.models.change_log import find_segments, load_bases, load_window
+from clusters.models.availability import SegmentQuerySet
+from clusters.models.change_log import (
+    discard_damaged,
+    find_segments,
+    load_bases,
+    load_window,
+)
 from clusters.models.history import load_history
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.snapshot_capacity import get_capped_clusters
@@ -34,22 +39,30 @@ _HOUR = 3600
 
 def index_segments(root: Path) -> None:
     """Match the index to the folder. Rows are read first, as for snapshots."""
-    rows = ChangeSegment.objects.values_list("cluster_uuid", "name", "is_here")
-    known = {(uuid, name): is_here for uuid, name, is_here in rows}
+    rows = ChangeSegment.objects.all()
+    known = set(rows.values_list("cluster_uuid", "name"))
+    local = set(rows.on_disk().values_list("cluster_uuid", "name"))
     clusters = (path.parent.name for path in root.glob(f"*/{SEGMENT_FOLDER}"))
     found = {(c, n) for c in clusters for n in ChangeLogFolder(root, c).list_names()}
-    for uuid, name in (key for key in known.keys() - found if known[key]):
-        gone = ChangeSegment.objects.filter(cluster_uuid=uuid, name=name)
-        gone.update(is_here=False)
-    for uuid, name in found - known.keys():
-        with suppress(FileNotFoundError):
-            size = (ChangeLogFolder(root, uuid).path / name).stat().st_size
+    for uuid, name in local - found:
+        rows.filter(cluster_uuid=uuid, name=name).update(is_here=False)
+    for uuid, name in found - known:
+        if (size := ChangeLogFolder(root, uuid).measure_file(name)) is not None:
             ChangeSegment.add_names([(uuid, name)], size=size)
     if known:
-        ChangeSegment.objects.filter(is_here=False, places=None).delete()
+        rows.without_files().delete()
+        _check_sizes(root)
 
 
-def removable_segments() -> QuerySet[ChangeSegment]:
+def _check_sizes(root: Path) -> None:
+    rows = ChangeSegment.objects.here().filter(deleted_at=None).exclude(size=0)
+    for row in rows.only("cluster_uuid", "name", "size"):
+        size = ChangeLogFolder(root, row.cluster_uuid).measure_file(row.name)
+        if size not in {None, row.size}:
+            discard_damaged(row.cluster_uuid, row.segment)
+
+
+def removable_segments() -> SegmentQuerySet[ChangeSegment]:
     """Select the deleted segments that nothing reads anymore."""
     kinds = (OperationKind.REWIND, OperationKind.RECOVER)
     reads_log = Q(kind__in=kinds) | Q(request__has_key="point")
@@ -66,7 +79,7 @@ def removable_segments() -> QuerySet[ChangeSegment]:
 
 def measure_logs(**filters: str) -> int:
     """Return the bytes that count toward the disk cap."""
-    rows = ChangeSegment.objects.filter(is_here=True, is_foreign=False, deleted_at=None)
+    rows = ChangeSegment.objects.on_disk().filter(is_foreign=False, deleted_at=None)
     return int(rows.filter(**filters).aggregate(total=Sum("size"))["total"] or 0)
 
 
@@ -126,7 +139,7 @@ class LogRetention:
                 self._begin_at(cluster, sum(at <= cutoff for at in times) - 1)
 
     def remove_files(self) -> None:
-        for old in removable_segments().filter(is_here=True):
+        for old in removable_segments().on_disk():
             ChangeLogFolder(self._root, old.cluster_uuid).remove(old.name)
 
     def shorten(self, room: int) -> Iterator[str]:

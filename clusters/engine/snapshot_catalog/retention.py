@@ -1,6 +1,7 @@
 """Apply retention and the disk cap to the snapshot index."""
 
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 
 from django.db import transaction
 from django.utils import timezone
@@ -44,7 +45,8 @@ def apply_retention(
 ) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
-    The cap removes only the local file of a snapshot that a destination has too.
+    The cap removes only the local file of a snapshot that a destination has too. If
+    retention must keep that snapshot, a sync first reads the copy back.
     Change logs are shortened first. Their bases and `undecided` do not expire, and
     nothing does while the `clock` says to wait.
     """
@@ -69,19 +71,54 @@ def apply_retention(
         else ()
     )
     room = max_bytes - measure_logs()
-    over = {o.key for o in select_over_cap(remaining, room, now.timestamp(), exempt)}
-    lost = _remove(expired, over) if expired or over else set()
+    over, needed = _select_over_cap(remaining, room, exempt, logs)
+    _request_read_back(needed)
+    lost = _remove(expired, over - needed) if expired or over else set()
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
     full = _find_full_clusters(SnapshotCapacity(remaining, max_bytes))
     losses = {CAPPED: capped, SHORTENED: shortened}
     _record_warnings(full, losses, has_clock_jumped=bool(clock.suspended))
 
 
+def _select_over_cap(
+    clusters: SnapshotsByCluster,
+    room: int,
+    exempt: Collection[str],
+    logs: LogRetention,
+) -> tuple[set[str], set[str]]:
+    """Return the files to remove, and those of them that retention must keep.
+
+    Such a file stays unless a working destination has a copy.
+    """
+    now, spared = timezone.now().timestamp(), set[str]()
+    while True:
+        entries = {
+            cluster: [replace(o, in_use=o.in_use or o.key in spared) for o in own]
+            for cluster, own in clusters.items()
+        }
+        if not (over := {o.key for o in select_over_cap(entries, room, now, exempt)}):
+            return set(), set()
+        needed = over - (spare_newest_data(over) - logs.base_keys)
+        copies = PlaceCopy.objects.reachable().filter(snapshot__key__in=needed)
+        if not (only := needed - set(copies.values_list("snapshot__key", flat=True))):
+            return over, needed
+        spared |= only
+
+
+def _request_read_back(keys: set[str]) -> None:
+    requested = PlaceCopy.objects.filter(replaces_original=True)
+    if set(requested.values_list("snapshot__key", flat=True)) - keys:
+        requested.exclude(snapshot__key__in=keys).update(replaces_original=False)
+    # Not one whose manifest has yet to be read or replaced.
+    copies = PlaceCopy.objects.reachable().exclude(manifest_size=None)
+    copies.filter(snapshot__key__in=keys).update(replaces_original=True)
+
+
 def _remove(expired: set[str], over: set[str]) -> set[str]:
     """Mark the rows; return those `over` the cap that were deleted without a copy."""
     copies = PlaceCopy.usable().filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
-    lost, now = spare_newest_data(over - copied), timezone.now()
+    lost, now = over - copied, timezone.now()
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
     rows.filter(key__in=copied).update(is_here=False, is_settled=False)
     deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those

@@ -62,6 +62,7 @@ from clusters.engine.steps.snapshots import (
 )
 from clusters.models import ChangeSegment, Operation, Place, PlaceCopy, Snapshot
 from clusters.models.change_log import (
+    SegmentCopy,
     TtlSources,
     discard_damaged,
     find_segments,
@@ -204,7 +205,7 @@ def _compare(
     if rival is None or is_known or survivors.is_behind(survivor, rival):
         return rival, ()
     last = survivors.find_last_segments(history, rival)
-    if ChangeSegment.of(survivor.cluster_uuid, last).filter(is_here=False).exists():
+    if ChangeSegment.of(survivor.cluster_uuid, last).off_disk().exists():
         return rival, last
     catalog, pace = job.backends.catalog, partial(_check_stop, job)
     if not last and rival.source and catalog.find_local(rival.source.key) is None:
@@ -244,14 +245,11 @@ def _find_obstacle(job: Job, observed: RewindState, outcome: Outcome | None) -> 
     if not isinstance(outcome, NotYet) or job.waited < DOWNLOAD_SECONDS:
         return NOTHING
     cluster = observed.source_key.partition("/")[0]
-    working = Place.objects.filter(code="")
+    snapshot = Snapshot.objects.to_download().filter(key=observed.source_key)
+    segments = ChangeSegment.objects.to_download().filter(cluster_uuid=cluster)
     downloads = (
-        PlaceCopy.usable().filter(
-            place__code="",
-            snapshot__key=observed.source_key,
-            snapshot__wanted_here=True,
-        ),
-        working.filter(segments__cluster_uuid=cluster, segments__wanted_here=True),
+        PlaceCopy.objects.reachable().filter(snapshot__in=snapshot),
+        SegmentCopy.objects.reachable().filter(changesegment__in=segments),
     )
     is_failing = Place.objects.exclude(code="").exists()
     is_stuck = is_failing and not any(rows.exists() for rows in downloads)

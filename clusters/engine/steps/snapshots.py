@@ -48,7 +48,7 @@ from clusters.models import (
     Operation,
     RevisionTime,
 )
-from clusters.models.operation import FOLLOWS_WRITES, OperationKind, Via
+from clusters.models.operation import AFTER_WRITES, OperationKind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
 _SKIPPED = say("no snapshot could be taken: {why}")
@@ -58,6 +58,8 @@ _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DISCONNECT: SnapshotReason.BEFORE_DELETE,
     OperationKind.RESTORE: SnapshotReason.BEFORE_RESTORE,
     OperationKind.RECOVER: SnapshotReason.RECOVERY,
+    # A drill takes the automatic snapshot that it holds up.
+    OperationKind.PROVE: SnapshotReason.SCHEDULED,
 }
 # The disk cap never blocks a restore, an undo or a recovery.
 _UNCAPPED = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
@@ -181,7 +183,9 @@ def _reason(job: Job) -> SnapshotReason:
 
 
 def _follows_writes(job: Job) -> bool:
-    return Operation.objects.filter(FOLLOWS_WRITES, pk=job.operation).exists()
+    return Operation.objects.filter(
+        pk=job.operation, request__has_key=AFTER_WRITES
+    ).exists()
 
 
 def _get_failed_sources(job: Job) -> tuple[str, ...]:

@@ -9,6 +9,8 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.actions.backups.destination_repair import repair_destination
+from clusters.core.backups.faulty_files import UNREADABLE
+from clusters.core.backups.key_file import KEY_FILE
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
     SYNC_TIMEOUT_SECONDS,
@@ -21,15 +23,16 @@ from clusters.queries.backups.destination_repair import (
     destination_repair,
     is_obsolete,
     is_syncing,
-    list_snapshot_commands,
+    list_next_commands,
 )
+from clusters.queries.texts import translate
 
 
 class Command(PanelCommand):
     """Waits for the copies, so that a drill can follow at once."""
 
     help = gettext_noop(
-        "Replace the files that a drill or a fetch found missing or damaged."
+        "Replace the files that are missing or damaged at a destination."
     )
     examples = ("offsite", "offsite --passphrase-file passphrase.txt")
     performs = repair_destination
@@ -55,8 +58,7 @@ class Command(PanelCommand):
             passphrase=read_file_option(args, "passphrase"),
             new_key_file=args.new_key_file,
         )
-        # A drill names no files at an empty destination.
-        needs_sync = paths or queries.destination_row(args.name).code == "place_empty"
+        needs_sync = paths or queries.destination_row(args.name).code
         if needs_sync:
             _wait(args.name)
         repair, row = destination_repair(args.name), queries.destination_row(args.name)
@@ -75,13 +77,16 @@ class Command(PanelCommand):
         lost = _("The panel no longer has these files. Take a new snapshot instead.")
         done = _("Copied again. Repeat the drill to test:")
         skipped = _("Not copied, because they were deleted or merged since the drill:")
-        obsolete = set(filter(is_obsolete, repair.files))
+        files = {*repair.files, *paths} - {*repair.lost, KEY_FILE}
+        files |= {KEY_FILE}.intersection(repair.files)
+        obsolete = set(filter(is_obsolete, files))
         groups = {
-            done: set(repair.files) - obsolete,
+            done: files - obsolete,
             skipped: obsolete,
             lost: set(repair.lost),
+            translate(UNREADABLE): set(repair.unreadable),
         }
-        has_added_key_file = set(paths) - {*repair.files, *repair.lost}
+        has_added_key_file = KEY_FILE in paths and KEY_FILE not in repair.files
         if has_added_key_file:
             self.print_line(_("The passphrase opens the key file."))
         for heading, names in groups.items():
@@ -89,10 +94,10 @@ class Command(PanelCommand):
                 self.print_line(heading)
             for name in sorted(names):
                 self.print_line(f"  {name}")
-        for command in list_snapshot_commands(repair.lost):
+        for command in list_next_commands(repair.lost):
             self.print_line(_("Next step: %s") % command)
-        if not (paths or repair.lost):
-            self.print_line(_("The last drills found no missing or damaged file here."))
+        if not (paths or repair.lost or repair.unreadable):
+            self.print_line(_("No file here is known to be missing or damaged."))
 
 
 def _wait(name: str) -> None:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
@@ -17,7 +18,9 @@ from clusters.core.advice.backups import (
     Event,
     Offsite,
 )
+from clusters.core.advice.damaged_copies import DamagedCopy
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
+from clusters.core.backups.key_file import UNOPENABLE_CODES
 from clusters.core.backups.sas_tokens import near_sas_expiry
 from clusters.core.text import Text
 from clusters.models import (
@@ -28,9 +31,11 @@ from clusters.models import (
     Installation,
     Operation,
     Place,
+    PlaceCopy,
     Snapshot,
 )
 from clusters.models.compiled import compiled_once
+from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.models.operation import (
     ACTIVE_STATES,
@@ -38,7 +43,6 @@ from clusters.models.operation import (
     IS_DRILL,
     OperationKind,
 )
-from clusters.models.snapshot import IS_COPYABLE
 from clusters.queries.advice.drills import load_drills
 
 all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
@@ -68,10 +72,17 @@ def load_backups(
         if hasattr(c, "snapshot_schedule")
     }
     recorded = [key for key, one in schedules.items() if one.continuous]
-    newest = _newest(list(by_key if places else schedules), deleted_at=None)
+    stored = Snapshot.taken.plausible().filter(deleted_at=None)
+    newest = _newest(list(by_key if places else schedules), stored)
     limit, keys = now - timedelta(seconds=COPY_GRACE), list(by_key) if places else []
-    due = _newest(keys, IS_COPYABLE, taken_at__lt=limit)
-    destinations = [_destination(one, by_key, list(due), recorded) for one in places]
+    due = _newest(keys, stored.copyable().filter(taken_at__lt=limit))
+    damaged = group_own_damage(places)
+    destinations = [
+        replace(
+            _destination(one, by_key, list(due), recorded), damaged=damaged[one.name]
+        )
+        for one in places
+    ]
     events: dict[str, dict[str, Any]] = defaultdict(dict)
     for pk, name, event in _events(clusters, recorded):
         events[str(pk)][name] = event
@@ -99,7 +110,9 @@ def load_offsite(facts: BackupFacts) -> Offsite:
     drilled = [d.report.snapshot for d in facts.drills if d.report and d.report.passed]
     is_verified = ~Q(proven_at=None) | Q(key__in=drilled)
     rows = Snapshot.taken.plausible().filter(cluster_uuid=facts.uuid)
-    found = rows.filter(deleted_at=None, copies__place__on_panel_disk=False).aggregate(
+    copies = PlaceCopy.usable().filter(place__on_panel_disk=False)
+    copies = copies.exclude(place__code__in=UNOPENABLE_CODES)
+    found = rows.filter(deleted_at=None, copies__in=copies).aggregate(
         copied=Max("taken_at"), verified=Max("taken_at", filter=is_verified)
     )
     return Offsite(**{name: at and at.timestamp() for name, at in found.items()})
@@ -113,11 +126,22 @@ def find_near_sas_expiry(place: Place) -> float | None:
     return near_sas_expiry(place.sas_token, timezone.now().timestamp())
 
 
-def _newest(keys: Sequence[str], *tests: Q, **where: object) -> dict[str, float]:
-    """Return when each cluster's newest matching snapshot was taken."""
+def group_own_damage(
+    places: Sequence[Place],
+) -> dict[str, dict[str, list[DamagedCopy]]]:
+    """Return this panel's damaged copies by destination and by cluster UUID."""
+    found: dict[str, dict[str, list[DamagedCopy]]] = {one.name: {} for one in places}
+    for copy in load_damaged_copies(places):
+        if not copy.is_foreign:
+            found[copy.destination].setdefault(copy.cluster_uuid, []).append(copy)
+    return found
+
+
+def _newest(keys: Sequence[str], rows: QuerySet[Snapshot]) -> dict[str, float]:
+    """Return when each cluster's newest snapshot among the rows was taken."""
     if not keys:
         return {}
-    rows = Snapshot.taken.plausible().filter(*tests, cluster_uuid__in=keys, **where)
+    rows = rows.filter(cluster_uuid__in=keys)
     found = rows.values_list("cluster_uuid").annotate(Max("taken_at"))
     return {key: at.timestamp() for key, at in found}
 
@@ -126,6 +150,7 @@ def _destination(
     place: Place, clusters: Mapping[str, Cluster], due: list[str], recorded: list[str]
 ) -> Destination:
     late, newer = set[str](), set[str]()
+    usable = PlaceCopy.usable().filter(place=place)
     if recorded:
         late = _uuids(ChangeSegment.pending_uploads(place, MAX_LAG_SECONDS))
     if place.approved_for_keys:
@@ -135,7 +160,7 @@ def _destination(
         created_at=place.created_at.timestamp(),
         is_offsite=not place.on_panel_disk,
         failure=destination_failure(place) if place.code else None,
-        copied=_newest(due, copies__place=place),
+        copied=_newest(due, Snapshot.taken.plausible().filter(copies__in=usable)),
         near_sas_expiry=find_near_sas_expiry(place),
         late_changes=late.intersection(recorded),
         newer_keys={key for key in newer if not clusters[key].taken_over_by},

@@ -1,15 +1,17 @@
-"""The faulty files that downloads and the last drills found at a destination."""
+"""The faulty files that listings, downloads and drills found at a destination."""
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.backups.faulty_files import is_repairable
-from clusters.core.backups.key_file import KEY_FILE
-from clusters.models import ChangeSegment, Cluster, Place, PlaceCopy, Snapshot
+from clusters.core.backups.key_file import KEY_FILE, KEY_FILE_DIFFERS
+from clusters.models import ChangeSegment, Cluster, Place, Snapshot
+from clusters.models.availability import is_here
+from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.encryption import DecryptionError
 from clusters.models.key_files import load_key_files
 from clusters.queries.backups.destinations import find_destination
@@ -19,49 +21,48 @@ from clusters.queries.backups.destinations import find_destination
 class DestinationRepair:
     """Damaged copies and the files of each cluster's last drill, by their paths.
 
-    The panel can copy `files` again, and no longer has the `lost` ones. A damaged copy
-    stops counting as lost once a newer snapshot is there. A worker has yet to write
-    the files that are `pending`.
+    The panel can copy `files` again, and no longer has the `lost` ones. It did not
+    write the `unreadable` manifests. A worker has yet to write the `pending` files.
     """
 
     files: tuple[str, ...]
     lost: tuple[str, ...]
     pending: tuple[str, ...]
     needs_passphrase: bool
+    unreadable: tuple[str, ...] = ()
 
 
 def destination_repair(name: str) -> DestinationRepair:
     place = find_destination(name)
     faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
-    copies = place.copies.filter(is_damaged=True, snapshot__deleted_at=None)
-    suffix = ".db.age" if place.is_encrypted else ".db"
-    newer = PlaceCopy.usable().filter(
-        place=place,
-        snapshot__in=Snapshot.taken.filter(deleted_at=None),
-        snapshot__cluster_uuid=OuterRef("snapshot__cluster_uuid"),
-        snapshot__taken_at__gt=OuterRef("snapshot__taken_at"),
-    )
-    rows = copies.annotate(has_newer=Exists(newer))
-    damaged = {k + suffix: n for k, n in rows.values_list("snapshot__key", "has_newer")}
-    files = damaged.keys() | {file.name for file in faulty if is_repairable(file)}
+    damaged = load_damaged_copies([place])
+    files = {one.path for one in damaged} | {f.name for f in faulty if is_repairable(f)}
     files = {path for path in files if not _is_original_lost(path)}
-    newest = {path for path, has_newer in damaged.items() if not has_newer}
+    if place.code == KEY_FILE_DIFFERS:
+        files.add(KEY_FILE)
+    lost = {one.path for one in damaged if one.is_lost} | {f.name for f in faulty}
     needs_passphrase = False
     with suppress(DecryptionError):  # the destination's status reports it
         needs_passphrase = KEY_FILE in files and load_key_files(place).needs_passphrase
     return DestinationRepair(
         files=tuple(sorted(files)),
-        lost=tuple(sorted(newest.union(file.name for file in faulty) - files)),
+        lost=tuple(sorted(lost - files)),
+        unreadable=tuple(sorted({*(place.unreadable_files or ())} - files - lost)),
         pending=tuple(place.files_to_repair or ()),
         needs_passphrase=needs_passphrase,
     )
 
 
-def list_snapshot_commands(paths: Iterable[str]) -> list[str]:
-    """Return the command for a new snapshot of each cluster that owns a path."""
-    owners = {path.partition("/")[0] for path in paths}
+def list_next_commands(lost: Collection[str]) -> list[str]:
+    """Return the commands that take new snapshots, and delete the lost ones."""
+    owners = {path.partition("/")[0] for path in lost}
     rows = Cluster.objects.order_by("name").values_list("pk", "name")
-    return [f"etcdpanel snapshot save {name}" for pk, name in rows if str(pk) in owners]
+    keys = [path.removesuffix(".age").removesuffix(".db") for path in lost]
+    snapshots = Snapshot.objects.lost().filter(key__in=keys, deleted_at=None)
+    return [
+        *(f"etcdpanel snapshot save {name}" for pk, name in rows if str(pk) in owners),
+        *(f"etcdpanel snapshot delete {str(row.pk)[:8]}" for row in snapshots),
+    ]
 
 
 def is_obsolete(path: str) -> bool:
@@ -74,10 +75,8 @@ def _is_original_lost(path: str) -> bool:
     rows = _select_rows(path)
     if rows is None or (row := rows.first()) is None:
         return False
-    if isinstance(row, ChangeSegment):
-        return row.is_damaged or not row.is_here
-    is_data = path.removesuffix(".age").endswith(".db")  # the row has the manifest
-    return is_data and (not row.is_here or bool(row.manifest.get("damaged")))
+    is_manifest = path.removesuffix(".age").endswith(".json")  # the row has that
+    return not (is_manifest or is_here(row))
 
 
 def _select_rows(path: str) -> QuerySet[Snapshot] | QuerySet[ChangeSegment] | None:

@@ -10,9 +10,10 @@ from clusters.core.backups.sas_tokens import sas_expiry
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
-from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
+from clusters.models import Cluster, Host, KeyCopy, Place, PlaceCopy, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
+from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate, translate_stored
 
@@ -22,8 +23,8 @@ class DestinationRow:
     """One backup destination.
 
     `usable` is None until the first sync; `waiting` counts snapshots not yet copied,
-    and files not yet repaired. `key_copies` counts the clusters whose CA keys it
-    stores, and `archives` the archives of this panel.
+    and files not yet repaired. `copies` leaves out the `faulty_files`. `key_copies`
+    counts the clusters whose CA keys it stores, and `archives` this panel's archives.
     """
 
     name: str
@@ -53,6 +54,7 @@ class DestinationRow:
     account: str = ""
     machine_identity: bool = False
     sas_expires_at: datetime | None = None
+    faulty_files: tuple[str, ...] = ()
 
     @property
     def credentials_note(self) -> str:
@@ -158,9 +160,13 @@ def destination_name_problems(name: str) -> tuple[Problem, ...]:
 
 
 def _row(destination: Place) -> DestinationRow:
-    totals = Snapshot.objects.filter(
-        copies__place=destination, deleted_at=None
-    ).aggregate(count=Count("pk"), size=Sum("size"))
+    usable = PlaceCopy.usable().filter(place=destination)
+    damaged = load_damaged_copies([destination])
+    coming = {one.path for one in damaged if not (one.obstacle or one.is_foreign)}
+    faulty = {one.path for one in damaged}.union(destination.unreadable_files or ())
+    totals = Snapshot.objects.filter(copies__in=usable, deleted_at=None).aggregate(
+        count=Count("pk"), size=Sum("size")
+    )
     location, creator = destination.address, destination.created_by
     expiry = sas_expiry(destination.sas_token)
     is_s3 = location.is_bucket and not location.is_azure
@@ -192,7 +198,8 @@ def _row(destination: Place) -> DestinationRow:
         copies=totals["count"],
         size=totals["size"] or 0,
         waiting=Snapshot.copyable().exclude(copies__place=destination).count()
-        + len(destination.files_to_repair or ()),
+        + len(coming.union(destination.files_to_repair or ())),
+        faulty_files=tuple(sorted(faulty)),
         looked_at=destination.looked_at,
         created_at=destination.created_at,
     )

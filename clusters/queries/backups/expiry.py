@@ -10,13 +10,16 @@ from clusters.core.backups.retention import RetentionEntry, predict_expiry
 from clusters.core.text import Text, say
 from clusters.models import Snapshot, SnapshotSchedule
 from clusters.models.change_log import load_window
+from clusters.models.snapshot_damage import find_lost_keys
 
 
 def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
     """Return expiry times by snapshot key, for these existing clusters."""
     taken: dict[str, list[RetentionEntry]] = defaultdict(list)
-    for row in Snapshot.objects.filter(cluster_uuid__in=clusters, deleted_at=None):
-        taken[row.cluster_uuid].append(row.as_taken())
+    rows = Snapshot.objects.filter(cluster_uuid__in=clusters, deleted_at=None)
+    lost = find_lost_keys(rows)
+    for row in rows:
+        taken[row.cluster_uuid].append(row.as_taken(is_lost=row.key in lost))
     foreign = Snapshot.objects.filter(
         cluster_uuid__in=clusters, copies__is_foreign=True
     )

@@ -42,10 +42,10 @@ def _count(point: Choice) -> tuple[int, UnknownLeases] | None:
         find_ttl_sources(source, revision, point.at),
     )
     files = ChangeSegment.of(uuid, {*segments, *ttl_sources.segments})
-    rows = list(files.values_list("size", "is_here"))
+    sizes = list(files.here().values_list("size", flat=True))
     size = sum(one.size for one in (source, *ttl_sources.snapshots))
-    size += sum(row[0] for row in rows)
-    if size > _MAX_BYTES or not all(row[1] for row in rows):
+    size += sum(sizes)
+    if size > _MAX_BYTES or len(sizes) < files.count():
         return None
     snapshots = SnapshotFolder(get_snapshot_root())
     changes = partial(ChangeLogFolder(snapshots.root, uuid).read_events, segments)

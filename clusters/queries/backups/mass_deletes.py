@@ -18,6 +18,7 @@ from clusters.core.errors import PanelError
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.plan import StepKind
 from clusters.models import ChangeSegment, Cluster, StepRecord
+from clusters.models.availability import is_here
 from clusters.models.restores import find_last_restore
 from clusters.models.step import StepState
 from clusters.queries.backups.recorded_changes import get_snapshot_root
@@ -95,7 +96,7 @@ def _load(cluster_uuid: str, since: float, until: float) -> Iterator[_Second]:
     is_quick = _is_quick(activity)
     for row, counts in activity.items():
         exact: tuple[_Second, ...] = ()
-        if is_quick and row.is_here:
+        if is_quick and is_here(row):
             with suppress(PanelError, OSError):  # merged meanwhile, or damaged
                 exact = _read(cluster_uuid, row.segment)
         yield from exact or (_Second(at, n) for at, _, n in counts if n)
@@ -142,7 +143,7 @@ def _count_restored(
     if not count:
         return 0
     rows = {row for one in periods for row in _find_segments(cluster_uuid, *one)}
-    if _is_quick(rows) and all(row.is_here for row in rows):
+    if _is_quick(rows) and all(map(is_here, rows)):
         segments = sorted((row.segment for row in rows), key=lambda one: one.first)
         with suppress(PanelError, OSError):
             puts, returned = _count_puts(cluster_uuid, tuple(segments), *periods[0])

@@ -30,8 +30,9 @@ from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import CheckupEvidence, Cluster, Snapshot
+from clusters.models.availability import is_here
 from clusters.models.history import load_history
-from clusters.queries.backups.restore_validation import unverified_problems
+from clusters.queries.backups.restore_validation import unusable_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
@@ -86,7 +87,7 @@ def restore_commands(
                 "The panel restores it: use Restore, or etcdpanel cluster restore."
             ),
         )
-    for problem in unverified_problems(row):
+    for problem in unusable_problems(row):
         raise ConflictError(problem.text, code=problem.code)
     target = RestoreTarget.parse(installer, data_dir)
     cluster = _find_connected(row)
@@ -112,7 +113,7 @@ def restore_commands(
             when=f"{datetime.fromisoformat(before.taken_at):%Y-%m-%d %H:%M}",
         )
         notes.insert(0, warning)
-    if not row.is_here:
+    if not is_here(row):
         notes.append(
             say("Fetch the snapshot first: it is stored only at a backup destination.")
         )

@@ -23,6 +23,7 @@ from clusters.queries.backups.restore_request import (
     takes_over_clients,
 )
 from clusters.queries.backups.restore_tls import tls_of_request
+from clusters.queries.backups.restore_validation import lost_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.stored_data import snapshot_warnings
 from clusters.queries.discovery.resources import discovery_resources
@@ -72,7 +73,7 @@ def build_restore_request(
     manifest = Manifest.from_json(row.manifest)
     settings.require_tls(default, manifest)
     request = _resolve_version(settings, default).apply(default)
-    if problems := tuple(snapshot_problems(request, manifest)):
+    if problems := (*lost_problems(row), *snapshot_problems(request, manifest)):
         raise SpecError(problems)
     return request
 

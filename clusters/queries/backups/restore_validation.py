@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from clusters.core.auth.state import AuthState
 from clusters.core.backups.manifest import Manifest
-from clusters.core.errors import NotFoundError, Problem, advisory_problem
+from clusters.core.errors import NotFoundError, Problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.quantities import format_in_unit, get_unit_name
@@ -41,8 +41,19 @@ def snapshot_cluster(row: Snapshot) -> Cluster:
     return found
 
 
-def unverified_problems(row: Snapshot) -> Iterator[Problem]:
-    """Let no file that the panel wrote replace data before etcd has read it."""
+def lost_problems(row: Snapshot) -> Iterator[Problem]:
+    if find_lost_keys([row]):
+        text = say(
+            "No intact file of snapshot {id} is left. Choose other data. If you have "
+            "put its file back, fetch or verify the snapshot first.",
+            id=str(row.pk)[:8],
+        )
+        yield Problem(field="snapshot", code="snapshot_damaged", text=text)
+
+
+def unusable_problems(row: Snapshot) -> Iterator[Problem]:
+    """Refuse a lost snapshot, and a file that the panel wrote and etcd has not read."""
+    yield from lost_problems(row)
     if row.is_point_in_time and row.proven_at is None:
         text = say(
             "This point-in-time snapshot has not passed a test restore. Verify it "
@@ -56,7 +67,7 @@ def in_place_problems(
 ) -> Iterator[Problem]:
     """Yield the problems with restoring this snapshot in place, or on that version."""
     spec = replace(cluster.to_spec(), version=version or cluster.version)
-    yield from unverified_problems(row)
+    yield from unusable_problems(row)
     yield from restore_problems(spec, row.manifest["etcd_version"])
     yield from in_place_warnings(cluster, spec, row)
 
@@ -64,14 +75,7 @@ def in_place_problems(
 def in_place_warnings(
     cluster: Cluster, spec: ClusterSpec, row: Snapshot
 ) -> Iterator[Problem]:
-    """Yield the warnings about damage, the quota and users; this reads the file."""
-    if find_lost_keys([row]):
-        text = say(
-            "The snapshot {id} is damaged and has no intact copy, so the restore will "
-            "probably fail. Choose other data.",
-            id=str(row.pk)[:8],
-        )
-        yield advisory_problem("accept", "snapshot_damaged", text)
+    """Yield the warnings about the quota and users; this reads the file."""
     manifest = Manifest.from_json(row.manifest)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
     if 0 < quota <= manifest.size:

@@ -18,6 +18,7 @@ from clusters.core.errors import Problem, advisory_problem
 from clusters.core.text import Text, say, say_count
 from clusters.models import Place, Snapshot, SnapshotSchedule
 from clusters.models.change_log import load_window
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
@@ -208,7 +209,8 @@ def _value_or_current(
 def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, ...]:
     cluster = find_cluster(name)
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    taken = [row.as_taken() for row in snapshots]
+    lost = find_lost_keys(snapshots)
+    taken = [row.as_taken(is_lost=row.key in lost) for row in snapshots]
     keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
     bases = load_window(str(cluster.pk)).base_keys
     return snapshot_rows(snapshots.filter(key__in=set(keys) - bases))

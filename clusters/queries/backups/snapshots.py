@@ -30,6 +30,13 @@ from clusters.core.backups.verification import describe_verification
 from clusters.core.errors import NotFoundError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.availability import (
+    Availability,
+    SnapshotQuerySet,
+    get_availability,
+    is_coming,
+    is_on_disk,
+)
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, IS_DRILL, OperationKind
 from clusters.models.snapshot import IS_BACKUP, ORDER
@@ -84,8 +91,9 @@ class SnapshotRow:
     places: tuple[str, ...]
     # This panel deleted its cluster. One that it merely lacks may still be running.
     is_cluster_deleted: bool = False
-    # The `places` whose copy a download found damaged.
+    # The `places` whose copy is damaged or missing.
     damaged_places: tuple[str, ...] = ()
+    availability: str = Availability.HERE.value
 
     @property
     def intact_places(self) -> list[str]:
@@ -117,10 +125,11 @@ def snapshot_list(
     """Return one page of snapshots, newest first, and the next cursor.
 
     `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
+    Without point-in-time snapshots, it lists the backups, so no lost one either.
     """
     rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
     if not with_point_in_time:
-        rows = rows.filter(IS_BACKUP)
+        rows = rows.filter(IS_BACKUP, pk__in=Snapshot.objects.restorable())
     rows = rows.annotate(order=ORDER if cluster_uuid else F("taken_at"))
     if before:
         last = get_snapshot(before)
@@ -137,8 +146,7 @@ def snapshot_list(
 def snapshot_total(
     *, cluster: str = "", cluster_uuid: str = "", scope: ClusterScope = ALL_CLUSTERS
 ) -> SnapshotTotal:
-    rows = _snapshots(cluster, cluster_uuid).filter(is_here=True)
-    rows = scope.filter(rows, "cluster_uuid")
+    rows = scope.filter(_snapshots(cluster, cluster_uuid).on_disk(), "cluster_uuid")
     return SnapshotTotal(
         count=rows.count(), size=rows.aggregate(n=Sum("size"))["n"] or 0
     )
@@ -181,7 +189,9 @@ def is_old(taken_at: datetime) -> bool:
 
 
 def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
-    rows = Snapshot.taken.filter(deleted_at=None, cluster_uuid=cluster_uuid)
+    rows = Snapshot.taken.restorable().filter(
+        deleted_at=None, cluster_uuid=cluster_uuid
+    )
     return rows.exclude(proven_at=None).order_by(ORDER.desc())
 
 
@@ -244,7 +254,7 @@ def cluster_uuid(name: str) -> str:
     return str(find_cluster(name).pk)
 
 
-def _snapshots(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
+def _snapshots(cluster: str, cluster_uuid: str) -> SnapshotQuerySet[Snapshot]:
     rows = Snapshot.objects.filter(deleted_at=None)
     rows = rows.prefetch_related("copies__place")
     if cluster:
@@ -313,8 +323,9 @@ def _row(
         reason = Text.from_json(failed.explanation)
         verification = say("verification failed: {why}", why=reason)
     copies = sorted(row.copies.all(), key=lambda copy: copy.place.name)
-    has_usable_copy = not all(copy.is_damaged for copy in copies)
-    is_needed = manifest.damaged if row.is_here else row.wanted_here
+    availability = get_availability(row)
+    if is_lost := availability is Availability.LOST:
+        verification = say("lost: no intact file is left")
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,
@@ -334,9 +345,10 @@ def _row(
         expiry_note=translate(expiry_note) if expiry_note else "",
         before_key_drop=bool(manifest.keys_dropped_at),
         proof=translate(verification),
-        proof_failed=manifest.damaged
+        proof_failed=is_lost
+        or manifest.damaged
         or (bool(failed or manifest.proof) and not manifest.is_verified),
-        proven_at=row.proven_at,
+        proven_at=None if is_lost else row.proven_at,
         sha256=manifest.sha256,
         path=snapshot_file_path(row.key),
         manifest=row.manifest,
@@ -344,8 +356,9 @@ def _row(
         is_cluster_deleted=is_cluster_deleted,
         uploaded=manifest.uploaded,
         is_external=bool(manifest.external),
-        is_here=row.is_here,
-        is_coming=is_needed and has_usable_copy,
+        is_here=is_on_disk(row),
+        availability=availability.value,
+        is_coming=is_coming(row),
         places=tuple(copy.place.name for copy in copies),
-        damaged_places=tuple(copy.place.name for copy in copies if copy.is_damaged),
+        damaged_places=tuple(copy.place.name for copy in copies if not copy.is_usable),
     )

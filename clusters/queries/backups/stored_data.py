@@ -10,6 +10,7 @@ from clusters.models import Snapshot
 from clusters.models.key_drops import find_key_drop
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.replacement import RestoredData
+from clusters.queries.backups.unreadable_data import unreadable_data_warnings
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -26,7 +27,10 @@ def chosen_data_warnings(
 
     Every restore, in place or as a new cluster, and every recovery asks this.
     """
-    if not data.revision or data.keys is None:
+    if not data.revision:
+        return
+    yield from unreadable_data_warnings(cluster_uuid, data.revision)
+    if data.keys is None:
         return
     source = Manifest.from_json(data.source.manifest) if data.source else None
     if drop := find_key_drop(cluster_uuid, source, data.revision, data.keys, keys_now):

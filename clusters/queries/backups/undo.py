@@ -28,7 +28,7 @@ from clusters.queries.backups.restore_validation import (
     may_have_authentication,
     restore_problems,
     unreachable_host_problems,
-    unverified_problems,
+    unusable_problems,
 )
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster
@@ -169,7 +169,7 @@ def _basic_problems(
         yield Problem(field="name", code="old_data_gone", text=text)
     else:
         row = previous.snapshot
-        yield from unverified_problems(row) if row else ()
+        yield from unusable_problems(row) if row else ()
         version = row.manifest["etcd_version"] if row else previous.spec.version
         yield from restore_problems(cluster.to_spec(), version)
     yield from unreachable_host_problems(cluster)

@@ -22,7 +22,10 @@ _DRILL_GAUGES = {
 def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
     names = {str(cluster.pk): cluster.name for cluster in clusters}
     snapshots = (
-        Snapshot.taken.plausible().filter(deleted_at=None).values_list("cluster_uuid")
+        Snapshot.taken.plausible()
+        .restorable()
+        .filter(deleted_at=None)
+        .values_list("cluster_uuid")
     )
     newest = [
         (names[key], taken, verified)

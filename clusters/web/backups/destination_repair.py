@@ -12,10 +12,11 @@ from django.views.decorators.http import require_http_methods
 from clusters import queries
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
+from clusters.core.backups.faulty_files import UNREADABLE
 from clusters.core.errors import SpecError
 from clusters.queries.backups.destination_repair import (
     destination_repair,
-    list_snapshot_commands,
+    list_next_commands,
 )
 from clusters.queries.texts import translate
 from clusters.web.responses import get_actor, requires
@@ -68,7 +69,8 @@ def repair(request: HttpRequest, name: str) -> HttpResponse:
     context = {
         "place": queries.destination_row(name),
         "repair": found,
-        "commands": "\n".join(list_snapshot_commands(found.lost)),
+        "commands": "\n".join(list_next_commands(found.lost)),
+        "unreadable_note": translate(UNREADABLE),
         "form": form,
     }
     status = HTTPStatus.UNPROCESSABLE_ENTITY if form.errors else HTTPStatus.OK

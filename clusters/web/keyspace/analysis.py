@@ -69,7 +69,7 @@ def live_context(request: HttpRequest, name: str) -> Context:
     )
     context = {
         "shows_analysis": True,
-        "stored_snapshots": [each for each in stored if each.is_here],
+        "stored_snapshots": [each for each in stored if each.availability == "here"],
         "analysis": analysis,
     }
     if analysis is None:

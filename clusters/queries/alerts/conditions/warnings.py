@@ -18,6 +18,7 @@ from clusters.core.advice.backups import (
     failing_destination,
 )
 from clusters.core.advice.certificates import CLIENT, SERVER
+from clusters.core.advice.damaged_copies import FAULTY_COPIES, judge_damaged_copies
 from clusters.core.alerts.conditions import (
     Absence,
     AlertKey,
@@ -39,6 +40,7 @@ from clusters.queries.advice.backups import (
     all_destinations,
     destination_failure,
     find_near_sas_expiry,
+    group_own_damage,
 )
 from clusters.queries.advice.isolation import NOT_JUDGED
 from clusters.queries.advice.views import finding_tab
@@ -65,6 +67,7 @@ _BACKUP, _DESTINATION, _ATTENTION, _VERIFICATION, *_DRILL_RULES = RULES = (
 # Other rules read the same data themselves.
 COVERED_ELSEWHERE = {"operation_paused", "host_unusable", "destination_failing"}
 COVERED_ELSEWHERE |= {SERVER, CLIENT, "ca_expiring", "ca_expired", SAS_EXPIRING}
+COVERED_ELSEWHERE |= {FAULTY_COPIES}
 # Stages in which a user may leave a cluster on purpose, while clients are switched.
 PLANNED = frozenset({"tls_unfinished", "rotation_unfinished"})
 # Problems of the panel's snapshot folder: one alert lists all their clusters.
@@ -97,6 +100,7 @@ def find_warning_conditions(context: Context) -> None:
     for rule in _DRILL_RULES:  # each has the name of its finding
         _report_drills(context, rule, found.pop(rule, {}))
     _report_destinations(context, found["copy_overdue"])
+    _report_damaged_copies(context)
     handled = {*_STORAGE_RULES, *_BACKUP_CODES, *_ISSUE_CODES, "copy_overdue"}
     for code in found.keys() - handled - COVERED_ELSEWHERE - PLANNED:
         for cluster, warnings in found[code].items():
@@ -224,6 +228,24 @@ def _report_destinations(
             context.findings.add(
                 replace(condition, cause=cause, clusters=_names(missing))
             )
+
+
+def _report_damaged_copies(context: Context) -> None:
+    """Raise one alert for each destination, also for the copies of deleted clusters."""
+    for name, by_cluster in group_own_damage(all_destinations()).items():
+        if copies := [copy for own in by_cluster.values() for copy in own]:
+            cause, do = _describe([judge_damaged_copies(copies)])
+            affected = (one for one in context.clusters if str(one.pk) in by_cluster)
+            condition = Condition(
+                rule=_ATTENTION,
+                key=f"destination:{name}/{FAULTY_COPIES}",
+                subject=name,
+                clusters=_names(dict.fromkeys(affected)),
+                cause=cause,
+                next_step=do,
+                path=f"/destinations/{name}/repair/",
+            )
+            context.findings.add(condition)
 
 
 def _report_other(

@@ -6,7 +6,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
     """Both may be null, so a worker of an earlier release can insert rows."""
 
-    dependencies = (("clusters", "0076_damaged_copies"),)
+    dependencies = (("clusters", "0077_checked_copies"),)
 
     operations = (
         migrations.AddField(

@@ -1,0 +1,64 @@
+"""Keep a destination's key file equal to the stored one, or write nothing there.
+
+A new panel could not open a file under a key that the destination does not hold.
+"""
+
+from dataclasses import replace
+
+from clusters.backups.encryption import KeyMatch
+from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.backups.faulty_files import advise_passphrase
+from clusters.core.backups.key_file import (
+    KEY_FILE,
+    KEY_FILE_DIFFERS,
+    KEY_FILE_IN_USE,
+    key_file_error,
+)
+from clusters.core.errors import BackendError
+from clusters.core.text import say
+from clusters.engine import epochs
+from clusters.models import Place
+from clusters.models.key_files import load_key_files, store_found_key_file
+from clusters.models.panel_state import may_make_changes
+
+
+def check_key_file(place: Place, files: RepairableDestination) -> None:
+    """Write the stored file again if that is safe; raise if it still differs.
+
+    A file that may be intact is replaced only after a user has entered the passphrase.
+    """
+    if not place.secrets.identity:
+        return
+    known = load_key_files(place)
+    keys = replace(known, found=(found := files.read_key_file()) or b"")
+    is_confirmed = KEY_FILE in (place.files_to_repair or ()) and found == known.found
+    if (differing := keys.found if keys.is_replaced else b"") != known.found:
+        store_found_key_file(place, differing)
+    if not keys.is_faulty:
+        return
+    if KeyMatch.OTHER in (used := files.list_used_keys()):
+        raise _other_key_error(is_mixed=KeyMatch.OWN in used)
+    if not keys.has_copy or (keys.is_replaced and not is_confirmed):
+        raise key_file_error(advise_passphrase(keys, place.name))
+    epochs.read_destination_epoch(place, files)
+    if may_make_changes():
+        files.replace_key_file(keys.stored, found)
+        store_found_key_file(place, b"")
+
+
+def _other_key_error(*, is_mixed: bool) -> BackendError:
+    text = say(
+        "The destination has copies with another key than the panel's, so nothing is "
+        "written there."
+    )
+    if is_mixed:
+        advice = say(
+            "Add a destination with another folder. Keep this one until you no longer "
+            "need its snapshots."
+        )
+        return BackendError(text, code=KEY_FILE_IN_USE, advice=advice)
+    advice = say(
+        "If the wrong disk is mounted, mount the right one. Otherwise remove the "
+        "destination, and add it again with the passphrase of those copies."
+    )
+    return BackendError(text, code=KEY_FILE_DIFFERS, advice=advice)

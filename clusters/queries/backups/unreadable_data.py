@@ -1,0 +1,76 @@
+"""Warn if the names of files that cannot be read show newer data than the chosen."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from clusters.core.alerts.conditions import list_names
+from clusters.core.backups.change_log import Segment
+from clusters.core.backups.choice import list_newest
+from clusters.core.backups.manifest import parse_key
+from clusters.core.errors import Problem, advisory_problem
+from clusters.core.text import say
+from clusters.models import ChangeSegment, Place, Snapshot
+from clusters.models.history import load_history
+
+NEWER_DATA_UNREADABLE = "newer_data_unreadable"
+
+
+class _File(NamedTuple):
+    """What a file's name says about its data."""
+
+    revision: int
+    at: float
+    name: str
+
+
+def unreadable_data_warnings(cluster_uuid: str, revision: int) -> Iterator[Problem]:
+    """Say nothing about a choice that is older than the newest readable backup."""
+    if not (files := list(_list_unreadable(cluster_uuid))):
+        return
+    history = load_history(cluster_uuid)
+    branch = next(iter(history.live), None)
+    stored = branch.snapshots if branch else ()
+    intact = [one for one in stored if one.key not in history.lost]
+    if revision < max((one.revision for one in intact), default=0):
+        return
+    # An abandoned branch may have higher revisions, and a later reset lower ones.
+    since = int(intact[-1].timestamp) if intact else 0
+    until = max((one.at for one in list_newest(history)), default=0)
+    newer = [
+        file
+        for file in sorted(files, reverse=True)
+        if (file.revision > revision and file.at >= since)
+        or (file.revision < revision and file.at > until + 1 and _is_snapshot(file))
+    ]
+    if newer:
+        text = say(
+            "This data ends at revision {revision}. Newer data, up to revision "
+            "{newer}, is in files that are damaged or incomplete: {names}.",
+            revision=revision,
+            newer=newer[0].revision,
+            names=list_names(file.name for file in newer),
+        )
+        yield advisory_problem("accept", NEWER_DATA_UNREADABLE, text)
+
+
+def _is_snapshot(file: _File) -> bool:
+    return Segment.parse(file.name) is None
+
+
+def _list_unreadable(cluster_uuid: str) -> Iterator[_File]:
+    own = {"cluster_uuid": cluster_uuid, "deleted_at": None}
+    for row in ChangeSegment.objects.lost().filter(**own).only("name"):
+        if not row.segment.is_mismatch:
+            yield _File(row.segment.last, row.segment.until, row.name)
+    keys = set(Snapshot.taken.lost().filter(**own).values_list("key", flat=True))
+    places = Place.objects.exclude(unreadable_files=None)
+    for paths in places.values_list("unreadable_files", flat=True):
+        keys |= {
+            path.removesuffix(".age").removesuffix(".json") for path in paths or ()
+        }
+    if keys := {key for key in keys if key.startswith(f"{cluster_uuid}/")}:
+        readable = Snapshot.objects.restorable().filter(**own)
+        keys -= set(readable.values_list("key", flat=True))
+    for key in keys:
+        if parsed := parse_key(key):
+            yield _File(*parsed, key.partition("/")[2])
