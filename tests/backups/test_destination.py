@@ -114,22 +114,29 @@ def test_another_thread_can_interrupt_an_upload(where, passphrase, monkeypatch):
 def test_a_download_continues_from_an_offset(where, passphrase):
     destination, content = open_destination(where, passphrase), os.urandom(6 << 20)
     destination.save(TAKEN, [content])
-    size, version = destination.stat_snapshot(TAKEN.key)
-    with closing(destination.read_stored(TAKEN.key)) as interrupted:
+    size, version = destination.stat(destination.data_path(TAKEN.key))
+    with closing(
+        destination.read_file(destination.data_path(TAKEN.key))
+    ) as interrupted:
         start = next(interrupted)[:100_001]
-    stored = start + b"".join(destination.read_stored(TAKEN.key, len(start)))
-    assert (len(stored), version) == destination.stat_snapshot(TAKEN.key)
+    stored = start + b"".join(
+        destination.read_file(destination.data_path(TAKEN.key), len(start))
+    )
+    assert (len(stored), version) == destination.stat(destination.data_path(TAKEN.key))
     assert b"".join(destination.decrypt([stored])) == content
     for offset in (5 << 20, size - 1):  # the upload's second part, and the last byte
-        assert b"".join(destination.read_stored(TAKEN.key, offset)) == stored[offset:]
+        assert (
+            b"".join(destination.read_file(destination.data_path(TAKEN.key), offset))
+            == stored[offset:]
+        )
 
     destination.save(TAKEN, [content[::-1]])
-    assert destination.stat_snapshot(TAKEN.key)[1] != version
+    assert destination.stat(destination.data_path(TAKEN.key))[1] != version
     destination.remove(TAKEN.key)
     with pytest.raises(BackendError, match="no longer exists"):
-        destination.stat_snapshot(TAKEN.key)
+        destination.stat(destination.data_path(TAKEN.key))
     with pytest.raises(BackendError, match="no longer exists"):
-        destination.read_stored(TAKEN.key, len(start))
+        destination.read_file(destination.data_path(TAKEN.key), len(start))
 
 
 def test_encrypted_destination_requires_the_passphrase(where, monkeypatch):
@@ -187,7 +194,7 @@ def test_abandoned_partial_file_is_removed_after_a_day(tmp_path):
         left.write_bytes(b"half")
         for file in (kept, left):
             os.utime(file, (time.time() - age,) * 2)
-        destination.clean_up()
+        destination.clean_up(lambda _: True)
         assert (kept.exists(), left.exists()) == (True, are_there)
 
 
@@ -332,7 +339,7 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
         file.parent.mkdir()
         file.write_bytes(b"old")
         os.utime(file, (0, 0))
-    destination.clean_up()
+    destination.clean_up(lambda _: True)
     assert [file.exists() for file in files] == [False, True]
 
 

@@ -135,7 +135,7 @@ def test_a_file_that_is_deleted_during_its_download_is_missing(store):
     answers = iter([(200, b"half", 4), (404, b"")] * 2)
     with fake_s3(lambda *_: next(answers)) as url:
         destination = client_of(store, url)
-        chunks = destination.read_stored("a/b")
+        chunks = destination.read_file("a/b.db")
         with pytest.raises(BackendError) as caught:
             list(chunks)
         assert caught.value.code == "copy_missing"
@@ -171,5 +171,5 @@ def test_a_download_that_cannot_be_resumed_points_to_the_link(monkeypatch):
         fake_s3(lambda *_: (200, b"half", 4)) as url,
         pytest.raises(Unavailable, match="connection broke") as caught,
     ):
-        list(client_of("s3", url).read_stored("a/b"))
+        list(client_of("s3", url).read_file("a/b.db"))
     assert "proxy" in str(caught.value.advice)

@@ -3,6 +3,7 @@
 The step `power-loss` of the sequence test shows the same on a real file system.
 """
 
+import hashlib
 import os
 import stat
 from contextlib import contextmanager, suppress
@@ -12,6 +13,7 @@ import pytest
 from django.db import connection, transaction
 
 from clusters.backups.change_log import ChangeLogFolder
+from clusters.backups.folder import SnapshotFolder
 from clusters.disk import make_folder, write_json
 from clusters.drivers.process.folders import FolderStore
 from clusters.engine.health import claims, full_check
@@ -21,6 +23,7 @@ from clusters.models import Cluster
 from clusters.models.unsynced import unsynced_atomic
 from etcdpanel import database
 from etcdpanel.home import Home, get_or_create_secret
+from tests.manifests import manifest
 
 pytestmark = [pytest.mark.guarantee, pytest.mark.quick]
 
@@ -143,6 +146,13 @@ def remove_member(root):
     store.remove("a")
 
 
+def write_pinned_snapshot(root):
+    folder, data = SnapshotFolder(root / "snapshots"), bytes(4096)
+    chunks = [data, hashlib.sha256(data).digest()]
+    saved = folder.save(manifest(), chunks, lambda: None)
+    folder.change(saved.key, pinned=True)
+
+
 def write_client_files(root):
     LocalTerminal().write_files(str(root / "app"), {"a.key": "key"}, is_private=True)
 
@@ -155,7 +165,7 @@ def write_download(root):
     "write",
     [
         *(write_secret_key, write_home_id, write_marker, write_member, remove_member),
-        *(write_client_files, write_download),
+        *(write_pinned_snapshot, write_client_files, write_download),
     ],
 )
 def test_written_files_survive_a_power_loss(write, disk, tmp_path):

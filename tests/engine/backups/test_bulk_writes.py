@@ -53,8 +53,8 @@ def test_one_scheduled_snapshot_follows_a_write_however_it_ends(kind, state, fin
     write(kind, state)
     assert scheduler.start_due_snapshots() == 1
     assert finish(follow_ups().get()).state == "succeeded"
-    manifest = Snapshot.objects.get().manifest
-    assert (manifest["reason"], manifest["after_writes"]) == ("scheduled", True)
+    entry = Snapshot.objects.get().as_taken()
+    assert (entry.reason, entry.after_writes) == ("scheduled", True)
     assert scheduler.start_due_snapshots() == 0
 
 

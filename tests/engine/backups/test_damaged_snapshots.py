@@ -11,7 +11,6 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.actions.backups.destination_repair import repair_destination
 from clusters.api.streaming import DOWNLOADS
 from clusters.core.backups.choice import choose
 from clusters.core.backups.key_comparison import COMPARE_KEYS, ComparisonQuery
@@ -216,7 +215,7 @@ def test_a_file_that_is_replaced_while_it_is_checked_is_not_marked(
     assert not row().proof_failed
 
 
-def test_a_lost_copy_counts_until_a_newer_snapshot_is_copied(take, add, home):
+def test_a_lost_copy_counts_until_its_snapshot_is_deleted(take, add, home):
     folder, taken = add(), take()
     lose_original(home)
     flip_byte(data_file(folder))
@@ -226,6 +225,8 @@ def test_a_lost_copy_counts_until_a_newer_snapshot_is_copied(take, add, home):
 
     take()
     sync_destinations()
+    assert destination_repair("nas").lost
+    actions.delete_snapshot(ACTOR, taken.pk)
 
     assert not destination_repair("nas").lost
 
@@ -329,8 +330,6 @@ def test_a_damaged_copy_is_repaired_from_another_destination(take, add, home):
     fetch()
 
     assert not Place.objects.exclude(code="").exists()
-    assert (row().is_here, row().damaged_places) == (True, ("a-nas",))
-    repair_destination(ACTOR, "a-nas")
-    sync_destinations()
+    assert row().is_here
     assert (file.read_bytes(), row().damaged_places) == (intact, ())
     assert queries.destination_row("a-nas").usable

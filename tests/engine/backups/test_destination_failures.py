@@ -129,7 +129,8 @@ def test_a_truncated_local_snapshot_is_reported_and_not_retried_at_once(nas, hom
         Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
     )
     assert (destination_sync.get_due_destinations(), nas.keys()) == ((), {good.key})
-    assert bad.key in queries.destination_row("nas").reason
+    assert queries.destination_row("nas").usable
+    assert list(Snapshot.objects.lost()) == [bad]
 
 
 def test_the_cap_leaves_time_to_download_a_fetched_snapshot(

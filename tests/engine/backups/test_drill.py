@@ -300,6 +300,7 @@ def test_a_drill_takes_the_scheduled_snapshot_that_it_preempts(
     assert scheduler.start_due_snapshots() == 1
     report = drill()
     assert (report.passed, report.snapshot != old.key) == (True, True)
+    assert Snapshot.objects.get(key=report.snapshot).manifest["reason"] == "scheduled"
 
 
 @pytest.mark.parametrize("fault", ["cap", "silence"])
@@ -330,14 +331,14 @@ def test_a_download_continues_after_a_slice_or_an_outage(
     take()
     sync_destinations()
     size = next(folder.glob("*/*.db.age")).stat().st_size
-    read, part, offsets = destination.SnapshotDestination.read_stored, size // 3 + 1, []
+    read, part, offsets = destination.SnapshotDestination.read_file, size // 3 + 1, []
 
     def read_part(files, key, offset):
         offsets.append(offset)
         yield b"".join(read(files, key, offset))[:part]
         raise Unavailable(quote("reset"), code="place_silent")
 
-    monkeypatch.setattr(destination.SnapshotDestination, "read_stored", read_part)
+    monkeypatch.setattr(destination.SnapshotDestination, "read_file", read_part)
     monkeypatch.setattr(download, "SLICE_SECONDS", seconds)
     report = drill()
     assert (report.passed, report.downloaded_bytes) == (True, size)
@@ -414,7 +415,7 @@ def test_a_wrong_passphrase_fails(cluster, add, drill):
 
 def test_a_proxy_that_hides_the_size_causes_no_false_damage(nas, drill, monkeypatch):
     files = destination.SnapshotDestination
-    monkeypatch.setattr(files, "stat_snapshot", lambda *_: (0, "version"))
+    monkeypatch.setattr(files, "stat", lambda *_: (0, "version"))
     assert drill().passed
 
 

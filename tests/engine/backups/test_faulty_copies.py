@@ -11,7 +11,7 @@ import pytest
 from django.contrib.auth.models import User
 from django.utils import timezone
 
-from clusters import actions
+from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.backups.drill import start_drill
@@ -42,6 +42,7 @@ from clusters.models import (
     Place,
     Snapshot,
 )
+from clusters.models.availability import get_availability
 from clusters.models.change_log import discard_damaged
 from clusters.queries.backups.destination_repair import destination_repair
 from tests.engine.backups.test_destination_sync import sync_destinations
@@ -256,8 +257,11 @@ def test_a_file_that_cannot_be_replaced_blocks_no_other_and_no_later_sync(vault)
     actions.check_destination(ACTOR, "vault")
     sync_destinations()
     assert not Place.objects.get().code
+    (finding,) = queries.cluster_page("a").warnings
+    assert (finding.code, first.name in finding.cause) == ("faulty_copies", True)
     first.rmdir()
     assert [vault / one.name for one in drill()] == [first]
+    assert (repair(), drill()) == ("", [])
 
 
 def test_a_drill_that_fails_early_does_not_hide_the_files_to_repair(vault):
@@ -331,18 +335,18 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
         disk = other.rename(other.with_name("disk"))
         other.mkdir()
         sync_destinations()
-        assert not ChangeSegment.objects.filter(is_damaged=True).exists()
+        assert not ChangeSegment.objects.lost().exists()
         disk.replace(other)
         Place.objects.update(failures=0, next_try_at=None)
 
     sync_destinations()
 
     row = ChangeSegment.of(cluster, [segment]).get()
-    assert (row.is_here, row.is_damaged) == (damaged == 1, damaged == 2)
-    assert not row.wanted_here
+    assert get_availability(row) == ("here" if damaged == 1 else "lost")
+    assert not ChangeSegment.objects.to_download().exists()
     if not is_unmounted:
         assert not Place.objects.exclude(code="").exists()
-    if row.is_damaged:
+    if damaged == 2:
         address = DestinationAddress(address=str(spare))
         actions.add_destination(
             ACTOR, DestinationRequest(name="spare", where=address, secrets=secrets)
@@ -446,7 +450,7 @@ def test_the_key_file_of_another_panels_copies_is_never_replaced(vault):
     assert drill()
     (vault / MARKER_FILE).unlink()
     other = open_as_new_panel(PASSPHRASE)
-    assert repair() == "key_file_changed"
+    assert repair() == "key_file_differs"
     own = Manifest.from_json(Snapshot.objects.get().manifest)
     other.save(theirs := replace(own, cluster_uuid=str(uuid.uuid4())), [b"data"])
     assert drill()
@@ -541,7 +545,7 @@ def test_the_command_and_the_page_copy_the_files(
     monkeypatch.setattr(
         command, "wait_until", lambda done, _: sync_destinations() or done()
     )
-    assert "no missing or damaged file" in manage("repair_destination", "vault").out
+    assert "No file here is known" in manage("repair_destination", "vault").out
     (vault / KEY_FILE).unlink()
     assert drill()
     done = manage("repair_destination", "vault")

@@ -55,14 +55,15 @@ def test_a_named_snapshot_is_restored_with_a_warning_about_newer_data(
     assert (finish(operation).state, get_revision("b")) == ("succeeded", taken.revision)
 
 
-def test_a_preview_says_that_the_only_snapshot_failed_its_test(taken, finish):
+@pytest.mark.parametrize("code", ["restore_failed", "snapshot_damaged"])
+def test_a_preview_says_that_the_only_snapshot_failed_its_test(taken, finish, code):
     def is_noted():
         notes = preview_past_snapshot(ACTOR, "a", at="latest").notes
         return any("failed its test restore" in note for note in notes)
 
     finish(actions.verify_snapshot(ACTOR, taken.pk))
     assert not is_noted()
-    failure = {"state": "failed", "code": "restore_failed", "created_at": Now()}
+    failure = {"state": "failed", "code": code, "created_at": Now()}
     Operation.objects.filter(kind="prove").update(**failure)
     assert is_noted()
 

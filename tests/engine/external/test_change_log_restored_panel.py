@@ -1,14 +1,18 @@
 """A panel from an old archive warns of a gap only if the change log has one."""
 
+from datetime import timedelta
+from pathlib import Path
+
 import pytest
 from django.core.management import call_command
+from django.utils import timezone
 
 from clusters.actions.backups.panel import backup_panel, restore_panel
 from clusters.actions.takeover import take_over
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.engine import wiring
 from clusters.engine.change_log import recording
-from clusters.models import ChangeRecorder, Place
+from clusters.models import ChangeRecorder, Place, Snapshot
 from clusters.queries.backups.restore_window import restore_window
 from tests.engine.conftest import ACTOR
 from tests.engine.external import test_change_log as logs
@@ -107,3 +111,38 @@ def test_recording_does_not_wait_long_for_a_destination(outdated, log, monkeypat
         log.reach(outdated)
     assert Place.objects.get().listed_at is None
     assert ChangeRecorder.objects.get().gap_reason == "compacted"
+
+
+def test_a_base_that_was_copied_after_the_archive_is_no_gap(
+    log, keys, write_archive, restore
+):
+    with log.recording():
+        sync()
+        log.take_base()
+        log.reach(put(keys, a="1"))
+    write_archive()
+    restore()
+    sync()
+    assert "change_log_gap" not in warnings()
+    assert log.window.ranges
+
+
+@pytest.mark.parametrize("has_expired", [True, False])
+def test_a_deleted_base_is_a_gap_only_if_the_window_needs_it(
+    log, keys, write_archive, restore, monkeypatch, has_expired
+):
+    with log.recording():
+        log.take_base()
+        log.reach(put(keys, a="1"))
+        log.take_snapshot()
+    sync()
+    write_archive()
+    first = log.window.runs[0].bases[0]
+    restore()
+    for file in Path(Place.objects.get().where["address"]).glob(f"{first.key}.*"):
+        file.unlink()
+    later = timezone.now() + timedelta(hours=25 * has_expired)
+    monkeypatch.setattr(timezone, "now", lambda: later)
+    sync()
+    assert not Snapshot.objects.filter(key=first.key).exists()
+    assert (log.row.gap_at is None) == has_expired

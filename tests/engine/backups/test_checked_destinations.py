@@ -1,0 +1,200 @@
+"""A destination is checked, not trusted. test_damage_sequences.py mixes these cases."""
+
+import shutil
+
+import pytest
+
+from clusters import actions, queries
+from clusters.actions.backups.destination_repair import repair_destination
+from clusters.backups import destination, encryption
+from clusters.backups.destination import SnapshotDestination
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
+from clusters.core.errors import Unavailable
+from clusters.core.text import quote
+from clusters.engine.backups.destination_sync import open_destination
+from clusters.models import Alert, Place, Snapshot
+from clusters.models.change_log import load_window
+from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.backups.unreadable_data import unreadable_data_warnings
+from tests.alert_evaluation import Evaluations
+from tests.engine.backups.stored_files import PASSPHRASE, Destination, read_all
+from tests.engine.backups.test_damage_sequences import SIZE, Story
+from tests.engine.conftest import ACTOR
+from tests.key_files import flip_byte, lock_quickly
+
+pytestmark = pytest.mark.guarantee
+WITH_LOG = 1  # a seed
+
+
+@pytest.fixture
+def story(cluster, settings, tmp_path, monkeypatch):
+    """A base snapshot and a segment, which are copied to an encrypted folder."""
+    settings.PANEL_HOME = tmp_path / "home"
+    for module in (destination, encryption):
+        monkeypatch.setattr(module, "lock_identity", lock_quickly)
+    return Story(WITH_LOG, settings, tmp_path)
+
+
+def copy_of(story, index=0):
+    return story.vault / f"{story.originals[index].path}.age"
+
+
+def codes():
+    return {one.code for one in queries.cluster_page("a").warnings}
+
+
+def test_nothing_is_written_under_a_key_that_the_destination_lacks(story):
+    story.unmount()
+    story.add_again()
+    files = open_destination(Place.objects.get())  # as the recorder holds it
+    story.remount()
+    before = read_all(story.vault)
+
+    story.snapshot()
+    story.sync()
+    story.repair()
+
+    row = queries.destination_row("vault")
+    assert (row.code, "add it again" in row.cure) == ("key_file_differs", True)
+    with pytest.raises(Exception, match="differs"):
+        files.save_segment(story.uuid, "name", b"changes")
+    assert read_all(story.vault) == before
+    story.add_again()
+    assert all(map(Destination(story.vault).can_restore, story.originals))
+
+
+def test_a_swapped_key_file_is_replaced_only_with_the_passphrase(story):
+    story.swap_key_file()
+    story.sync()
+    assert "--passphrase-file" in queries.destination_row("vault").cure
+    assert destination_repair("vault").needs_passphrase
+
+    repair_destination(ACTOR, "vault", passphrase=PASSPHRASE)
+    story.sync()
+
+    assert all(map(Destination(story.vault).can_restore, story.originals))
+
+
+@pytest.mark.parametrize("pattern", ["*/*.db.age", "*/*.json.age", "*/*/*", KEY_FILE])
+@pytest.mark.parametrize("size", [0, -1])
+def test_a_truncated_file_is_copied_again_unasked(story, pattern, size):
+    (file,) = story.vault.glob(pattern)
+    file.write_bytes(file.read_bytes()[:size])
+
+    story.sync()
+
+    assert all(map(Destination(story.vault).can_restore, story.originals))
+    assert queries.destination_row("vault").faulty_files == ()
+
+
+def test_a_copy_without_an_original_is_one_finding_and_one_alert(story, monkeypatch):
+    intact = copy_of(story).read_bytes()
+    (story.home / story.originals[0].path).unlink()
+    copy_of(story).write_bytes(b"")
+
+    story.sync()
+    events = Evaluations(monkeypatch).lasting(300)
+
+    ((row,), _), place = queries.snapshot_list(), queries.destination_row("vault")
+    assert (row.availability, place.usable, place.copies) == ("lost", True, 0)
+    assert codes() & {"faulty_copies", "destination_failing"} == {"faulty_copies"}
+    assert Alert.objects.filter(key__contains="faulty_copies").count() == 1
+    assert ("needs_attention", "vault") in {event[1:] for event in events}
+    copy_of(story).write_bytes(intact)
+    story.sync()
+    assert "faulty_copies" not in codes()
+    assert queries.snapshot_list()[0][0].availability == "fetchable"
+
+
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_the_cap_reads_the_copy_of_a_base_before_it_removes_the_file(story, is_damaged):
+    story.snapshot()
+    story.sync()
+    base = story.originals[0]
+    assert load_window(story.uuid).base_keys == {base.path.removesuffix(".db")}
+    if is_damaged:
+        flip_byte(copy_of(story))
+    story.max_bytes = SIZE + 4000
+
+    story.retention()
+    assert (story.home / base.path).exists()
+    story.sync()
+    story.sync()
+
+    assert not (story.home / base.path).exists()
+    assert Destination(story.vault).can_restore(base)
+
+
+def test_the_cap_keeps_a_base_that_has_no_copy(story):
+    story.snapshot()
+    actions.remove_destination(ACTOR, "vault", confirm="vault")
+    story.max_bytes = SIZE + 4000
+    story.retention()
+    assert (story.home / story.originals[0].path).exists()
+
+
+@pytest.mark.parametrize("fault", ["damaged", "deleted"])
+def test_a_new_panel_names_the_snapshot_whose_manifest_it_cannot_read(story, fault):
+    story.snapshot()
+    story.sync()
+    newest = story.originals[-1]
+    manifest = story.vault / f"{newest.manifest_path}.age"
+    flip_byte(manifest) if fault == "damaged" else manifest.unlink()
+    shutil.rmtree(story.vault / story.uuid / "changes")
+
+    with story._as_new_panel():
+        (warning,) = unreadable_data_warnings(story.uuid, 1)
+        listed = queries.destination_row("vault").faulty_files
+        assert destination_repair("vault").unreadable == listed
+
+    assert f"Z-r{newest.revision}" in str(warning.text)
+    assert listed == (f"{newest.manifest_path}.age",)
+
+
+def test_a_new_panel_names_a_last_segment_that_it_could_not_read(story):
+    flip_byte(segment := copy_of(story, 1))
+    with story._as_new_panel():
+        Place.objects.get().segments.update(wanted_here=True)
+        story._sync()
+        (warning,) = unreadable_data_warnings(story.uuid, 1)
+    assert segment.stem in str(warning.text)
+
+
+def test_a_lost_marker_does_not_hide_encrypted_copies(story):
+    (story.vault / MARKER_FILE).unlink()
+    place = Place.objects.get()
+    files = SnapshotDestination(place.address, type(place.secrets)())
+    with pytest.raises(Exception, match="are encrypted"):
+        files.initialize("", is_known=False)
+    assert files.initialize(PASSPHRASE, is_known=False) == place.secrets.identity
+
+
+@pytest.mark.parametrize("case", ["intact", "power loss", "little space"])
+def test_a_fetch_continues_where_it_stopped(story, monkeypatch, case):
+    original, half = story.originals[0], SIZE // 2
+    (story.home / original.path).unlink()
+    story.sync()
+    read, offsets = SnapshotDestination.read_file, []
+
+    def read_half(files, path, offset):
+        offsets.append(offset)
+        if len(offsets) < 3:
+            yield b"".join(read(files, path, 0))[offset:half]
+            raise Unavailable(quote("reset"), code="place_silent")
+        yield from read(files, path, offset)
+
+    monkeypatch.setattr(SnapshotDestination, "read_file", read_half)
+    actions.fetch_snapshot(ACTOR, Snapshot.objects.get().pk)
+    story._sync()
+    (part,) = story.home.glob("*/*.part")
+    if case == "power loss":
+        flip_byte(part)
+    elif case == "little space":
+        monkeypatch.setattr(SnapshotFolder, "free", lambda _: SIZE + 1000)
+    story._sync()
+
+    assert (story.home / original.path).read_bytes() == original.content
+    assert not list(story.home.glob("*/*.part"))
+    later = {"intact": [half], "power loss": [half, 0], "little space": []}
+    assert offsets == [0, half, *later[case]]
