@@ -12,6 +12,7 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.epochs import CODES, PanelState
 from clusters.models import Installation, Operation, Place, PlaceCopy, TlsDelivery
+from clusters.models.change_log import SegmentCopy
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, Via
 from clusters.models.panel_state import get_panel_state
 
@@ -28,8 +29,9 @@ def mark_restored() -> None:
     active = Operation.objects.filter(state__in=ACTIVE_STATES)
     active.update(owner="", lease_until=None, rung_at=None)
     Place.objects.update(owner="", busy_until=None, listed_at=None, next_try_at=None)
-    # Retention may have deleted copies since, so their absence is no loss.
-    PlaceCopy.objects.update(listed_size=None)
+    # Copies may have been repaired since, or deleted by retention.
+    PlaceCopy.objects.forget_checks()
+    SegmentCopy.objects.forget_checks()
 
 
 @action("panel.take_over", Policy.MANAGE_HOSTS)

@@ -11,7 +11,7 @@ import base64
 import json
 import os
 import re
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -54,7 +54,7 @@ from clusters.core.backups.key_file import (
     key_file_error,
 )
 from clusters.core.backups.manifest import KEY, Manifest
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, say
 from clusters.disk import sync_folder, translate_os_errors
 
@@ -71,7 +71,7 @@ _ABANDONED_AFTER = timedelta(days=1)
 # its own. In a folder, the client writes to NAME#1 and then renames the file.
 _OWN_FILE = re.compile(
     r"((?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
-    rf"(?P<ending>\.(db|json)(\.age)?)|{panel_archives.NAME.pattern})"
+    rf"\.(db|json)(\.age)?|{panel_archives.NAME.pattern})"
     r"(?P<unfinished>#\d+)?"
 )
 
@@ -220,35 +220,32 @@ class SnapshotDestination:
         }
         return {key: both for key, both in found.items() if any(both)}
 
-    def clean_up(self, is_obsolete: Callable[[str], bool]) -> None:
-        """Delete unfinished copies that a killed panel left more than a day ago.
+    def clean_up(self) -> None:
+        """Delete the partial files that a killed panel left more than a day ago.
 
-        Data without a manifest may also have lost it, so its key must be obsolete.
+        Complete data without a manifest stays: it may be a snapshot's only file.
         """
         cutoff = datetime.now(UTC) - _ABANDONED_AFTER
-        found = self._list_files()
-        for name, listed in found.items():
+        for name, listed in self._list_files().items():
             file = _OWN_FILE.fullmatch(name)
-            if file is None or listed.modified >= cutoff:
-                continue
-            if file["unfinished"] and not self._location.is_bucket:
+            is_partial = file and file["unfinished"] and not self._location.is_bucket
+            if is_partial and listed.modified < cutoff:
                 path = Path(self._location.address, name)
                 with translate_os_errors(path):
                     path.unlink(missing_ok=True)
-            elif (
-                file["ending"] == self._suffix(_DATA_SUFFIX)
-                and self.manifest_path(file["key"]) not in found
-                and is_obsolete(file["key"])
-            ):
-                self.remove(file["key"])
 
-    def is_complete(self, path: str, plain_size: int) -> bool:
+    def is_complete(self, path: str, plain_size: int, listed_size: int) -> bool:
         """Return whether a file has the size of that content, and the panel's key."""
-        if (found := self._read_start(path)) is None:
-            return False
-        start, size = found
         if not self._identity:
-            return size == plain_size
+            return listed_size == plain_size
+        try:
+            found = self._read_start(path)
+        except Unavailable:
+            raise
+        except BackendError:  # such as an archived file, which must not stop a sync
+            header = listed_size - get_encrypted_size(b"", plain_size)
+            return 0 < header <= MAX_HEADER_BYTES
+        start, size = found or (b"", 0)
         is_own = match_key(start, self._identity) is KeyMatch.OWN
         return is_own and size == get_encrypted_size(start, plain_size)
 

@@ -77,20 +77,22 @@ def download_file(
         is_continued = part.exists()
         with part.open("a+b") as file:
             _complete(file, partial(files.read_file, path), size, observer)
-            file.seek(0)
-            try:
-                use(iter(partial(file.read, _CHUNK_BYTES), b""))
-            except BackendError as error:
-                if not is_damage(error):
-                    raise
-                part.unlink()
-                if not is_continued:
-                    raise
-            else:
-                part.unlink()
-                return
-    # A power loss may have damaged the earlier part, so the copy is not to blame yet.
-    download_file(files, path, beside, observer, use)
+    try:
+        use(_read(part))
+    except BackendError as error:
+        if not is_damage(error):
+            raise
+        part.unlink(missing_ok=True)
+        if not is_continued:
+            raise
+        # A power loss may have damaged the earlier part, so the copy is not to blame.
+        download_file(files, path, beside, observer, use)
+    part.unlink(missing_ok=True)
+
+
+def _read(part: Path) -> Iterator[bytes]:
+    with translate_os_errors(part), part.open("rb") as file:
+        yield from iter(partial(file.read, _CHUNK_BYTES), b"")
 
 
 def _complete(
@@ -106,13 +108,19 @@ def _complete(
         observer.require_space(size - start)
         try:
             with closing(read(start)) as chunks:
-                for chunk in _checking(chunks, observer):
-                    observer.advance(file.write(chunk), file.tell(), size)
+                _append(file, chunks, size, observer)
         except Unavailable:
             if file.tell() == start:
                 raise
         else:
             return
+
+
+def _append(
+    file: IO[bytes], chunks: Iterable[bytes], size: int, observer: Observer
+) -> None:
+    for chunk in _checking(chunks, observer):
+        observer.advance(file.write(chunk), file.tell(), size)
 
 
 def _checking(chunks: Iterable[bytes], observer: Observer) -> Iterator[bytes]:

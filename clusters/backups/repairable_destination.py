@@ -25,7 +25,7 @@ class RepairableDestination(ChangeLogDestination):
         return self._read_small(path) is not None
 
     def list_used_keys(self) -> set[KeyMatch]:
-        """Read the headers of the snapshots and CA keys; segments need a snapshot."""
+        """Read the headers of the snapshots and CA keys; segments are too many."""
         paths = (path for path in self._list_files() if path.endswith(".age"))
         starts = filter(None, map(self._read_start, (p for p in paths if "/" in p)))
         return {match_key(start, self._identity) for start, _ in starts}

@@ -17,7 +17,7 @@ _Row = TypeVar("_Row", bound=models.Model)
 # The `listed_size` of a copy that a listing lacked.
 ABSENT = -1
 # Each attempt may upload the whole file before it is refused.
-_RETRY_AFTER_REFUSAL = timedelta(hours=1)
+_RETRY_AFTER_REFUSAL = timedelta(hours=6)
 
 
 class Availability(StrEnum):
@@ -48,6 +48,10 @@ class CopyQuerySet(models.QuerySet[_Row]):
         recent = (now - _RETRY_AFTER_REFUSAL, now)
         return self.damaged().exclude(refused_at__range=recent)
 
+    def forget_checks(self) -> None:
+        """Have the next listing judge them again, as if they were new."""
+        self.update(is_damaged=False, listed_size=None, refused_at=None)
+
 
 class Copy(models.Model):
     """A file at one destination."""
@@ -56,7 +60,7 @@ class Copy(models.Model):
     is_damaged = models.BooleanField(default=False, db_default=False)
     # The stored file's size when it was last written or checked.
     listed_size = models.BigIntegerField(null=True)
-    # When the destination last refused to have the damaged file overwritten.
+    # When replacing the damaged file last failed.
     refused_at = models.DateTimeField(null=True)
 
     class Meta:
@@ -66,12 +70,14 @@ class Copy(models.Model):
     def is_usable(self) -> bool:
         return not self.is_damaged
 
-    def record_size(self, size: int, *, is_complete: bool) -> None:
-        """Record a check of the size. Damage ends only if the file has changed."""
+    def record_check(self, size: int, *, is_complete: bool) -> None:
+        """Record a listing's verdict. Damage ends only if the size has changed."""
         has_changed = self.listed_size not in {None, size}
         if has_changed or not is_complete:
             self.is_damaged = not is_complete
             self._update(is_damaged=self.is_damaged)
+        if has_changed:
+            self._update(refused_at=None)
         self.listed_size = size
         self._update(listed_size=size)
 
@@ -164,7 +170,7 @@ def get_availability(row: Any) -> Availability:
 
 
 def is_here(row: Any) -> bool:
-    """Return whether the panel's own file is intact, without a query."""
+    """Return whether the state is HERE. Unlike the field, it needs an intact file."""
     is_snapshot = hasattr(row, "manifest")
     is_damaged = row.manifest.get("damaged") if is_snapshot else row.is_damaged
     return bool(row.is_here and not is_damaged)

@@ -189,12 +189,13 @@ def test_abandoned_partial_file_is_removed_after_a_day(tmp_path):
         (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     )
     destination.save(TAKEN, PIECES)
-    kept, left = tmp_path / f"{TAKEN.key}.db", tmp_path / f"{TAKEN.key}9.db"
+    kept, left = tmp_path / f"{TAKEN.key}.db", tmp_path / f"{TAKEN.key}9.db#1"
+    (tmp_path / f"{TAKEN.key}.json").unlink()  # the data may be the only file left
     for age, are_there in ((0, True), (2 * 86400, False)):
         left.write_bytes(b"half")
         for file in (kept, left):
             os.utime(file, (time.time() - age,) * 2)
-        destination.clean_up(lambda _: True)
+        destination.clean_up()
         assert (kept.exists(), left.exists()) == (True, are_there)
 
 
@@ -339,7 +340,7 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
         file.parent.mkdir()
         file.write_bytes(b"old")
         os.utime(file, (0, 0))
-    destination.clean_up(lambda _: True)
+    destination.clean_up()
     assert [file.exists() for file in files] == [False, True]
 
 

@@ -1,4 +1,4 @@
-"""Have the faulty files that drills found at a destination copied again."""
+"""Have the faulty files at a destination copied again."""
 
 import base64
 from dataclasses import replace
@@ -56,6 +56,8 @@ def repair_destination(
                 _store_key_file(row, key_file)
             queued = paths.union(row.files_to_repair or ())
             rows.update(files_to_repair=sorted(queued) or None)
+        for copies in (place.copies, place.segment_copies):
+            copies.exclude(refused_at=None).update(refused_at=None)
         new = {"files": len(paths), "new_key_file": new_key_file}
         record(actor, target=place.name, new=new)
         check_destination(actor, place.name)

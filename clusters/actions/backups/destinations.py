@@ -26,8 +26,13 @@ from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.sas_tokens import sas_problems
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
-from clusters.models import Place, Snapshot
-from clusters.models.availability import is_here, is_on_disk
+from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.models.availability import (
+    Availability,
+    get_availability,
+    is_here,
+    is_on_disk,
+)
 from clusters.models.encryption import DecryptionError
 from clusters.queries.backups.destinations import (
     destination_name_problems,
@@ -204,8 +209,8 @@ def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     if not row.copies.exists():
         text = say("No backup destination has this snapshot anymore.")
         raise NotFoundError(text, code="snapshot_nowhere")
-    # A user may have replaced a damaged copy.
-    row.copies.update(is_damaged=False)
+    if get_availability(row) is Availability.LOST:  # a user may have replaced a copy
+        PlaceCopy.objects.filter(snapshot=row).forget_checks()
     Snapshot.objects.filter(pk=row.pk).update(wanted_here=True)
     transaction.on_commit(enqueue_snapshot_maintenance)
     row.refresh_from_db()

@@ -15,11 +15,11 @@ from clusters.queries.backups.destination_repair import destination_repair
 
 
 class RepairDestination(ApiView):
-    """The missing and damaged files that drills found at a destination."""
+    """The missing and damaged files at a destination."""
 
     @extend_schema(
         operation_id="show_destination_repair",
-        summary="List the files that the last drills found missing or damaged",
+        summary="List the files that are missing or damaged",
         responses=DestinationRepairAnswer,
     )
     def get(self, request: Request, name: str) -> Response:

@@ -48,7 +48,7 @@ class DamagedCopy:
         if self.is_lost:
             return say("No intact file of snapshot {id} is left.", id=self.snapshot[:8])
         if self.obstacle:
-            return say("Overwriting {name} was refused.", name=self.path)
+            return say("The file {name} could not be copied again.", name=self.path)
         return say("The file {name} is being copied again.", name=self.path)
 
 
@@ -77,7 +77,9 @@ def _choose_remedy(copies: Sequence[DamagedCopy]) -> Remedy:
         )
         commands = tuple(f"etcdpanel snapshot delete {one}" for one in lost)
     elif any(one.obstacle is Obstacle.REFUSED for one in copies):
-        text = say("Allow overwriting at the destination, and copy the files again.")
+        text = say(
+            "Check that the destination allows overwriting, and copy the files again."
+        )
         commands = (f"etcdpanel destination repair {copies[0].destination}",)
     elif copies[0].is_lost:
         text = say(

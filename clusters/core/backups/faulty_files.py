@@ -13,7 +13,7 @@ FILES_FAULTY, FILES_LOST = "drill_files_faulty", "drill_files_lost"
 UNREADABLE = say(
     "These manifests are missing or cannot be read, so their snapshots are not listed. "
     "The data file beside each may be intact: decrypt it with age if necessary, and "
-    "upload it as a snapshot."
+    "upload it as a snapshot. Then delete its files at the destination."
 )
 
 

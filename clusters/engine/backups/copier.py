@@ -121,6 +121,7 @@ class SnapshotCopier:
         """Mark the copy that could not be read, and raise any other error."""
         if not is_damage(error):
             raise error
+        self._files.require_key_file()  # on a wrong disk, no copy is to blame
         log.warning("%s: %s", copies.first(), error.text)
         absence = {"listed_size": ABSENT} if error.code == MISSING else {}
         copies.update(is_damaged=True, **absence)

@@ -70,7 +70,7 @@ class CopyIndex:
             not copy.is_foreign and copy.listed_size is not None,
         )
         if was_own and may_make_changes() and not (row.deleted_at or is_here(row)):
-            copy.record_size(ABSENT, is_complete=False)
+            copy.record_check(ABSENT, is_complete=False)
         else:
             copy.delete()
 
@@ -98,12 +98,12 @@ class CopyIndex:
         if size != copy.manifest_size:
             PlaceCopy.objects.filter(pk=copy.pk).update(manifest_size=size)
         if data is None:
-            copy.record_size(ABSENT, is_complete=False)
+            copy.record_check(ABSENT, is_complete=False)
         # With an unreadable manifest, the data may have another key too.
         elif data.size != copy.listed_size or not is_readable:
             path = self._files.data_path(copy.snapshot.key)
-            is_complete = self._files.is_complete(path, copy.snapshot.size)
-            copy.record_size(data.size, is_complete=is_complete)
+            is_complete = self._files.is_complete(path, copy.snapshot.size, data.size)
+            copy.record_check(data.size, is_complete=is_complete)
 
     def read(self, key: str) -> PlaceCopy | None:
         """Update the index from one manifest; return None if that is damaged.

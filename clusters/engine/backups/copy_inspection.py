@@ -137,7 +137,7 @@ class CopyInspector:
         own = rows.filter(copies__place=self._place, copies__is_foreign=False)
         if _is_missing(error) and not own.exists():
             return None
-        if not _is_missing(error):  # the next listing forgets a missing copy
+        if not _is_missing(error):  # the next listing judges a missing copy
             self.mark_copy(key, is_damaged=True)
         return _build_fault(self._files.data_path(key), rows.first(), error)
 

@@ -86,7 +86,7 @@ class CopyRepair:
     def repair(self, path: str) -> None:
         """Write a file that a user has asked for, and raise if that is refused."""
         try:
-            self._write(path)
+            self._replace(path)
         except BackendError as error:
             text = say("The file {name} was not replaced.", name=path)
             advice = say(
@@ -102,12 +102,14 @@ class CopyRepair:
     def replace_manifests(self, keys: Iterable[str]) -> set[str]:
         """Write this panel's manifests again from their rows; return their keys.
 
-        The manifest of damaged data is left: both may have another key.
+        That of a damaged copy is not replaced, because another key may open both.
         """
         own = PlaceCopy.objects.usable().filter(place=self._place, is_foreign=False)
         rows = Snapshot.objects.filter(copies__in=own, deleted_at=None)
         known = set(rows.values_list("key", flat=True)).intersection(keys)
-        return {key for key in known if self._try(self._files.manifest_path(key))}
+        return {
+            key for key in known if self._is_accepted(self._files.manifest_path(key))
+        }
 
     def replace_next(self) -> bool:
         """Replace one damaged copy; return whether there was any."""
@@ -120,26 +122,25 @@ class CopyRepair:
             path = self._files.segment_path(row.cluster_uuid, row.name)
         else:
             return False
-        if not self._try(path):
+        if not self._is_accepted(path):
             copy.record_refusal(timezone.now())
         return True
 
     def request_originals(self) -> None:
-        """Fetch from other destinations what this one's damaged copies need."""
-        own = PlaceCopy.objects.replaceable().filter(
-            place=self._place, is_foreign=False
-        )
-        segments = SegmentCopy.objects.replaceable().filter(place=self._place)
+        """Fetch what damaged copies need from elsewhere, unless a repair has failed."""
+        untried = {"place": self._place, "refused_at": None}
+        own = PlaceCopy.objects.damaged().filter(is_foreign=False, **untried)
+        segments = SegmentCopy.objects.damaged().filter(**untried)
         for rows in (
             Snapshot.objects.filter(copies__in=own),
             ChangeSegment.objects.filter(copies__in=segments, is_foreign=False),
         ):
             rows.fetchable().filter(deleted_at=None).update(wanted_here=True)
 
-    def _try(self, path: str) -> bool:
-        """Return False after a refusal, which does not fail the destination."""
+    def _is_accepted(self, path: str) -> bool:
+        """Replace a file; an error other than an outage does not fail the sync."""
         try:
-            self._write(path)
+            self._replace(path)
         except Unavailable:
             raise
         except BackendError as error:
@@ -147,7 +148,7 @@ class CopyRepair:
             return False
         return True
 
-    def _write(self, path: str) -> None:
+    def _replace(self, path: str) -> None:
         """Write a file, unless retention or a merge has deleted its row."""
         self._pace.check()
         cluster_uuid = path.partition("/")[0]

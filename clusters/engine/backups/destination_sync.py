@@ -17,7 +17,7 @@ from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import DAMAGED_COPY_CODES, UNSUPPORTED
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.backups.key_file import KEY_FILE
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote, say
 from clusters.engine import epochs
 from clusters.engine.backups.archive_sync import ArchiveSync, has_pending_archive
@@ -250,7 +250,7 @@ class _Sync:
             )
             segments = self._segments(files)
             for step in (segments.update, repair.replace_next, copier.evict_next):
-                self._repeat(partial(self._write, files, step), interrupter)
+                self._repeat(partial(self._run_writing_step, files, step), interrupter)
             if may_make_changes():
                 repair.request_originals()
         if self._errors:
@@ -258,13 +258,20 @@ class _Sync:
         _record_success(destination)
 
     def _check_key_file(self, files: RepairableDestination) -> None:
+        """A user's request to replace it counts once, but outlasts an outage."""
+        is_used = KEY_FILE in (self._destination.files_to_repair or ())
         try:
             check_key_file(self._destination, files)
+        except Unavailable:
+            is_used = False
+            raise
         finally:
-            if KEY_FILE in (self._destination.files_to_repair or ()):
+            if is_used:
                 dequeue_repair(self._destination, KEY_FILE)
 
-    def _write(self, files: ChangeLogDestination, step: Callable[[], bool]) -> bool:
+    def _run_writing_step(
+        self, files: ChangeLogDestination, step: Callable[[], bool]
+    ) -> bool:
         """Run a step that changes the destination; return whether to repeat it."""
         return may_make_changes() and step() and self._may_write(files)
 
@@ -295,7 +302,7 @@ class _Sync:
             # First, so that no snapshot is offered for a restore without its keys.
             index_keys(self._destination, files)
             unreadable = copier.index.refresh()
-            segments.index(known_segments)
+            segments.index(known_segments, self._check_stop)
             archives.index()
             with self._collect_errors():
                 unreadable -= repair.replace_manifests(unreadable if may_write else ())
@@ -308,7 +315,7 @@ class _Sync:
             if not may_write:
                 return
             with self._collect_errors():
-                files.clean_up(partial(_is_obsolete, self._destination))
+                files.clean_up()
         with self._collect_errors():
             write_keys(self._destination, files)
         with self._collect_errors():
@@ -332,6 +339,10 @@ class _Sync:
                 write_keys(self._destination, files)
             with self._collect_errors():
                 archives.update()
+
+    def _check_stop(self) -> None:
+        if self._must_go():
+            raise Interrupted
 
     def _segments(self, files: ChangeLogDestination) -> SegmentCopier:
         return SegmentCopier(self._destination, files, self._catalog.folder.root)
@@ -406,15 +417,6 @@ def _name_unreadable_files(
     copied = pending_uploads(destination) | Snapshot.objects.exclude(deleted_at=None)
     handled = rows.filter(pk__in=copied).values_list("key", flat=True) if keys else ()
     return sorted(map(files.manifest_path, keys.difference(handled)))
-
-
-def _is_obsolete(destination: Place, key: str) -> bool:
-    """Return whether this panel has copied a later snapshot, and does not know this."""
-    cluster_uuid = key.partition("/")[0]
-    own = PlaceCopy.usable().filter(place=destination, is_foreign=False)
-    later = own.filter(snapshot__cluster_uuid=cluster_uuid, snapshot__key__gt=key)
-    is_known = Snapshot.objects.filter(key=key, deleted_at=None).exists()
-    return later.exists() and not is_known
 
 
 def open_destination(destination: Place) -> RepairableDestination:

@@ -1,7 +1,7 @@
 """Index, upload, download and delete the segments of change logs at a destination."""
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -16,7 +16,9 @@ from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.errors import BackendError
 from clusters.engine.snapshot_catalog.change_logs import removable_segments
 from clusters.models import ChangeRecorder, ChangeSegment, Place
+from clusters.models.availability import ABSENT, is_here
 from clusters.models.change_log import SegmentCopy, discard_damaged, record_if_lost
+from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
 
@@ -45,14 +47,19 @@ class SegmentCopier:
         rows = copies.defer("changesegment__activity")
         return {(c.changesegment.cluster_uuid, c.changesegment.name): c for c in rows}
 
-    def index(self, known: Mapping[_Key, SegmentCopy]) -> None:
+    def index(
+        self, known: Mapping[_Key, SegmentCopy], check_stop: Callable[[], None]
+    ) -> None:
         """Load `known` before the listing, or a newer copy would be forgotten."""
         found = self._files.list_segments()
-        self._forget([known[key].changesegment_id for key in known.keys() - found])
+        self._record_absence(known[key] for key in known.keys() - found)
         new = found.keys() - known.keys()
         copies = self._add(new) if new else known
         listed = [(copies[key], found[key]) for key in copies.keys() & found]
-        self._check_sizes({c: size for c, size in listed if size != c.listed_size})
+        changed = [(copy, size) for copy, size in listed if size != copy.listed_size]
+        for start in range(0, len(changed), _BATCH):
+            check_stop()
+            self._check_sizes(dict(changed[start : start + _BATCH]))
         # A new copy may be intact, where all earlier files were damaged.
         ids = {copies[key].changesegment_id for key in new & copies.keys()}
         given_up = ChangeSegment.objects.given_up()
@@ -60,6 +67,22 @@ class SegmentCopier:
         given_up.filter(pk__in=retried).update(
             is_damaged=False, is_here=False, wanted_here=True
         )
+
+    def _record_absence(self, copies: Iterable[SegmentCopy]) -> None:
+        """Keep the copy as damaged if this panel has lost a segment that it once had.
+
+        Otherwise it is uploaded again, or another panel has merged or expired it.
+        """
+        forgotten = []
+        for copy in copies:
+            row = copy.changesegment
+            was_own = row.size and not row.is_foreign and copy.listed_size is not None
+            if not was_own or row.deleted_at or is_here(row) or not may_make_changes():
+                forgotten.append(row.pk)
+            elif copy.is_usable or copy.listed_size != ABSENT:
+                copy.record_check(ABSENT, is_complete=False)
+                record_if_lost(row)
+        self._forget(forgotten)
 
     def _add(self, new: set[_Key]) -> dict[_Key, SegmentCopy]:
         recorded = set(map(str, ChangeRecorder.objects.values_list("pk", flat=True)))
@@ -77,7 +100,7 @@ class SegmentCopier:
         def check(row: ChangeSegment) -> bool:
             path = self._files.segment_path(row.cluster_uuid, row.name)
             if row.size:
-                return self._files.is_complete(path, row.size)
+                return self._files.is_complete(path, row.size, sizes[copies[row]])
             return sizes[copies[row]] > 0
 
         with ThreadPoolExecutor(_THREADS) as threads:
@@ -85,7 +108,7 @@ class SegmentCopier:
         for (row, copy), is_complete in zip(copies.items(), results, strict=True):
             if not row.size and copy.listed_size is not None:
                 ChangeSegment.objects.filter(pk=row.pk).update(wanted_here=True)
-            copy.record_size(sizes[copy], is_complete=is_complete)
+            copy.record_check(sizes[copy], is_complete=is_complete)
             if not is_complete:
                 record_if_lost(row)
 
@@ -121,14 +144,16 @@ class SegmentCopier:
             fields = {"size": row.size, "activity": row.activity}
             ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
         for row, error in failures.items():
-            if error.code == MISSING:
-                self._forget([row.pk])
-            elif is_damage(error):
-                log.warning("%s at %s: %s", row, self._destination, error.text)
-                row.copies.filter(place=self._destination).update(is_damaged=True)
-                record_if_lost(row)
-            else:
+            if not is_damage(error):
                 raise error
+            self._files.require_key_file()  # on a wrong disk, no copy is to blame
+            copy = row.copies.filter(place=self._destination)
+            if error.code == MISSING:
+                self._record_absence(copy)
+            else:
+                log.warning("%s at %s: %s", row, self._destination, error.text)
+                copy.update(is_damaged=True)
+                record_if_lost(row)
         return bool(rows)
 
     def _transfer(

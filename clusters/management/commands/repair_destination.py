@@ -68,12 +68,14 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(repair))
         elif not failure:
-            self._print_result(paths, repair)
+            self._print_result(paths, repair, set(row.faulty_files))
         if failure:
             self.print_error(failure)
         return ExitCode.FAILED if failure or repair.lost else ExitCode.DONE
 
-    def _print_result(self, paths: tuple[str, ...], repair: DestinationRepair) -> None:
+    def _print_result(
+        self, paths: tuple[str, ...], repair: DestinationRepair, faulty: set[str]
+    ) -> None:
         lost = _("The panel no longer has these files. Take a new snapshot instead.")
         done = _("Copied again. Repeat the drill to test:")
         skipped = _("Not copied, because they were deleted or merged since the drill:")
@@ -81,7 +83,8 @@ class Command(PanelCommand):
         files |= {KEY_FILE}.intersection(repair.files)
         obsolete = set(filter(is_obsolete, files))
         groups = {
-            done: files - obsolete,
+            done: files - obsolete - faulty,
+            _("Waiting for an original from another destination:"): files & faulty,
             skipped: obsolete,
             lost: set(repair.lost),
             translate(UNREADABLE): set(repair.unreadable),

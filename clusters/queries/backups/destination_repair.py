@@ -36,8 +36,9 @@ def destination_repair(name: str) -> DestinationRepair:
     place = find_destination(name)
     faulty = [file for one in place.drill_states.all() for file in one.find_faults()]
     damaged = load_damaged_copies([place])
-    files = {one.path for one in damaged} | {f.name for f in faulty if is_repairable(f)}
-    files = {path for path in files if not _is_original_lost(path)}
+    named = (file.name for file in faulty if is_repairable(file))
+    files = {path for path in named if not _is_original_lost(path)}
+    files |= {one.path for one in damaged if not one.is_lost}
     if place.code == KEY_FILE_DIFFERS:
         files.add(KEY_FILE)
     lost = {one.path for one in damaged if one.is_lost} | {f.name for f in faulty}

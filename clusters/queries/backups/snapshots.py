@@ -125,7 +125,7 @@ def snapshot_list(
     """Return one page of snapshots, newest first, and the next cursor.
 
     `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
-    Without point-in-time snapshots, it lists the backups, so no lost one either.
+    `with_point_in_time=False` lists only backups, which also leaves out lost snapshots.
     """
     rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
     if not with_point_in_time:

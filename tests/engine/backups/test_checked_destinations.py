@@ -9,11 +9,12 @@ from clusters.actions.backups.destination_repair import repair_destination
 from clusters.backups import destination, encryption
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
-from clusters.core.errors import Unavailable
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
-from clusters.models import Alert, Place, Snapshot
+from clusters.models import Alert, Place, PlaceCopy, Snapshot
 from clusters.models.change_log import load_window
 from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.unreadable_data import unreadable_data_warnings
@@ -57,7 +58,7 @@ def test_nothing_is_written_under_a_key_that_the_destination_lacks(story):
 
     row = queries.destination_row("vault")
     assert (row.code, "add it again" in row.cure) == ("key_file_differs", True)
-    with pytest.raises(Exception, match="differs"):
+    with pytest.raises(BackendError, match="differs"):
         files.save_segment(story.uuid, "name", b"changes")
     assert read_all(story.vault) == before
     story.add_again()
@@ -161,11 +162,42 @@ def test_a_new_panel_names_a_last_segment_that_it_could_not_read(story):
     assert segment.stem in str(warning.text)
 
 
+def test_a_file_whose_header_cannot_be_read_stops_no_upload(story, monkeypatch):
+    def refuse(*_):
+        raise BackendError(quote("archived"), code="place_refused")
+
+    PlaceCopy.objects.forget_checks()  # as after an upgrade
+    monkeypatch.setattr(SnapshotDestination, "_read_start", refuse)
+    story.snapshot()
+    story.sync()
+    assert queries.destination_row("vault").copies == 2
+
+
+def test_a_fetch_from_a_wrong_disk_blames_no_copy(story):
+    (story.home / story.originals[0].path).unlink()
+    story.sync()
+    story.unmount()
+    other = SnapshotDestination(Place.objects.get().address, DestinationSecrets())
+    other.initialize(PASSPHRASE, is_known=False)
+    actions.fetch_snapshot(ACTOR, Snapshot.objects.get().pk)
+    story._sync()
+    assert queries.snapshot_list()[0][0].availability == "fetchable"
+
+
+def test_a_segment_that_vanishes_from_its_only_place_is_named(story):
+    (story.home / story.originals[1].path).unlink()
+    story.sync()
+    copy_of(story, 1).unlink()
+    story.sync()
+    assert "faulty_copies" in codes()
+    assert any(unreadable_data_warnings(story.uuid, 1))
+
+
 def test_a_lost_marker_does_not_hide_encrypted_copies(story):
     (story.vault / MARKER_FILE).unlink()
     place = Place.objects.get()
-    files = SnapshotDestination(place.address, type(place.secrets)())
-    with pytest.raises(Exception, match="are encrypted"):
+    files = SnapshotDestination(place.address, DestinationSecrets())
+    with pytest.raises(BackendError, match="are encrypted"):
         files.initialize("", is_known=False)
     assert files.initialize(PASSPHRASE, is_known=False) == place.secrets.identity
 
