@@ -20,7 +20,7 @@ SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
 ANALYSIS_SECONDS = _DAY
 # After a wrong import, or a restore of only some keys, the snapshot before is needed.
-_BEFORE_WRITES_SECONDS = _DAY
+_BEFORE_WRITES_SECONDS, _WRITES_KEPT = _DAY, 5
 # Two, so that the next analysis can be compared with the last one.
 _ANALYSES_KEPT = 2
 _SAFETY = (
@@ -221,15 +221,16 @@ def _earliest_expiry(
     drops, ordered = key_drops(snapshots), _newest_first(snapshots)[::-1]
     times = find_latest_times([one.at for one in ordered], now)
     taken_at = {one.key: at for one, at in zip(ordered, times, strict=True)}
-    before_writes = {
-        older.key: taken_at[newer.key] + _BEFORE_WRITES_SECONDS
-        for newer, older in pairwise(_scheduled(snapshots))
-        if newer.after_writes and not older.after_writes
+    # The snapshot after a write stays too: it is the only record of that write.
+    around_writes = {
+        one.key: taken_at[after.key] + _BEFORE_WRITES_SECONDS
+        for before, after in _find_recent_writes(snapshots)
+        for one in (before, after)
     }
     return {
         snapshot.key: max(
             at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
-            before_writes.get(snapshot.key, 0),
+            around_writes.get(snapshot.key, 0),
             max(drops[snapshot.key], at) + KEY_DROP_SECONDS
             if snapshot.key in drops
             else 0,
@@ -238,6 +239,20 @@ def _earliest_expiry(
         if snapshot.reason in (SnapshotReason.SCHEDULED, *_SAFETY)
         and not snapshot.pinned
     }
+
+
+def _find_recent_writes(
+    snapshots: Collection[RetentionEntry],
+) -> list[tuple[RetentionEntry, RetentionEntry]]:
+    """Return the snapshots before and after the last few writes, oldest first.
+
+    A write that begins a series is counted apart, so the series cannot displace it.
+    """
+    pairs = pairwise(reversed(_scheduled(snapshots)))
+    writes = [(before, after) for before, after in pairs if after.after_writes]
+    first = [(before, after) for before, after in writes if not before.after_writes]
+    kept = first[-_WRITES_KEPT:] + writes[-_WRITES_KEPT:]
+    return [write for write in writes if write in kept]
 
 
 def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:

@@ -46,10 +46,35 @@ def remaining(taken, expired):
     return [one for one in taken if one not in gone]
 
 
-def test_snapshots_after_writes_replace_each_other_but_not_yet_the_one_before():
-    taken = [Taken(key=str(n), at=NOW - 3 + n, after_writes=n > 0) for n in range(4)]
-    assert [one.key for one in dropped(taken, NOTHING)] == ["1", "2"]
-    assert dropped(taken, NOTHING, now=NOW + DAY)[0].key == "0"
+def thin_out(kinds, step):
+    """Apply retention after each snapshot. `w` follows a write, and `s` does not."""
+    kept = []
+    for n, kind in enumerate(kinds):
+        kept.append(
+            Taken(key=f"{kind}{n}", at=NOW + n * step, after_writes=kind == "w")
+        )
+        for _ in range(2):
+            kept = remaining(kept, dropped(kept, NOTHING, now=kept[-1].at))
+    return [one.key for one in kept]
+
+
+def test_the_snapshot_before_a_write_stays_for_a_day_after_it():
+    assert "s0" in thin_out("sw" + "s" * 23, DAY / 24)
+    assert thin_out("sw" + "s" * 24, DAY / 24) == ["s25"]
+
+
+def test_the_snapshot_between_two_writes_stays():
+    assert thin_out("swws", 60) == ["s0", "w1", "w2", "s3"]
+
+
+def test_many_writes_keep_the_snapshot_before_the_first_and_the_latest():
+    latest = [f"w{n}" for n in range(95, 101)]
+    assert thin_out("s" + "w" * 100, 60) == ["s0", "w1", *latest]
+
+
+@pytest.mark.parametrize("pattern", ["w", "sw", "sww", "s" + "w" * 20])
+def test_frequent_writes_keep_few_snapshots(pattern):
+    assert len(thin_out((pattern * 400)[:400], 600)) <= 20
 
 
 def test_hourly_snapshots_thin_out_to_hourly_daily_weekly():
