@@ -57,7 +57,7 @@ def run_operation(operation_id: str) -> None:
     elif (
         scheduler.continue_first_backup(pk)
         or scheduler.continue_restore(pk)
-        or scheduler.continue_key_writes(pk)
+        or scheduler.start_snapshot_after_writes(pk)
     ):
         enqueue_operations()
 

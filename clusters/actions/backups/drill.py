@@ -19,9 +19,10 @@ from clusters.core.errors import ConflictError, advisory_problem
 from clusters.core.plan import StepKind
 from clusters.core.text import quote, say, with_details
 from clusters.models import Cluster, Operation, Place
+from clusters.models.bulk_writes import FOLLOW_UP, find_bulk_writes, has_backup
 from clusters.models.drill_requests import build_drill_request
 from clusters.models.history import load_history
-from clusters.models.operation import OperationKind, Via
+from clusters.models.operation import AFTER_WRITES, OperationKind, Via
 from clusters.models.step import StepState
 from clusters.queries.backups.destinations import find_destination
 
@@ -77,11 +78,15 @@ def _find_pending_snapshot(
     """
     in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
     as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
-    recent = cluster.operations.filter(finished_at__gt=timezone.now() - _JUST_RESTORED)
+    now = timezone.now()
+    recent = cluster.operations.filter(finished_at__gt=now - _JUST_RESTORED)
     if recent.filter(in_place | as_successor).exists():
         current = load_history(str(cluster.pk)).current
         if not (current and current.snapshots):
             return {SnapshotReason.AFTER_RESTORE.value: True}
+    written_at = find_bulk_writes(now - FOLLOW_UP, now).get(cluster.pk)
+    if written_at and not has_backup(cluster, written_at, now):
+        return {AFTER_WRITES: True}
     if running and running.kind == OperationKind.SNAPSHOT and running.via == Via.PANEL:
         return None if SnapshotReason.ANALYSIS in running.request else running.request
     return None

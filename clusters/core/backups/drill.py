@@ -9,7 +9,7 @@ from clusters.core.text import NOTHING, Text
 
 # The variant of `prove`, and the field of its request that has the destination's ID.
 DRILL = "drill"
-# In a drill's request: it first takes the automatic snapshot that it holds up.
+# In a drill's request until it has tried to take the automatic snapshot that was due.
 TAKES_SNAPSHOT = "takes_snapshot"
 # Error codes: a new panel would not get the cluster's data.
 NO_BACKUP, DATA_REPLACED = "drill_no_backup", "drill_data_replaced"

@@ -40,16 +40,13 @@ def _check(destination: Place) -> None:
     files = create_client(destination)  # it tests whether a folder is writable
     location, secrets = destination.address, destination.secrets
     is_set_up = files.has_file(MARKER_FILE)
-    try:
-        if location.is_bucket:
-            checksums = not destination.rejects_checksums
-            require_bucket_access(location, secrets, checksums=checksums)
-        else:
-            files.list_paths()
-    except BackendError as error:
-        # The copies at a full destination can still be restored.
-        if not (is_set_up and error.code == "place_full"):
-            raise
+    if location.is_bucket:
+        checksums = not destination.rejects_checksums
+        require_bucket_access(
+            location, secrets, checksums=checksums, is_set_up=is_set_up
+        )
+    else:
+        files.list_paths()
     if is_set_up:
         files.initialize(secrets.passphrase, is_known=True)
     elif key_file := files.read_key_file():  # only the marker is lost

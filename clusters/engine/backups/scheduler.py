@@ -10,8 +10,8 @@ from django.db.models import Max, Q, QuerySet, prefetch_related_objects
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.backups.change_log import EXPECTED_GAPS, get_etcd_id, get_reason
-from clusters.core.backups.drill import DRILL
+from clusters.core.backups.change_log import EXPECTED_GAPS, get_reason
+from clusters.core.backups.drill import DRILL, TAKES_SNAPSHOT
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.clock import MAX_SKEW
 from clusters.core.errors import ConflictError
@@ -20,7 +20,6 @@ from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
-from clusters.engine.backups.bulk_writes import find_bulk_writes, has_snapshot_since
 from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.etcd.auth_errors import CREDENTIALS_REQUIRED
 from clusters.models import (
@@ -34,6 +33,13 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.availability import SnapshotQuerySet
+from clusters.models.bulk_writes import (
+    FOLLOW_UP,
+    find_bulk_writes,
+    has_backup,
+    is_log_of,
+    is_recording,
+)
 from clusters.models.compiled import compiled_once
 from clusters.models.credentials import LoginLostError
 from clusters.models.event import LogLine
@@ -58,20 +64,18 @@ _RETRY_AFTER_FAILURE = timedelta(hours=1)
 # A user has acknowledged the failure.
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
-_RECORDING_SECONDS, _MAX_RECENT_BASES = 30, 3
+_MAX_RECENT_BASES = 3
 # How long a drill may run before a due snapshot cancels it.
 _DRILL_PATIENCE = timedelta(minutes=15)
 _VERIFY_INTERVAL = timedelta(days=1)
-# How long the snapshot after a restore or write is tried, if it is preempted or fails.
-_FOLLOW_UP = timedelta(days=1)
 
 
 def start_due_snapshots() -> int:
     """Start the snapshots that are due and return their count."""
     now = timezone.now()
     automatic = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
-    # It shows that the writes have a backup, for as long as they are looked for.
-    automatic = automatic.exclude(FOLLOWS_WRITES, created_at__gt=now - _FOLLOW_UP)
+    # Without its operation, the snapshot after writes could be taken a second time.
+    automatic = automatic.exclude(FOLLOWS_WRITES, created_at__gt=now - FOLLOW_UP)
     automatic.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
         finished_at__lt=now - _HISTORY_LIFETIME
     ).delete()
@@ -80,9 +84,7 @@ def start_due_snapshots() -> int:
         for restore in _find_recent_restores(now)
         if restore.cluster and is_serving(restore.cluster)
     )
-    written = _start_snapshots_after_writes(
-        find_bulk_writes(now - _FOLLOW_UP, now), now
-    )
+    written = _start_follow_ups(find_bulk_writes(now - FOLLOW_UP, now), now)
     schedules = _all_schedules()
     recorders = ChangeRecorder.objects.filter(
         pk__in=[s.pk for s in schedules if s.continuous]
@@ -99,8 +101,8 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
         recorder.schedule.cluster,
     )
     is_waiting = Text.from_json(recorder.reason) and is_serving(cluster)
-    is_active = _is_recording(recorder, now) or is_waiting
-    if not (_is_log_of(recorder, cluster) and is_active) or recorder.has_current_base():
+    is_active = is_recording(recorder, now) or is_waiting
+    if not (is_log_of(recorder, cluster) and is_active) or recorder.has_current_base():
         return False
     # After a new ID is accepted, the recorder can precede the health check that stores
     # the new members.
@@ -118,28 +120,16 @@ def start_base_snapshot(recorder: ChangeRecorder) -> bool:
     return start_operation(cluster, kind, {"base_of": recorder.log}, reason)
 
 
-def _is_recording(recorder: ChangeRecorder, now: datetime) -> bool:
-    return now.timestamp() - recorder.confirmed_at < _RECORDING_SECONDS
-
-
-def _is_log_of(recorder: ChangeRecorder, cluster: Cluster) -> bool:
-    return bool(recorder.log) and get_etcd_id(recorder.log) == cluster.etcd_id
-
-
-def continue_key_writes(finished: uuid.UUID) -> bool:
+def start_snapshot_after_writes(finished: uuid.UUID) -> bool:
     """Start the snapshot that follows a restore, import or copy of keys at once."""
     kinds, now = (OperationKind.RESTORE_KEYS, OperationKind.IMPORT_KEYS), timezone.now()
     rows = Operation.objects.filter(pk=finished, kind__in=kinds)
     ended = rows.values_list("finished_at", flat=True).first()
-    return bool(
-        ended and _start_snapshots_after_writes(find_bulk_writes(ended, now), now)
-    )
+    return bool(ended and _start_follow_ups(find_bulk_writes(ended, now), now))
 
 
-def _start_snapshots_after_writes(
-    writes: Mapping[uuid.UUID, datetime], now: datetime
-) -> int:
-    """Start one for all of a cluster's writes. Its reason is `scheduled`."""
+def _start_follow_ups(writes: Mapping[uuid.UUID, datetime], now: datetime) -> int:
+    """Start one `scheduled` snapshot for all of a cluster's writes."""
     kind, reason = OperationKind.SNAPSHOT, say("No backup has the written keys yet.")
     clusters = Cluster.objects.filter(pk__in=writes).select_related("observation")
     return sum(
@@ -150,22 +140,13 @@ def _start_snapshots_after_writes(
 
 
 def _needs_snapshot(cluster: Cluster, written_at: datetime, now: datetime) -> bool:
-    if has_snapshot_since(cluster, written_at) or _is_logged(cluster, written_at, now):
+    if has_backup(cluster, written_at, now):
         return False
     kind = OperationKind.SNAPSHOT
     attempts = _past_operations(cluster, now).filter(
         kind=kind, created_at__gte=written_at
     )
     return not attempts.exists() or _may_try(cluster, kind, now)
-
-
-def _is_logged(cluster: Cluster, written_at: datetime, now: datetime) -> bool:
-    """Return whether the change log has the writes, or is about to confirm them."""
-    recorder = ChangeRecorder.objects.filter(pk=cluster.pk).first()
-    if not (recorder and _is_log_of(recorder, cluster) and recorder.has_current_base()):
-        return False
-    is_working = _is_recording(recorder, now) and not Text.from_json(recorder.reason)
-    return is_working or recorder.confirmed_at >= written_at.timestamp()
 
 
 def continue_restore(finished: uuid.UUID) -> bool:
@@ -180,7 +161,7 @@ def _find_recent_restores(now: datetime) -> QuerySet[Operation]:
     """Select the ended operations that gave their cluster a snapshot's data."""
     in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
     as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
-    recent = Operation.objects.filter(finished_at__gt=now - _FOLLOW_UP)
+    recent = Operation.objects.filter(finished_at__gt=now - FOLLOW_UP)
     ids = recent.filter(in_place | as_successor).values("pk")
     return Operation.objects.filter(pk__in=ids).select_related("cluster__observation")
 
@@ -392,8 +373,12 @@ def start_operation(
 
 
 def _cancel_long_drill(cluster: Cluster, request: Mapping[str, Any]) -> None:
-    """Make way for a snapshot. The first of a log or a branch cancels any drill."""
+    """Make way for a snapshot. The first of a log or a branch cancels any drill.
+
+    A drill that has yet to take the snapshot itself is spared.
+    """
     drills = Operation.active_drills().filter(cluster=cluster, cancel_requested_at=None)
+    drills = drills.exclude(request__has_key=TAKES_SNAPSHOT)
     is_first = "base_of" in request or SnapshotReason.AFTER_RESTORE.value in request
     drill = drills.first()
     if drill is None or not (is_first or drill.via == Via.PANEL):

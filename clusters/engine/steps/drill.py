@@ -87,7 +87,7 @@ class _DrillStep(StepHandler):
 class FetchBackup(_DrillStep):
     """List the destination, choose its newest data, and download and decrypt it.
 
-    First it takes the snapshot that the drill holds up, and waits for pending copies.
+    First it takes an automatic snapshot that was due, and waits for pending copies.
     """
 
     def evaluate(self, job: Job, observed: Workspace) -> Outcome | None:
@@ -103,8 +103,8 @@ class FetchBackup(_DrillStep):
         if not _owes_snapshot(work):
             return download_slice(work)
         _take_snapshot(work.job)
-        work.progress.finished.append(StepKind.TAKE_SNAPSHOT)
         start_downloads()
+        _forget_snapshot(work.job)
         return False
 
     def verify(self, job: Job, observed: Workspace) -> Outcome:
@@ -184,8 +184,15 @@ def _estimate_restore(work: Workspace, test_seconds: float) -> float:
 
 def _owes_snapshot(work: Workspace) -> bool:
     drill = Operation.objects.filter(pk=work.job.operation)
-    is_taken = StepKind.TAKE_SNAPSHOT in work.progress.finished
-    return not is_taken and drill.filter(request__has_key=TAKES_SNAPSHOT).exists()
+    return drill.filter(request__has_key=TAKES_SNAPSHOT).exists()
+
+
+def _forget_snapshot(job: Job) -> None:
+    """Record the attempt in the request, where the scheduler sees it too."""
+    drill = Operation.objects.filter(pk=job.operation)
+    request = drill.get().request
+    request.pop(TAKES_SNAPSHOT, None)
+    drill.update(request=request)
 
 
 def _take_snapshot(job: Job) -> None:

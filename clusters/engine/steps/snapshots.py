@@ -58,7 +58,7 @@ _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DISCONNECT: SnapshotReason.BEFORE_DELETE,
     OperationKind.RESTORE: SnapshotReason.BEFORE_RESTORE,
     OperationKind.RECOVER: SnapshotReason.RECOVERY,
-    # A drill takes the automatic snapshot that it holds up.
+    # A drill takes an automatic snapshot that would otherwise wait for it.
     OperationKind.PROVE: SnapshotReason.SCHEDULED,
 }
 # The disk cap never blocks a restore, an undo or a recovery.

@@ -39,6 +39,7 @@ from clusters.models import (
 from clusters.models.history import load_history
 from clusters.queries.advisory import collect_advisory
 from tests.engine.backups import test_destination_sync as syncs
+from tests.engine.backups.test_bulk_writes import write
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.key_files import flip_byte, lock_quickly
@@ -301,6 +302,38 @@ def test_a_drill_takes_the_scheduled_snapshot_that_it_preempts(
     report = drill()
     assert (report.passed, report.snapshot != old.key) == (True, True)
     assert Snapshot.objects.get(key=report.snapshot).manifest["reason"] == "scheduled"
+
+
+@pytest.mark.parametrize("wanted", [{"base_of": "log"}, {"after_restore": True}])
+@pytest.mark.parametrize("has_tried", [False, True])
+def test_a_long_drill_is_spared_only_while_it_owes_the_snapshot(
+    restore, drill, sync_while_waiting, monkeypatch, wanted, has_tried
+):
+    operation, take_snapshot = start_drill(ACTOR, "a"), steps._take_snapshot
+
+    def want_snapshot():
+        rows = Operation.objects.filter(pk=operation.pk)
+        rows.update(created_at=F("created_at") - timedelta(minutes=20))
+        scheduler.start_operation(operation.cluster, "snapshot", wanted, quote("due"))
+
+    if has_tried:
+        after_listing(monkeypatch, want_snapshot)
+    else:
+        monkeypatch.setattr(
+            steps, "_take_snapshot", lambda job: (want_snapshot(), take_snapshot(job))
+        )
+    assert (drill(operation) is None) == has_tried
+
+
+def test_a_drill_takes_the_snapshot_that_is_due_after_a_write(
+    nas, drill, sync_while_waiting
+):
+    write()
+    report = drill()
+    assert report.passed, report
+    assert Snapshot.objects.get(key=report.snapshot).as_taken().after_writes
+    assert scheduler.start_due_snapshots() == 0
+    assert drill().snapshot == report.snapshot
 
 
 @pytest.mark.parametrize("fault", ["cap", "silence"])

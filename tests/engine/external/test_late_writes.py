@@ -13,7 +13,6 @@ from clusters.actions.migration.late_writes import copy_late_writes, preview_lat
 from clusters.core.errors import ConflictError, SpecError, Unavailable
 from clusters.core.keyspace import errors
 from clusters.core.keyspace.wire import KeyRequest
-from clusters.engine.backups.bulk_writes import find_bulk_writes
 from clusters.engine.migration.late_writes import record_late_writes
 from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc, open_client
@@ -25,6 +24,7 @@ from clusters.models import (
     Observation,
     SnapshotSchedule,
 )
+from clusters.models.bulk_writes import find_bulk_writes
 from clusters.models.late_writes import reopen_copies
 from clusters.queries.metrics.load import cluster_load
 from clusters.queries.migration.views import migration_view
