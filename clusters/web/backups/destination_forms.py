@@ -59,8 +59,9 @@ _ADVICE = {
     "place_key_missing": say("Put the file back, or choose another folder."),
     "place_unknown": say("Upgrade the panel, or choose another folder."),
     "key_too_costly": say(
-        "Try again. If it keeps failing, decrypt etcdpanel-key.age with age, and "
-        "encrypt it again with age -p."
+        "Try again. If it keeps failing, the key was locked for a faster machine: "
+        "decrypt etcdpanel-key.age with age, and encrypt it again with age -p on this "
+        "machine."
     ),
     "region_wrong": say("Enter the bucket's region."),
     "endpoint_wrong": say(
