@@ -110,7 +110,7 @@ class OrphanKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Orphan:
-    """A resource of this panel that belongs to no cluster, observed `since`.
+    """A resource that this panel created but has no record of, observed `since`.
 
     Only an instance has a `state`.
     """

@@ -187,7 +187,7 @@ def _list_orphans(host: HostPage) -> list[str]:
     }
     rows = [(one.cluster, one.name, kinds[one.kind]) for one in host.orphans]
     table = format_table([(_("CLUSTER"), _("NAME"), _("KIND")), *rows])
-    return ["", _("Orphaned resources that belong to no cluster:"), *table]
+    return ["", _("Orphaned resources that the panel has no record of:"), *table]
 
 
 def describe_orphans(command: PanelCommand, hosts: Iterable[HostView]) -> Iterator[str]:
@@ -230,7 +230,7 @@ def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:
 
 
 def _advise_on_orphans(command: PanelCommand, host: HostPage) -> Iterator[str]:
-    if any(orphan.kind == OrphanKind.INSTANCE for orphan in host.orphans):
+    if OrphanKind.INSTANCE in host.orphan_kinds:
         take = command.command_line("take_over_cluster", "NAME", "--dry-run")
         yield (
             _(
@@ -241,7 +241,7 @@ def _advise_on_orphans(command: PanelCommand, host: HostPage) -> Iterator[str]:
             )
             + f"\n  {take}"
         )
-    if any(orphan.kind == OrphanKind.VOLUME for orphan in host.orphans):
+    if OrphanKind.VOLUME in host.orphan_kinds:
         yield _(
             "Volumes hold data: remove one yourself only if no member uses it and you "
             "no longer need it."

@@ -56,7 +56,14 @@ def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
     unknown = listing.select(lambda found: not known.has(_get_cluster_label(found)))
     objects = list(_list_objects(unknown))
     idle = known.clusters - known.busy
-    volumes = [v for v in listing.volumes.values() if _get_cluster_label(v) in idle]
+    # An operation may not have recorded a new volume yet, but a reported one is older.
+    reported = _load_previous_orphans(host) if known.busy else {}
+    volumes = [
+        volume
+        for volume in listing.volumes.values()
+        if _get_cluster_label(volume)
+        in (known.clusters if volume.id in reported else idle)
+    ]
     objects += [(OrphanKind.VOLUME, v) for v in _select_unrecorded(host, volumes)]
     if not objects:
         return ()

@@ -30,7 +30,7 @@ _MAX_CLOCK_OFFSET = 1.0
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OrphanRow:
-    """A resource created by this panel that belongs to no cluster."""
+    """A resource that this panel created but has no record of."""
 
     kind: str
     name: str
@@ -83,6 +83,10 @@ class HostView:
     @property
     def capabilities(self) -> HostCapabilities:
         return HostKind(self.kind).capabilities
+
+    @property
+    def orphan_kinds(self) -> set[str]:
+        return {orphan.kind for orphan in self.orphans}
 
     @property
     def volumes_dir(self) -> str:

@@ -11,6 +11,7 @@ from clusters.drivers.base import LaunchSpec
 from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Installation, Observation
+from tests import builders
 
 IMAGE = "quay.io/coreos/etcd:v3.7.4"
 
@@ -141,6 +142,18 @@ def test_a_volume_of_a_running_operation_is_no_orphan(create, host):
     create()
     add_volume(host, "a-etcd1-data-0f3a")
     assert orphaned_resources(host) == []
+
+
+def test_a_reported_volume_stays_reported_during_an_operation(create, finish, host):
+    finish(create())
+    add_volume(host, "a-etcd1-data-0f3a")
+    reported = orphaned_resources(host)
+    backdate_orphans(host)
+    stored = Observation.objects.get(host=host).facts["orphans"]
+    builders.operation_row("a", "snapshot")
+    add_volume(host, "a-etcd2-data-0f3a")
+    assert orphaned_resources(host) == reported
+    assert Observation.objects.get(host=host).facts["orphans"] == stored
 
 
 def test_orphan_that_has_run_is_never_removed(stray, host, world):

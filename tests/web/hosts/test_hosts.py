@@ -1,5 +1,7 @@
 """The hosts page: usable hosts, and the reason and remedy for unusable ones."""
 
+import pytest
+
 from clusters.core.observed import Orphan
 from clusters.core.text import say
 from clusters.models import Host
@@ -107,6 +109,16 @@ def test_orphans_are_listed_with_their_kind(visitor):
     assert "member gone-etcd1 of gone" in text
     assert "volume gone-data of gone" in text
     assert "Volumes hold data" in text
+
+
+@pytest.mark.parametrize("kind", ["instance", "volume", "network"])
+def test_the_advice_on_orphans_fits_their_kind(visitor, kind):
+    orphan = Orphan(name="a-etcd1", cluster="a", kind=kind, since="", id="1")
+    builders.host_row(orphans=(orphan,))
+    text = card(visitor, "docker").text
+    assert "that the panel has no record of" in text
+    assert ("take-over" in text) == (kind == "instance")
+    assert ("Volumes hold data" in text) == (kind == "volume")
 
 
 def test_an_admin_can_take_over_the_cluster_of_a_running_orphan(admin_client):
