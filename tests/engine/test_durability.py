@@ -3,6 +3,7 @@
 The step `power-loss` of the sequence test shows the same on a real file system.
 """
 
+import errno
 import hashlib
 import os
 import stat
@@ -171,6 +172,44 @@ def write_download(root):
 def test_written_files_survive_a_power_loss(write, disk, tmp_path):
     write(tmp_path)
     assert disk.differences() == []
+
+
+def test_a_download_into_a_mounted_file_survives(disk, tmp_path, monkeypatch):
+    monkeypatch.setattr(Path, "replace", fail_with(errno.EBUSY))
+    write_download(tmp_path)
+    assert disk.differences() == []
+
+
+def test_a_download_into_a_read_only_folder_survives(disk, tmp_path, monkeypatch):
+    LocalTerminal().write_file(str(tmp_path / "snapshot.db"), [b"earlier"], 7)
+    monkeypatch.setattr(os, "access", lambda *_: False)  # root can write anywhere
+    write_download(tmp_path)
+    assert disk.differences() == []
+
+
+@pytest.mark.parametrize(
+    ("call", "number"), [("open", errno.EACCES), ("fsync", errno.EINVAL)]
+)
+def test_a_folder_is_made_where_it_cannot_be_synced(
+    tmp_path, monkeypatch, call, number
+):
+    with monkeypatch.context() as patch:
+        patch.setattr(os, call, fail_with(number))
+        make_folder(tmp_path / "home/snapshots")
+    assert (tmp_path / "home/snapshots").is_dir()
+
+
+def test_a_disk_error_in_the_sync_of_a_folder_is_raised(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "fsync", fail_with(errno.EIO))
+    with pytest.raises(OSError, match="Input/output"):
+        make_folder(tmp_path / "home")
+
+
+def fail_with(number):
+    def fail(*_):
+        raise OSError(number, os.strerror(number))
+
+    return fail
 
 
 def test_a_segment_is_durable_before_its_row_is_committed(disk, tmp_path):

@@ -82,8 +82,7 @@ class LocalTerminal:
         target = Path(path)
         with closing(with_progress(chunks, size)) as shown:
             if target.exists() and not _can_replace(target):
-                with target.open("wb") as file:
-                    file.writelines(shown)
+                _overwrite(target, shown)
                 return
             try:
                 _replace(target.resolve(), shown, 0o600 if is_private else 0o666)
@@ -144,6 +143,14 @@ def _can_replace(target: Path) -> bool:
     return target.is_file() and os.access(target.resolve().parent, os.W_OK)
 
 
+def _overwrite(target: Path, chunks: Iterable[bytes]) -> None:
+    with target.open("wb") as file:
+        file.writelines(chunks)
+        if target.is_file():  # a device or a pipe cannot be synced
+            file.flush()
+            os.fsync(file.fileno())
+
+
 def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
     """Write beside the target, so that a failure keeps an earlier file."""
     partial = target.with_name(f".etcdpanel-{os.urandom(8).hex()}.part")
@@ -161,7 +168,8 @@ def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
         except OSError as error:
             if error.errno != errno.EBUSY:  # a file that is mounted into a container
                 raise
-            shutil.copyfile(partial, target)
+            with partial.open("rb") as written:
+                _overwrite(target, _chunks(written, sys.maxsize))
     finally:
         partial.unlink(missing_ok=True)
     _sync_entries(target.parent)
