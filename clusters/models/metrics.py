@@ -11,7 +11,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any, ClassVar
 
-from django.db import models
+from django.db import models, transaction
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -63,16 +63,24 @@ class MetricScrape(models.Model):
     def store_counts(
         cls, cluster: Cluster, revision: int, **numbers: int | None
     ) -> None:
-        """Store the `keys` or `leases` that were just counted."""
+        """Store the `keys` or `leases` that were just counted.
+
+        After a failed count, the last number stays: warnings of a drop in keys need it.
+        """
         new = MetricScrape(cluster=cluster)
         MetricScrape.objects.bulk_create([new], ignore_conflicts=True)
         row = cls.objects.filter(pk=cluster.pk)
-        with suppress(cls.DoesNotExist):  # the cluster was just deleted
+        # The cluster may just have been deleted.
+        with suppress(cls.DoesNotExist), transaction.atomic():
+            columns = {f"counted_{name}": number for name, number in numbers.items()}
+            last = row.select_for_update().values(*columns).get()
             at = database_now(row).timestamp()
             row.update(
                 **{
-                    f"counted_{name}": Count(at, number, cluster.etcd_id, revision)
-                    for name, number in numbers.items()
+                    column: Count(*last[column])._replace(outdated_at=at)
+                    if number is None and last[column]
+                    else Count(at, number, cluster.etcd_id, revision)
+                    for column, number in columns.items()
                 }
             )
 

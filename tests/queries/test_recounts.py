@@ -35,6 +35,10 @@ def test_a_count_replaces_earlier_scrapes_until_a_later_one(cluster):
 def test_a_count_that_failed_hides_the_outdated_number(cluster):
     MetricScrape.store_counts(cluster, 0, keys=None)
     assert shown() == (None, 1500)
+    MetricScrape.store_counts(cluster, 9, keys=1)
+    assert shown() == (1, 1500)
+    MetricScrape.store_counts(cluster, 0, keys=None)
+    assert shown() == (None, 1500)
 
 
 def test_an_old_count_is_not_shown(cluster):

@@ -14,12 +14,22 @@ class LeaderChanges(NamedTuple):
 
 
 class Count(NamedTuple):
-    """The keys or leases just after one of the panel's own writes; None is unknown."""
+    """The keys or leases just after one of the panel's own writes; None is unknown.
+
+    `outdated_at` is when a count after a later write failed.
+    """
 
     at: float
     number: int | None
     etcd_id: str
     revision: int
+    outdated_at: float = 0
+
+    @property
+    def latest(self) -> "Count":
+        """Return the result of the last attempt to count."""
+        unknown = Count(self.outdated_at, None, self.etcd_id, 0)
+        return unknown if self.outdated_at else self
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

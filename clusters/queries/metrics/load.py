@@ -81,7 +81,7 @@ def _recounted(
     for now, interval, keys, leases in rows.values_list(*columns):
         max_age = Schedule(interval=interval).max_age
         for series, stored in ((Series.KEYS, keys), (Series.LEASES, leases)):
-            count = Count(*stored) if stored else None
+            count = Count(*stored).latest if stored else None
             if count and abs(now.timestamp() - count.at) <= max_age:
                 later = (
                     m for m in members if m.sampled_at > count.at + _SCRAPE_SECONDS

@@ -115,6 +115,12 @@ def test_the_snapshot_from_before_does_not_advise_the_newest_data(undone, visito
     assert CODE not in checkboxes(page)
 
 
+def test_a_count_that_failed_does_not_end_the_warning(undone):
+    for _ in range(2):
+        MetricScrape.store_counts(undone.cluster, 0, keys=None)
+        assert drop_of(undone.dropped).seen == 301
+
+
 def test_an_intended_delete_causes_no_warning(undone):
     MetricScrape.store_counts(undone.cluster, 11, keys=1)
     assert drop_of(undone.dropped) is None
