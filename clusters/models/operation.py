@@ -120,6 +120,10 @@ class Via(models.TextChoices):
 # The field in the request of the snapshot that follows the panel's own bulk writes.
 AFTER_WRITES = "after_writes"
 FOLLOWS_WRITES = Q(request__has_key=AFTER_WRITES, via=Via.PANEL)
+# The snapshots whose failure is a warning about their cluster's backups.
+IS_BACKUP = Q(kind=OperationKind.SNAPSHOT, cluster__isnull=False) & (
+    Q(via=Via.PANEL) | Q(cluster__snapshot_schedule__isnull=False)
+)
 
 
 class Operation(models.Model):

@@ -168,7 +168,7 @@ def _snapshots(facts: BackupFacts) -> Iterator[Finding]:
     retry = panel_remedy(facts.name, do, RemedyKind.SNAPSHOT_CLUSTER)
     interval = facts.interval_hours * _HOUR
     # A snapshot's time has whole seconds.
-    if interval and (event := facts.failure) and facts.newest < int(event.at):
+    if (event := facts.failure) and facts.newest < int(event.at):
         what = say("The last snapshot failed at {when} UTC.", when=_minute(event.at))
         yield _finding("backup_failed", what, retry, event)
     due = (facts.newest or facts.created_at) + interval

@@ -11,6 +11,7 @@ from clusters import actions, queries, tasks
 from clusters.core.text import say
 from clusters.engine.backups import scheduler
 from clusters.engine.operations import dispatch
+from clusters.engine.reconcile import maintain_snapshots
 from clusters.models import (
     AuditEntry,
     ChangeRecorder,
@@ -106,6 +107,20 @@ def test_without_a_schedule_it_follows_only_an_operation_that_took_a_snapshot():
     write(saves_history=True)
     write()
     assert scheduler.start_due_snapshots() == 1
+
+
+def test_without_a_schedule_it_stays_but_must_fit_under_the_cap(finish, settings):
+    SnapshotSchedule.objects.all().delete()
+    for _ in range(2):
+        write(saves_history=True)
+        scheduler.start_due_snapshots()
+        assert finish(follow_ups().first()).state == "succeeded"
+    settings.PANEL_SNAPSHOTS_GB = 1e-9
+    maintain_snapshots()
+    write(saves_history=True)
+    scheduler.start_due_snapshots()
+    assert finish(follow_ups().first()).code == "snapshots_full"
+    assert Snapshot.objects.filter(deleted_at=None).count() == 2
 
 
 @pytest.mark.parametrize("action", ["migration.copy_writes", "migration.overwrite"])

@@ -14,6 +14,7 @@ from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
     FOR_ANALYSIS,
+    IS_BACKUP,
     IS_DRILL,
     READ_ONLY_KINDS,
     OperationKind,
@@ -114,11 +115,10 @@ def _open_failures(since: datetime) -> QuerySet[Operation]:
         kind__in=READ_ONLY_KINDS
     )
     is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False) | IS_DRILL
-    is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     return (
         rows.filter(~Exists(retried), ~Exists(changed), finished_at__gte=since)
-        .exclude(is_backup | is_verification)  # they are findings about backups
+        .exclude(IS_BACKUP | is_verification)  # they are findings about backups
         .defer("plan", "evidence")
     )
 
