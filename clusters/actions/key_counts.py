@@ -25,8 +25,8 @@ def count_keys_now(actor: Actor, name: str) -> int | None:
     return found.count if found else None
 
 
-def recount_keys(cluster: Cluster) -> None:
-    """Store the number for Overview, which would otherwise wait for a scrape."""
+def count_after_request(cluster: Cluster) -> None:
+    """Store the number of keys, for which Overview would otherwise await a scrape."""
     found = request_briefly(cluster, KeyRequest.COUNT, PrefixCount, prefix=b"")
     revision, keys = (found.revision, found.count) if found else (0, None)
     try:

@@ -10,7 +10,7 @@ from clusters.actions.audit import record
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry
 from clusters.actions.audit.pending import pending_change
-from clusters.actions.key_counts import recount_keys
+from clusters.actions.key_counts import count_after_request
 from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
@@ -216,5 +216,5 @@ def _write(
         change.confirm(revision=result.revision, **count)
     # Counting visits every key, so a program's single writes wait for the next scrape.
     if entries[0].via == Via.FORM or kind not in {KeyRequest.PUT, KeyRequest.DELETE}:
-        recount_keys(cluster)
+        count_after_request(cluster)
     return result

@@ -8,7 +8,7 @@ from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry
 from clusters.actions.audit.pending import pending_change
 from clusters.actions.external.migrated_source import check_source
-from clusters.actions.key_counts import recount_keys
+from clusters.actions.key_counts import count_after_request
 from clusters.actions.key_requests import request_once
 from clusters.actions.migration.requests import read_migration
 from clusters.actions.policy import Policy, action
@@ -90,7 +90,7 @@ def overwrite_target(actor: Actor, name: str, key: str, *, fingerprint: str) -> 
         )
         change.confirm()
     settle_writes(row, handled)
-    recount_keys(target)
+    count_after_request(target)
     return len(writes)
 
 

@@ -7,7 +7,7 @@ from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.entries import build_entry
 from clusters.actions.audit.pending import pending_change
 from clusters.actions.external.migrated_source import check_source
-from clusters.actions.key_counts import recount_keys
+from clusters.actions.key_counts import count_after_request
 from clusters.actions.key_requests import request_once
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
@@ -62,7 +62,7 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
         finally:
             if keys:  # etcd has applied these, even if the rest failed
                 change.confirm(**Counter(str(key.outcome) for key in keys))
-                recount_keys(target)
+                count_after_request(target)
     return _report(row, revision, keys)
 
 

@@ -248,9 +248,10 @@ class _Chooser:
     def _from_gap(
         self, branches: Sequence[Branch], reason: GapReason, gap: Gap, at: float
     ) -> list[Choice]:
-        """Use the health checks within a gap. An earlier one knows less than the log.
+        """Choose by the health checks that ran within a gap of the change log.
 
-        After a step of the clock, their times are in doubt too.
+        Checks from before the gap are ignored, since the log has later revisions. After
+        a step of the clock all are ignored, since their times are in doubt too.
         """
         lineages = {lineage for branch in branches for lineage in branch.lineages}
         with suppress(SpecError):

@@ -61,7 +61,7 @@ def no_data_error() -> SpecError:
 def gap_error(
     reason: GapReason, before: Range, after: Range, saved: Manifest | None
 ) -> SpecError:
-    """Name the nearest choices, and the snapshot that has `saved` some of the gap."""
+    """Name the nearest choices. `saved` is a snapshot with revisions from the gap."""
     text = say(
         "The change log has a gap at that time. {cause} Choose {start}Z, "
         "{end}Z or a revision; the last one before the gap is {before}.",

@@ -64,13 +64,14 @@ def find_drop(
     shows the drop, the cluster may simply have grown since an intended delete. The data
     must then lack a third of the keys that were `seen` later.
     """
-    following = keys
-    for age, one in enumerate(reversed(earlier)):
-        if is_sharp_drop(one.keys, max(following, keys)):
-            if not (is_sharp_drop(seen, keys) if age else seen > keys):
+    keys_of_next = keys
+    for one in reversed(earlier):
+        if is_sharp_drop(one.keys, max(keys_of_next, keys)):
+            is_last = one is earlier[-1]
+            if not (seen > keys if is_last else is_sharp_drop(seen, keys)):
                 return None
             fuller = (s for s in reversed(usable) if is_sharp_drop(s.keys, keys))
             offer = next((s for s in fuller if s.revision <= one.revision), None)
             return KeyDrop(before=one.keys, keys=keys, seen=seen, offer=offer)
-        following = one.keys
+        keys_of_next = one.keys
     return None

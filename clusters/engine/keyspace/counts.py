@@ -16,7 +16,7 @@ _TEST_LEASE_SECONDS = 2
 _FEW_LEASES = 20
 
 
-def recount(operation: Operation) -> None:
+def count_after_operation(operation: Operation) -> None:
     """Store the numbers for Overview. One that etcd does not give becomes unknown."""
     if not (operation.rules.changes_keys and operation.touched):
         return

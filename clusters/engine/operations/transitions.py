@@ -46,7 +46,7 @@ from clusters.engine.health import full_check
 from clusters.engine.health.repair_report import summarize_repair
 from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.job import Backends
-from clusters.engine.keyspace.counts import recount
+from clusters.engine.keyspace.counts import count_after_operation
 from clusters.engine.operations import log_lines
 from clusters.engine.operations.client_advice import advise_clients
 from clusters.engine.operations.definition import (
@@ -121,7 +121,7 @@ def apply_next_move(
     elif is_complete and operation.rules.rollback:
         _observe(operation, {})  # the last check saw the change that was rolled back
     if is_complete:
-        recount(operation)
+        count_after_operation(operation)
     move = _decide(journal, problem, is_complete=is_complete)
     rollback_plan: RollbackPlan | None = None
     while isinstance(move, RollBack) and (
@@ -131,7 +131,7 @@ def apply_next_move(
         rollback_plan = replace(_plan_rollback(operation, move.to), to=move.to)
         move = _decide(journal, problem, rollback_plan, is_complete=is_complete)
     if isinstance(move, End) and not is_complete:  # what it has written stays
-        recount(operation)
+        count_after_operation(operation)
     return not isinstance(move, End | Pause)
 
 
