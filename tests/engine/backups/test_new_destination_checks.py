@@ -1,20 +1,34 @@
 """Which keys pass the test of a new bucket, and what a refusal says."""
 
+import shutil
 from dataclasses import asdict
+from datetime import timedelta
 
 import obstore
 import pytest
+from django.db.models import F
 from obstore.exceptions import PermissionDeniedError
 from obstore.store import MemoryStore
 
+from clusters import actions
 from clusters.backups import bucket_access, destination
 from clusters.core.backups.key_file import MARKER_FILE
 from clusters.core.errors import BackendError
+from clusters.engine import wiring
 from clusters.engine.backups.new_destination_checks import check_destination
+from clusters.models import Place, Snapshot
 from clusters.models.encryption import encrypt_fields
+from tests.engine.backups import test_destination_sync as syncs
+from tests.engine.conftest import ACTOR
 from tests.s3 import KEY, bucket_at
 
 pytestmark = pytest.mark.django_db
+home, add, take = syncs.home, syncs.add, syncs.take
+passphrase_file = syncs.passphrase_file
+
+
+def refuse(*_, **__):
+    raise PermissionDeniedError("status code: 403 <Code>AccessDenied</Code>")
 
 
 @pytest.fixture
@@ -27,9 +41,6 @@ def bucket(monkeypatch):
 
 @pytest.fixture
 def check(bucket, monkeypatch):
-    def refuse(*_, **__):
-        raise PermissionDeniedError("status code: 403 <Code>AccessDenied</Code>")
-
     def run(*refused_calls):
         for call in refused_calls:
             monkeypatch.setattr(obstore, call, refuse)
@@ -61,3 +72,23 @@ def test_a_key_that_may_not_list_opens_nothing(bucket, check):
     with pytest.raises(BackendError, match="could not list") as found:
         check("list")
     assert "destination add" not in str(found.value.advice)
+
+
+def test_copies_are_restored_without_the_right_to_write(
+    take, add, home, finish, monkeypatch
+):
+    add()
+    key = take().key
+    syncs.sync_destinations()
+    actions.remove_destination(ACTOR, "nas", confirm="nas")
+    shutil.rmtree(home)
+    Snapshot.objects.all().delete()
+    for call in ("put", "delete"):
+        monkeypatch.setattr(obstore, call, refuse)
+    add()
+    syncs.sync_destinations()
+    operation = actions.restore_as_new(ACTOR, Snapshot.objects.get().pk, "b")
+    wiring.get_snapshot_catalog().request_download(key)  # as its step does
+    Place.objects.update(looked_at=F("looked_at") - timedelta(minutes=1))
+    syncs.sync_destinations()
+    assert finish(operation).state == "succeeded"
