@@ -54,7 +54,7 @@ from clusters.core.backups.key_file import (
     key_file_error,
 )
 from clusters.core.backups.manifest import KEY, Manifest
-from clusters.core.errors import BackendError, Unavailable
+from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
 from clusters.disk import sync_folder, translate_os_errors
 
@@ -240,14 +240,18 @@ class SnapshotDestination:
             return listed_size == plain_size
         try:
             found = self._read_start(path)
-        except Unavailable:
-            raise
-        except BackendError:  # such as an archived file, which must not stop a sync
+        except BackendError as error:  # such as an archived file
+            if self.affects_all_files(error):
+                raise
             header = listed_size - get_encrypted_size(b"", plain_size)
             return 0 < header <= MAX_HEADER_BYTES
         start, size = found or (b"", 0)
         is_own = match_key(start, self._identity) is KeyMatch.OWN
         return is_own and size == get_encrypted_size(start, plain_size)
+
+    def affects_all_files(self, error: BackendError) -> bool:
+        """Tell an outage or a missing feature from the refusal of one file."""
+        return self._location.is_bucket and error.code in {"place_silent", UNSUPPORTED}
 
     def _read_start(self, path: str) -> tuple[bytes, int] | None:
         """Return a file's first bytes and its size; None if it is missing."""

@@ -19,7 +19,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.panel_archives import parse_archives
-from clusters.core.errors import BackendError, Unavailable
+from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.engine import epochs
@@ -141,9 +141,9 @@ class CopyRepair:
         """Replace a file; an error other than an outage does not fail the sync."""
         try:
             self._replace(path)
-        except Unavailable:
-            raise
         except BackendError as error:
+            if self._files.affects_all_files(error):
+                raise
             log.warning("%s at %s was not replaced: %s", path, self._place, error.text)
             return False
         return True

@@ -40,6 +40,7 @@ from clusters.models.folder_identity import ForeignFolderError
 from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
+    IS_BACKUP,
     IS_DRILL,
     OperationKind,
 )
@@ -73,7 +74,8 @@ def load_backups(
     }
     recorded = [key for key, one in schedules.items() if one.continuous]
     stored = Snapshot.taken.plausible().filter(deleted_at=None)
-    newest = _newest(list(by_key if places else schedules), stored)
+    failed = [key for key, c in by_key.items() if vars(c).get("has_backup_failure")]
+    newest = _newest(list(by_key) if places else [*schedules, *failed], stored)
     limit, keys = now - timedelta(seconds=COPY_GRACE), list(by_key) if places else []
     due = _newest(keys, stored.copyable().filter(taken_at__lt=limit))
     damaged = group_own_damage(places)
@@ -199,9 +201,7 @@ def _events(
 
 def _failures() -> QuerySet[Operation]:
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
-    return rows.filter(
-        ~IS_DRILL, kind__in=(OperationKind.SNAPSHOT, OperationKind.PROVE)
-    )
+    return rows.filter(~IS_DRILL, IS_BACKUP | Q(kind=OperationKind.PROVE))
 
 
 @compiled_once

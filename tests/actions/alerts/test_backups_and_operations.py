@@ -3,6 +3,7 @@
 import pytest
 from django.utils import timezone
 
+from clusters import queries
 from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.cluster_finding import build_warning
 from clusters.core.text import say
@@ -59,6 +60,19 @@ def test_backups_get_time_to_catch_up_after_the_panel_was_stopped(alerts, cluste
     AlertEvaluation.objects.update(caught_up_at=3_600)
     assert alerts.lasting(3_000) == []
     assert alerts.after(601) + alerts.after(300) == [("firing", "backup_overdue", "a")]
+
+
+def test_without_a_schedule_a_failed_automatic_snapshot_only_warns(alerts):
+    fail("snapshot", via=Via.PANEL, request={"after_writes": True})
+    assert alerts.lasting(300) == [("firing", "backup_overdue", "a")]
+    assert [one.code for one in queries.cluster_page("a").warnings] == ["backup_failed"]
+    snapshot_row(hours=0)
+    assert alerts.lasting(60) == [("resolved", "backup_overdue", "a")]
+
+
+def test_without_a_schedule_a_failed_manual_snapshot_is_a_failed_operation(alerts):
+    fail("snapshot")
+    assert alerts.lasting(300) == [("firing", "operation_failed", "a")]
 
 
 def test_failing_scheduled_snapshots_are_one_alert_across_attempts(alerts, cluster):
