@@ -51,6 +51,7 @@ from clusters.core.backups.key_file import (
     KEY_FILE,
     MARKER_FILE,
     KeyFiles,
+    is_well_formed,
     key_file_error,
 )
 from clusters.core.backups.manifest import KEY, Manifest
@@ -67,6 +68,10 @@ _TLS_KEYS_FILE = "tls-keys.age"
 # Enough for the records of about 50,000 client certificates.
 _MAX_TLS_KEYS_BYTES = 64 << 20
 _ABANDONED_AFTER = timedelta(days=1)
+_WITHOUT_KEY_FILE = say(
+    "Put an intact file back; a panel that still has this destination does that by "
+    "itself. Otherwise these copies cannot be read: use another folder."
+)
 # Matches only names that the panel creates; other files on the disk or bucket are not
 # its own. In a folder, the client writes to NAME#1 and then renames the file.
 _OWN_FILE = re.compile(
@@ -494,7 +499,10 @@ class SnapshotDestination:
                     "Remove this destination and add it again with its passphrase."
                 ),
             )
-        return unlock_identity(self._read_locked_identity(), passphrase)
+        if not is_well_formed(locked := self._read_locked_identity()):
+            text = say("The encryption key file ({file}) is damaged.", file=KEY_FILE)
+            raise BackendError(text, code="place_key_missing", advice=_WITHOUT_KEY_FILE)
+        return unlock_identity(locked, passphrase)
 
     def _read_locked_identity(self) -> bytes:
         locked = self._locked_identity or self._read_small(KEY_FILE)
@@ -503,7 +511,7 @@ class SnapshotDestination:
                 "The encryption key file ({file}) is missing from the destination.",
                 file=KEY_FILE,
             )
-            raise BackendError(text, code="place_key_missing")
+            raise BackendError(text, code="place_key_missing", advice=_WITHOUT_KEY_FILE)
         self._locked_identity = locked
         return locked
 

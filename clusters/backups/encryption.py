@@ -84,7 +84,9 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
             say("The passphrase does not decrypt the copies at this destination."),
             code="passphrase_wrong",
             advice=say(
-                "Remove this destination and add it again with the correct passphrase."
+                "Remove this destination and add it again with the correct passphrase. "
+                "If the passphrase is correct, etcdpanel-key.age is damaged: put an "
+                "intact one back, or use another folder."
             ),
         ) from error
 

@@ -197,7 +197,7 @@ def _change_log(facts: BackupFacts) -> Iterator[Finding]:
 
 
 def _copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
-    name, age = place.name, facts.now - place.created_at
+    name = place.name
     if facts.uuid in place.newer_keys:
         what = say(
             "The destination {name} has CA keys of this cluster that the panel lacks, "
@@ -211,14 +211,18 @@ def _copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
             uuid=facts.uuid,
         )
         yield _finding("key_copy_newer", what, Remedy(text=do))
-    if damaged := place.damaged.get(facts.uuid):
-        yield damaged_copies.judge_damaged_copies(damaged)
     if place.near_sas_expiry and (facts.newest or facts.interval_hours):
         yield expiring_sas(name, place.near_sas_expiry)
-    if place.failure:
-        if facts.newest or facts.interval_hours:
-            yield failing_destination(name, place.failure)
-        return
+    if place.failure and (facts.newest or facts.interval_hours):
+        yield failing_destination(name, place.failure)
+    if damaged := place.damaged.get(facts.uuid):
+        yield damaged_copies.judge_damaged_copies(damaged)
+    if not place.failure:
+        yield from _late_copies(facts, place)
+
+
+def _late_copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
+    name, age = place.name, facts.now - place.created_at
     # A slow link or a hung mount raises no error.
     if age > COPY_GRACE and place.copied.get(facts.uuid, 0) < facts.due_for_copy:
         what = say(
