@@ -17,6 +17,8 @@ from clusters.models.availability import SnapshotQuerySet, is_here, is_on_disk
 
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
+# A disk that damages every new file must not cause one snapshot after another.
+_PAUSE_AFTER_LOSS = timedelta(minutes=10)
 # The order in which a cluster's snapshots were taken, whatever the clock showed.
 ORDER = Coalesce("ordered_at", "taken_at")
 # The snapshots that can count as a cluster's newest backup.
@@ -31,6 +33,12 @@ class _Snapshots(SnapshotQuerySet["Snapshot"]):
     def plausible(self) -> Self:
         """Leave out those with a time in the future, whose age is unknown."""
         return self.filter(taken_at__lte=timezone.now() + timedelta(seconds=MAX_SKEW))
+
+    def postponing_schedule(self) -> Self:
+        """Select those from which the next scheduled snapshot is counted."""
+        limit = timezone.now() - _PAUSE_AFTER_LOSS
+        lost = self.lost().filter(taken_at__lt=limit, deleted_at=None)
+        return self.plausible().exclude(pk__in=lost)
 
     def copyable(self) -> Self:
         """Select the local files that every destination should have."""

@@ -67,7 +67,9 @@ class SnapshotSchedule(models.Model):
 
     def find_due_time(self) -> datetime | None:
         """Return when the next snapshot is due, or None for at once."""
-        snapshots = Snapshot.taken.plausible().filter(cluster_uuid=str(self.cluster.pk))
+        snapshots = Snapshot.taken.postponing_schedule().filter(
+            cluster_uuid=str(self.cluster.pk)
+        )
         return self.get_due_time(snapshots.aggregate(at=models.Max("taken_at"))["at"])
 
     def get_due_time(self, last: datetime | None) -> datetime | None:

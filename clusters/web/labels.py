@@ -312,6 +312,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "key_in_use": _("these hosts refuse the panel until they have the new key"),
     "member_database": _("the file may lack the newest writes"),
     "base_snapshot": _("the restore window becomes shorter"),
+    "only_copies": _("these snapshots are no longer listed"),
+    "only_key": _("the panel's key is deleted"),
     "foreign_copy": _("the other panel loses this copy"),
     "snapshots_go": _("these snapshots are deleted"),
     "srv_extra": _("an SRV record points to a name without an address"),

@@ -34,9 +34,11 @@ from clusters.models.availability import (
     is_on_disk,
 )
 from clusters.models.encryption import DecryptionError
+from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.destinations import (
     destination_name_problems,
     find_destination,
+    removal_warnings,
 )
 from clusters.queries.backups.snapshots import get_snapshot
 
@@ -196,6 +198,7 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     if confirm != destination.name:
         text = say("Type {name} to confirm.", name=destination.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+    report_advisory(removal_warnings(destination))
     destination.delete()
     transaction.on_commit(enqueue_snapshot_maintenance)
 

@@ -13,8 +13,10 @@ from clusters.actions.backups.destinations import add_destination, validate_requ
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.waiting import count_waiting_read
-from clusters.core.backups.destinations import DestinationRequest
+from clusters.core.backups.destinations import DestinationAddress, DestinationRequest
 from clusters.core.backups.new_destination import TEST_DESTINATION
+from clusters.core.errors import SpecError, field_problem
+from clusters.core.text import say
 from clusters.live_reads.errors import no_worker_error
 from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader
 from clusters.models import Installation, Place
@@ -30,8 +32,17 @@ def add_tested_destination(
     actor: Actor, request: DestinationRequest, *, weekly_drill: bool = False
 ) -> Place:
     """Save a destination, or raise the BackendError of its test."""
-    _test_by_worker(validate_request(actor, request))
+    parsed = validate_request(actor, request)
+    for other in Place.objects.all():
+        if _identify(other.address) == _identify(parsed.where):
+            text = say("The destination {name} has this address.", name=other.name)
+            raise SpecError([field_problem("address", "address_invalid", text)])
+    _test_by_worker(parsed)
     return add_destination(actor, request, weekly_drill=weekly_drill)
+
+
+def _identify(where: DestinationAddress) -> tuple[str, str]:
+    return where.address.rstrip("/"), where.server if where.is_bucket else ""
 
 
 def _test_by_worker(request: DestinationRequest) -> None:

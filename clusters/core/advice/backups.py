@@ -215,7 +215,9 @@ def _copies(facts: BackupFacts, place: Destination) -> Iterator[Finding]:
         yield expiring_sas(name, place.near_sas_expiry)
     if place.failure and (facts.newest or facts.interval_hours):
         yield failing_destination(name, place.failure)
-    if damaged := place.damaged.get(facts.uuid):
+    # Nothing is copied again while the destination fails.
+    known = place.damaged.get(facts.uuid, ())
+    if damaged := [one for one in known if one.is_lost or not place.failure]:
         yield damaged_copies.judge_damaged_copies(damaged)
     if not place.failure:
         yield from _late_copies(facts, place)

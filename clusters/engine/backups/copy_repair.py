@@ -30,7 +30,14 @@ from clusters.engine.backups.interruption import Interrupter
 from clusters.engine.backups.key_sync import write_keys
 from clusters.engine.backups.segment_copies import SegmentCopier
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
-from clusters.models import ChangeSegment, Installation, Place, PlaceCopy, Snapshot
+from clusters.models import (
+    ChangeSegment,
+    Cluster,
+    Installation,
+    Place,
+    PlaceCopy,
+    Snapshot,
+)
 from clusters.models.availability import is_here
 from clusters.models.change_log import SegmentCopy, discard_damaged
 from clusters.models.panel_state import may_make_changes
@@ -136,6 +143,16 @@ class CopyRepair:
             ChangeSegment.objects.filter(copies__in=segments, is_foreign=False),
         ):
             rows.fetchable().filter(deleted_at=None).update(wanted_here=True)
+
+    def request_newest(self) -> None:
+        """Fetch each cluster's newest backup if only other destinations have it."""
+        backups = Snapshot.taken.filter(deleted_at=None)
+        elsewhere = backups.fetchable().exclude(copies__place=self._place)
+        owners = set(elsewhere.values_list("cluster_uuid", flat=True))
+        clusters = map(str, Cluster.objects.values_list("pk", flat=True))
+        for uuid in owners.intersection(clusters):
+            newest = backups.restorable().filter(cluster_uuid=uuid).values("pk")[:1]
+            elsewhere.filter(pk__in=newest).update(wanted_here=True)
 
     def _is_accepted(self, path: str) -> bool:
         """Replace a file; an error other than an outage does not fail the sync."""

@@ -253,6 +253,7 @@ class _Sync:
                 self._repeat(partial(self._run_writing_step, files, step), interrupter)
             if may_make_changes():
                 repair.request_originals()
+                repair.request_newest()
         if self._errors:
             raise self._errors[0]
         _record_success(destination)

@@ -272,7 +272,7 @@ _all_schedules = compiled_once(_schedules)
 def _find_due_clusters(
     schedules: list[SnapshotSchedule], now: datetime
 ) -> list[Cluster]:
-    owners = Snapshot.taken.plausible().values_list("cluster_uuid")
+    owners = Snapshot.taken.postponing_schedule().values_list("cluster_uuid")
     last = dict(owners.annotate(Max("taken_at")))
     due = [
         row.cluster

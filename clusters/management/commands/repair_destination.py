@@ -58,11 +58,9 @@ class Command(PanelCommand):
             passphrase=read_file_option(args, "passphrase"),
             new_key_file=args.new_key_file,
         )
-        needs_sync = paths or queries.destination_row(args.name).code
-        if needs_sync:
-            _wait(args.name)
+        _wait(args.name)  # also without known faults, since the listing may find some
         repair, row = destination_repair(args.name), queries.destination_row(args.name)
-        failure = f"{row.reason} {row.cure}".strip() if needs_sync else ""
+        failure = f"{row.reason} {row.cure}".strip()
         if repair.pending and not failure:
             failure = explain_delay(_("No worker has copied the files yet."))
         if args.json:
@@ -71,12 +69,13 @@ class Command(PanelCommand):
             self._print_result(paths, repair, set(row.faulty_files))
         if failure:
             self.print_error(failure)
-        return ExitCode.FAILED if failure or repair.lost else ExitCode.DONE
+        is_open = failure or list_next_commands(repair.lost)
+        return ExitCode.FAILED if is_open else ExitCode.DONE
 
     def _print_result(
         self, paths: tuple[str, ...], repair: DestinationRepair, faulty: set[str]
     ) -> None:
-        lost = _("The panel no longer has these files. Take a new snapshot instead.")
+        lost = _("No intact original of these files is left:")
         done = _("Copied again. Repeat the drill to test:")
         skipped = _("Not copied, because they were deleted or merged since the drill:")
         files = {*repair.files, *paths} - {*repair.lost, KEY_FILE}
@@ -109,7 +108,7 @@ def _wait(name: str) -> None:
 
     def has_ended() -> bool:
         pending, row = destination_repair(name).pending, queries.destination_row(name)
-        return row.looked_at != before if row.code else not pending
+        return row.looked_at != before and bool(row.code or not pending)
 
     while not wait_until(has_ended, SYNC_TIMEOUT_SECONDS) and is_syncing(name):
         pass

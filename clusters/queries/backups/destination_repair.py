@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 
 from django.db.models import QuerySet
 from django.db.models.functions import Now
@@ -55,8 +56,8 @@ def destination_repair(name: str) -> DestinationRepair:
 
 
 def list_next_commands(lost: Collection[str]) -> list[str]:
-    """Return the commands that take new snapshots, and delete the lost ones."""
-    owners = {path.partition("/")[0] for path in lost}
+    """Return the commands that take needed snapshots, and delete the lost ones."""
+    owners = {path.partition("/")[0] for path in lost if not _has_later_backup(path)}
     rows = Cluster.objects.order_by("name").values_list("pk", "name")
     keys = [path.removesuffix(".age").removesuffix(".db") for path in lost]
     snapshots = Snapshot.objects.lost().filter(key__in=keys, deleted_at=None)
@@ -64,6 +65,17 @@ def list_next_commands(lost: Collection[str]) -> list[str]:
         *(f"etcdpanel snapshot save {name}" for pk, name in rows if str(pk) in owners),
         *(f"etcdpanel snapshot delete {str(row.pk)[:8]}" for row in snapshots),
     ]
+
+
+def _has_later_backup(path: str) -> bool:
+    rows = _select_rows(path)
+    if (row := None if rows is None else rows.first()) is None:
+        return False
+    at = row.until if isinstance(row, ChangeSegment) else row.taken_at.timestamp()
+    own = Snapshot.taken.restorable().filter(
+        cluster_uuid=row.cluster_uuid, deleted_at=None
+    )
+    return own.filter(taken_at__gt=datetime.fromtimestamp(at, UTC)).exists()
 
 
 def is_obsolete(path: str) -> bool:

@@ -1,13 +1,15 @@
 """Backup destinations and their status."""
 
 import uuid
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from django.db.models import Count, Max, Q, Sum
 
+from clusters.core.backups.key_file import KEY_FILE_DIFFERS, KEY_FILE_IN_USE
 from clusters.core.backups.sas_tokens import sas_expiry
-from clusters.core.errors import NotFoundError, Problem
+from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, PlaceCopy, Snapshot
@@ -139,6 +141,30 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     )
     foreign = Problem(field="accept", code="foreign_copy", text=text, can_accept=True)
     return foreign, *found
+
+
+def removal_warnings(destination: Place) -> Iterator[Problem]:
+    """Yield what the panel would lose with the destination."""
+    copies = PlaceCopy.objects.usable()
+    remote = Snapshot.objects.fetchable().filter(deleted_at=None)
+    only_here = remote.exclude(
+        pk__in=copies.exclude(place=destination).values("snapshot")
+    )
+    if count := only_here.count():
+        text = say(
+            "Snapshots that only {name} has: {count}. The panel cannot restore them "
+            "until you add the destination again.",
+            name=destination.name,
+            count=count,
+        )
+        yield advisory_problem("accept", "only_copies", text)
+    if destination.code in {KEY_FILE_DIFFERS, KEY_FILE_IN_USE}:
+        text = say(
+            "The destination's key file is not the panel's. Removing it also deletes "
+            "the panel's key, without which the copies that this panel wrote cannot be "
+            "read."
+        )
+        yield advisory_problem("accept", "only_key", text)
 
 
 def find_destination(name: str) -> Place:

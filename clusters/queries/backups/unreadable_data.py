@@ -1,14 +1,16 @@
 """Warn if the names of files that cannot be read show newer data than the chosen."""
 
+import math
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import list_names
+from clusters.core.alerts.conditions import join_sentences, list_names
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.choice import list_newest
 from clusters.core.backups.manifest import parse_key
 from clusters.core.errors import Problem, advisory_problem
-from clusters.core.text import say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import ChangeSegment, Place, Snapshot
 from clusters.models.history import load_history
 
@@ -35,7 +37,8 @@ def unreadable_data_warnings(cluster_uuid: str, revision: int) -> Iterator[Probl
         return
     # An abandoned branch may have higher revisions, and a later reset lower ones.
     since = int(intact[-1].timestamp) if intact else 0
-    until = max((one.at for one in list_newest(history)), default=0)
+    newest = [one for one in list_newest(history) if one.revision == revision]
+    until = max((one.at for one in newest), default=math.inf)
     newer = [
         file
         for file in sorted(files, reverse=True)
@@ -44,13 +47,31 @@ def unreadable_data_warnings(cluster_uuid: str, revision: int) -> Iterator[Probl
     ]
     if newer:
         text = say(
-            "This data ends at revision {revision}. Newer data, up to revision "
-            "{newer}, is in files that are damaged or incomplete: {names}.",
+            "This data ends at revision {revision}. Newer data is in files that are "
+            "damaged or incomplete: {names}.",
             revision=revision,
-            newer=newer[0].revision,
             names=list_names(file.name for file in newer),
         )
+        text = join_sentences(text, _offer_point_in_time(cluster_uuid, revision, since))
         yield advisory_problem("accept", NEWER_DATA_UNREADABLE, text)
+
+
+def _offer_point_in_time(cluster_uuid: str, revision: int, since: int) -> Text:
+    """Such a snapshot is never chosen as the newest data, but may be the best left."""
+    rows = Snapshot.objects.restorable().filter(
+        cluster_uuid=cluster_uuid, deleted_at=None, is_point_in_time=True
+    )
+    later = rows.filter(
+        revision__gt=revision, taken_at__gte=datetime.fromtimestamp(since, UTC)
+    )
+    if (best := later.order_by("revision").last()) is None:
+        return NOTHING
+    return say(
+        "The point-in-time snapshot {id} has revision {revision}. To use it, restore "
+        "it by its ID.",
+        id=str(best.pk)[:8],
+        revision=best.revision,
+    )
 
 
 def _is_snapshot(file: _File) -> bool:

@@ -20,10 +20,15 @@ from clusters.actions.backups.destinations import (
 )
 from clusters.actions.backups.new_destination import add_tested_destination
 from clusters.core.errors import BackendError, LimitError, SpecError
-from clusters.queries.backups.destinations import passphrase_entered_by
+from clusters.queries.backups.destinations import (
+    find_destination,
+    passphrase_entered_by,
+    removal_warnings,
+)
 from clusters.queries.backups.drill_reports import describe_weekly_download
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.checkup.report import archive_item
+from clusters.queries.texts import translate
 from clusters.web.backups.destination_forms import (
     FOLDER,
     AccessKeyForm,
@@ -124,7 +129,11 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
 @requires(actions.remove_destination)
 def remove(request: HttpRequest, name: str) -> HttpResponse:
     """Show what is kept, and remove the destination once its name is typed."""
-    context: dict[str, object] = {"place": queries.destination_row(name)}
+    warnings = removal_warnings(find_destination(name))
+    context: dict[str, object] = {
+        "place": queries.destination_row(name),
+        "warnings": [translate(one.text) for one in warnings],
+    }
     if request.method != "POST":
         return render(request, "destinations/remove.html", context)
     try:

@@ -1,28 +1,46 @@
 """A destination is checked, not trusted. test_damage_sequences.py mixes these cases."""
 
 import shutil
+from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.backups import destination, encryption
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.folder import SnapshotFolder
-from clusters.core.backups.destinations import DestinationSecrets
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
-from clusters.models import Alert, Place, PlaceCopy, Snapshot
+from clusters.models import (
+    Alert,
+    ChangeSegment,
+    Cluster,
+    Place,
+    PlaceCopy,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.models.change_log import load_window
+from clusters.models.snapshot_damage import record_damage
 from clusters.queries.backups.destination_repair import destination_repair
+from clusters.queries.backups.destinations import removal_warnings
 from clusters.queries.backups.unreadable_data import unreadable_data_warnings
 from tests.alert_evaluation import Evaluations
 from tests.engine.backups.stored_files import PASSPHRASE, Destination, read_all
 from tests.engine.backups.test_damage_sequences import SIZE, Story
+from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.key_files import flip_byte, lock_quickly
+from tests.stored_snapshots import store_snapshot
 
 pytestmark = pytest.mark.guarantee
 WITH_LOG = 1  # a seed
@@ -191,6 +209,41 @@ def test_a_segment_that_vanishes_from_its_only_place_is_named(story):
     story.sync()
     assert "faulty_copies" in codes()
     assert any(unreadable_data_warnings(story.uuid, 1))
+
+
+def test_a_lost_snapshot_postpones_no_schedule(story):
+    schedule = SnapshotSchedule.objects.get()
+    Snapshot.objects.update(taken_at=timezone.now() - timedelta(minutes=11))
+    Cluster.objects.update(created_at=timezone.now() - timedelta(days=1))
+    assert schedule.find_due_time() > timezone.now()
+    record_damage(Snapshot.objects.get().key)
+    PlaceCopy.objects.update(is_damaged=True)
+    assert SnapshotSchedule.objects.get().find_due_time() < timezone.now()
+
+
+def test_a_new_destination_gets_a_newest_snapshot_that_is_only_at_another(story):
+    (story.home / story.originals[0].path).unlink()
+    story.sync()
+    (warning,) = removal_warnings(Place.objects.get())
+    assert warning.code == "only_copies"
+    (other := story.folder / "other").mkdir()
+    where = DestinationAddress(address=str(other))
+    request = DestinationRequest(name="b", where=where, secrets=DestinationSecrets())
+    actions.add_destination(ACTOR, request)
+    sync_destinations()
+    assert (other / story.originals[0].path).exists()
+    assert not any(removal_warnings(Place.objects.get(name="vault")))
+
+
+def test_a_point_in_time_snapshot_is_offered_beside_unreadable_data(story):
+    past = {
+        "reason": "point_in_time",
+        "taken_at": f"{timezone.now():%Y-%m-%dT%H:%M:%SZ}",
+    }
+    row = store_snapshot(story.home.parent, cluster_uuid=story.uuid, revision=2, **past)
+    ChangeSegment.objects.update(is_damaged=True)
+    (warning,) = unreadable_data_warnings(story.uuid, 1)
+    assert str(row.pk)[:8] in str(warning.text)
 
 
 def test_a_lost_marker_does_not_hide_encrypted_copies(story):
