@@ -14,7 +14,7 @@ from clusters import actions, queries
 from clusters.api.streaming import DOWNLOADS
 from clusters.core.backups.choice import choose
 from clusters.core.backups.key_comparison import COMPARE_KEYS, ComparisonQuery
-from clusters.core.errors import PanelError
+from clusters.core.errors import PanelError, SpecError
 from clusters.core.keyspace.wire import to_wire
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
@@ -138,8 +138,8 @@ def test_a_restore_waits_for_the_copy_of_a_damaged_file(
     if is_copy_damaged:
         assert file.read_bytes() == damaged  # most of it may still be readable
         problems = in_place_problems(Cluster.objects.get(), get_snapshot(taken.pk))
-        assert [(p.code, p.is_advisory) for p in problems] == [
-            ("snapshot_damaged", True)
+        assert [(p.code, p.can_accept) for p in problems] == [
+            ("snapshot_damaged", False)
         ]
         flip_byte(data_file(folder))  # back to what it was
         fetch()
@@ -300,7 +300,7 @@ def test_a_damaged_copy_ends_the_fetch_and_leaves_the_destination_usable(
     assert (row().is_here, row().damaged_places) == (True, ())
 
 
-def test_nothing_waits_for_a_damaged_copy(take, add, home, manage, finish, monkeypatch):
+def test_nothing_waits_for_a_damaged_copy(take, add, home, manage, monkeypatch):
     folder = add()
     taken = take()
     lose_original(home)
@@ -312,9 +312,9 @@ def test_nothing_waits_for_a_damaged_copy(take, add, home, manage, finish, monke
     )
 
     saved = manage("save_snapshot", "a", str(home.parent / "a.db"))
-    restored = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
+    with pytest.raises(SpecError, match="No intact file"):
+        actions.restore_as_new(ACTOR, taken.pk, "b")
 
-    assert (restored.state, restored.code) == ("failed", "copy_damaged")
     compared = refusal(find_snapshot_file, taken.key, None)
     for told in (saved.err, compared):
         assert "copy at nas is damaged" in told

@@ -257,8 +257,8 @@ def test_a_file_that_cannot_be_replaced_blocks_no_other_and_no_later_sync(vault)
     actions.check_destination(ACTOR, "vault")
     sync_destinations()
     assert not Place.objects.get().code
-    (finding,) = queries.cluster_page("a").warnings
-    assert (finding.code, first.name in finding.cause) == ("faulty_copies", True)
+    warnings = {one.code: one.what for one in queries.cluster_page("a").warnings}
+    assert f"{first.name} could not be copied again" in warnings["faulty_copies"]
     first.rmdir()
     assert [vault / one.name for one in drill()] == [first]
     assert (repair(), drill()) == ("", [])

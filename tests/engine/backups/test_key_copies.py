@@ -39,6 +39,7 @@ from clusters.queries.backups.restore_preview import preview_restore
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.health.test_outdated_definition import back_up
+from tests.key_files import lock_quickly
 
 pytestmark = pytest.mark.guarantee
 
@@ -49,8 +50,7 @@ AT_ONCE = {"accept": ["breaks_quorum", "drops_certificates"], "confirm": "a"}
 def add(monkeypatch, settings, tmp_path):
     """Return a function that adds a folder, without the slow key derivation."""
     settings.PANEL_HOME = tmp_path / "home"
-    monkeypatch.setattr(destination, "lock_identity", lambda key, _: key.encode())
-    monkeypatch.setattr(destination, "unlock_identity", lambda key, _: key.decode())
+    monkeypatch.setattr(destination, "lock_identity", lock_quickly)
 
     def add_folder(name, passphrase="correct horse"):
         (folder := tmp_path / name).mkdir(exist_ok=True)

@@ -6,6 +6,7 @@ from clusters.core.command_names import TOP_LEVEL, VERBS
 
 # Names, protocols, formats and units. Code is in <code> or <pre>.
 UNTRANSLATED = {
+    "age",  # the program
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
     *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes", "SSH"),
     *("Go", "Patroni", "Python", "curl", "Redis"),

@@ -7,6 +7,7 @@ from django.conf import settings  # noqa: TID251 (the home)
 from django.utils import timezone
 
 from clusters.backups.change_log import CHANGES, ChangeLogFolder, pack_records
+from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.external.snapshots import describe_source
@@ -59,8 +60,15 @@ def store_backups():
         where={"address": "s3://backups/etcd"},
         is_encrypted=True,
         drills_since=timezone.now(),
+        unreadable_files=["0d5b8a52/2026-12-18T14-00-00Z-r1.json.age"],
     )
     PlaceCopy.objects.create(place=bucket, snapshot=snapshot)
+    for days, is_damaged in ((2, False), (3, True)):  # only there, and lost
+        away = _store_snapshot(cluster, time.time() - days * 86400)
+        SnapshotFolder(settings.PANEL_HOME / "snapshots").remove(away.key)
+        away.is_here = False
+        away.save()
+        PlaceCopy.objects.create(place=bucket, snapshot=away, is_damaged=is_damaged)
     azure = {"address": "az://b-1", "account": "shop1", "machine_identity": True}
     Place.objects.create(name="az-1", where=azure | {"endpoint": "http://127.0.0.1:1"})
     Place.objects.create(
