@@ -17,15 +17,18 @@ def find_named(history: History) -> Manifest | None:
 
     A lost snapshot is returned only if there is no other, so that an error names it.
     """
-    for lost in (history.lost, ()):
-        found = (_find_on(branch, lost) for branch in history.live)
-        if first := next(filter(None, found), None):
-            return first
+    if found := _find_first(history.live, history.lost):
+        return found
     state, current = history.state, history.current
     if state and current and (state.is_restored or current.reset):
         return None if current.reset else state.restored
     # Nothing is known to have replaced the data of the last branch with a backup.
-    return next(filter(None, map(_find_on, history.branches[::-1])), None)
+    return _find_first(history.branches[::-1], history.lost)
+
+
+def _find_first(branches: Iterable[Branch], lost: Collection[str]) -> Manifest | None:
+    found = (_find_on(branch, lost) or _find_on(branch) for branch in branches)
+    return next(filter(None, found), None)
 
 
 def find_last_before_reset(history: History, snapshot: Manifest) -> Manifest | None:

@@ -34,6 +34,7 @@ from clusters.models.snapshot_damage import record_damage
 from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.destinations import removal_warnings
 from clusters.queries.backups.unreadable_data import unreadable_data_warnings
+from clusters.queries.lookup import find_snapshot
 from tests.alert_evaluation import Evaluations
 from tests.engine.backups.stored_files import PASSPHRASE, Destination, read_all
 from tests.engine.backups.test_damage_sequences import SIZE, Story
@@ -244,6 +245,16 @@ def test_a_point_in_time_snapshot_is_offered_beside_unreadable_data(story):
     ChangeSegment.objects.update(is_damaged=True)
     (warning,) = unreadable_data_warnings(story.uuid, 1)
     assert str(row.pk)[:8] in str(warning.text)
+
+
+def test_a_name_passes_over_a_lost_snapshot(story):
+    story.snapshot()
+    first, newest = Snapshot.objects.order_by("revision")
+    record_damage(newest.key)
+    assert find_snapshot("a") == first.pk
+    record_damage(first.key)
+    PlaceCopy.objects.update(is_damaged=True)
+    assert find_snapshot("a") == newest.pk
 
 
 def test_a_lost_marker_does_not_hide_encrypted_copies(story):

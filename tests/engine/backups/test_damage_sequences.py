@@ -104,10 +104,10 @@ class Story:
         self.vault.mkdir(parents=True)
         self.cluster = Cluster.objects.get()
         self.uuid, self.max_bytes = str(self.cluster.pk), NO_CAP
-        self.now, self.revision = int(time.time()) - 20 * 3600, 1
+        self.now, self.revision = (int(time.time()) // 3600 - 20) * 3600, 1
         has_log = self.random.random() < 0.6
         self.log = name_log(self.now, "1", GapReason.ENABLED) if has_log else ""
-        SnapshotSchedule.objects.update(continuous=has_log)
+        SnapshotSchedule.objects.update(continuous=has_log, daily=0, weekly=0)
         self.originals, self.permanent = [], set()
         # The contents of files that were changed without a change of size.
         self.changed, self.unnoticed = set(), set()
@@ -438,7 +438,8 @@ class Story:
         with transaction.atomic():
             for model in (Place, Snapshot, ChangeSegment, SnapshotSchedule):
                 model.objects.all().delete()
-            Cluster.objects.update(name="gone")
+            # Without the rows that refer to it, which the rollback keeps anyway.
+            Cluster.objects.all()._raw_delete("default")
             Installation.objects.all().delete()
             self._add_destination(shutil.copytree(self.vault, other / "vault"))
             self._sync()
