@@ -34,8 +34,11 @@ NORMAL, FULL = 1, 2
 @pytest.fixture
 def as_in_production(host):
     """Give this thread's connection the settings that the tests' settings relax."""
-    if connection.vendor != "sqlite":
-        pytest.skip("only SQLite has unsynced commits")
+    if connection.vendor == "postgresql":
+        connection.connection.execute("SET synchronous_commit = on")
+        yield
+        connection.connection.execute("RESET synchronous_commit")
+        return
     options = database.from_url("sqlite:///panel")["OPTIONS"]
     connection.connection.executescript(options["init_command"])
     yield
@@ -45,6 +48,9 @@ def as_in_production(host):
 
 
 def get_level():
+    if connection.vendor == "postgresql":
+        (value,) = connection.connection.execute("SHOW synchronous_commit").fetchone()
+        return FULL if value == "on" else NORMAL
     return connection.connection.execute("PRAGMA synchronous").fetchone()[0]
 
 
@@ -73,7 +79,9 @@ def test_requests_are_synced_and_observations_are_not(
         assert claims.claim_due(1, 5)
         full_check.observe_host(host)
         full_check.observe_cluster(Cluster.objects.get())
-    assert (of_request, of_checks, get_level()) == ({FULL}, {NORMAL}, FULL)
+    # PostgreSQL syncs every commit: there, that blocks no other writer.
+    relaxed = NORMAL if connection.vendor == "sqlite" else FULL
+    assert (of_request, of_checks, get_level()) == ({FULL}, {relaxed}, FULL)
 
 
 def test_an_unsynced_transaction_relaxes_no_other(as_in_production):
