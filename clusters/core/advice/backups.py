@@ -193,6 +193,8 @@ def _change_log(facts: BackupFacts) -> Iterator[Finding]:
     if (gap := facts.gap) and gap.at > facts.now - _HOUR:
         what = say("The change log has a new gap.")
         do = say("While the cluster serves, a new snapshot follows.")
+        if facts.newest > gap.at:
+            do = say("A snapshot has been taken since. The Backups tab shows the gap.")
         yield _finding("change_log_gap", what, Remedy(text=do), gap)
 
 

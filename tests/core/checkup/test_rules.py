@@ -5,7 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.advice.backups import BackupFacts, Destination, Event, Offsite
+from clusters.core.advice.backups import (
+    BackupFacts,
+    Destination,
+    Event,
+    Offsite,
+    judge_backups,
+)
 from clusters.core.advice.certificates import CertificateFacts, judge_certificates
 from clusters.core.advice.evidence import (
     Certificate,
@@ -417,3 +423,12 @@ def test_a_new_cluster_passes_with_the_note_that_auto_compaction_is_off():
     (note,) = checkup().evidence[ItemCode.NO_COMPACTION]
     assert str(note).startswith("Auto-compaction is off")
     assert not checkup(is_managed=False).evidence
+
+
+@pytest.mark.parametrize(
+    ("age", "advice"), [(90, "a new snapshot follows"), (30, "has been taken since")]
+)
+def test_the_advice_on_a_gap_changes_with_the_next_snapshot(age, advice):
+    found = judge_backups(backups(gap=Event(NOW - 60), newest=NOW - age))
+    (gap,) = (one for one in found if one.code == "change_log_gap")
+    assert advice in str(gap.remedies[0].text)
