@@ -6,10 +6,11 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
 from clusters.core.errors import Problem, SpecError, advisory_problem, field_error
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.models import Cluster, Operation, Place, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.history import load_history
 from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
@@ -86,6 +87,14 @@ def _find_snapshot(
         )
     if by_cluster and _is_cluster(reference, scope):
         text = say("{name} has no snapshots yet.", name=reference)
+    faulty = Place.objects.exclude(unreadable_files=None).order_by("name")
+    if not scope.is_limited and (place := faulty.first()):  # may hold its manifest
+        hint = say(
+            "The destination {name} has files that cannot be read. List them with "
+            "`etcdpanel destination repair {name}`.",
+            name=place.name,
+        )
+        text = join_sentences(text, hint)
     if found:
         text = say(
             "Several snapshot IDs begin with {id}. Enter more characters.", id=reference

@@ -17,7 +17,7 @@ from clusters.core.backups.destinations import (
     DestinationSecrets,
 )
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
-from clusters.core.errors import BackendError, Unavailable
+from clusters.core.errors import BackendError, SpecError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
 from clusters.models import (
@@ -30,6 +30,7 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.change_log import load_window
+from clusters.models.cluster_scope import ClusterScope
 from clusters.models.snapshot_damage import record_damage
 from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.destinations import removal_warnings
@@ -163,7 +164,7 @@ def test_a_new_panel_names_the_snapshot_whose_manifest_it_cannot_read(story, fau
     flip_byte(manifest) if fault == "damaged" else manifest.unlink()
     shutil.rmtree(story.vault / story.uuid / "changes")
 
-    with story._as_new_panel():
+    with story.as_new_panel():
         (warning,) = unreadable_data_warnings(story.uuid, 1)
         listed = queries.destination_row("vault").faulty_files
         assert destination_repair("vault").unreadable == listed
@@ -174,7 +175,7 @@ def test_a_new_panel_names_the_snapshot_whose_manifest_it_cannot_read(story, fau
 
 def test_a_new_panel_names_a_last_segment_that_it_could_not_read(story):
     flip_byte(segment := copy_of(story, 1))
-    with story._as_new_panel():
+    with story.as_new_panel():
         Place.objects.get().segments.update(wanted_here=True)
         story._sync()
         (warning,) = unreadable_data_warnings(story.uuid, 1)
@@ -255,6 +256,16 @@ def test_a_name_passes_over_a_lost_snapshot(story):
     record_damage(first.key)
     PlaceCopy.objects.update(is_damaged=True)
     assert find_snapshot("a") == newest.pk
+
+
+def test_a_snapshot_that_is_not_found_may_be_in_an_unreadable_file(story):
+    for manifest in story.vault.glob("*/*.json.age"):
+        manifest.write_bytes(b"")
+    with story.as_new_panel():
+        with pytest.raises(SpecError, match="etcdpanel destination repair vault"):
+            find_snapshot("a")
+        with pytest.raises(SpecError, match=r"no snapshot a\.$"):
+            find_snapshot("a", scope=ClusterScope(frozenset({story.uuid})))
 
 
 def test_a_lost_marker_does_not_hide_encrypted_copies(story):

@@ -231,7 +231,7 @@ class Story:
     def new_panel(self):
         """Restore by name on an empty panel, which must warn of newer data."""
         stored = Destination(self.vault)
-        with self._as_new_panel():
+        with self.as_new_panel():
             if Place.objects.get().code or not Snapshot.objects.exists():
                 return
             with collect_advisory() as warnings:
@@ -432,7 +432,7 @@ class Story:
         actions.add_destination(ACTOR, request)
 
     @contextmanager
-    def _as_new_panel(self):
+    def as_new_panel(self):
         other, home = self.folder / "other", self.settings.PANEL_HOME
         self.settings.PANEL_HOME = other / "home"
         with transaction.atomic():
