@@ -26,6 +26,10 @@ from clusters.models.step import StepRecord, StepState
 
 # How long the snapshot after a restore or write is tried, if it is preempted or fails.
 FOLLOW_UP = timedelta(days=1)
+# The operations that restored a cluster in place, or created its successor.
+HAS_RESTORED = Q(
+    steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED
+) | Q(kind=OperationKind.CREATE, request__raise_revision=True)
 _RECORDING_SECONDS = 30
 # Late writes are copied without an operation, so only the audit log records them.
 _LATE_WRITES = ("migration.copy_writes", "migration.overwrite")

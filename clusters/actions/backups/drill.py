@@ -4,7 +4,6 @@ from datetime import timedelta
 from typing import Any
 
 from django.db import transaction
-from django.db.models import Q
 from django.utils import timezone
 
 from clusters.actions.advisory_log import log_advisory, report_logged_advisory
@@ -16,14 +15,17 @@ from clusters.actions.submission import Actor, get_active_operation, run_idempot
 from clusters.core.backups.drill import DRILL, TAKES_SNAPSHOT
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import ConflictError, advisory_problem
-from clusters.core.plan import StepKind
 from clusters.core.text import quote, say, with_details
 from clusters.models import Cluster, Operation, Place
-from clusters.models.bulk_writes import FOLLOW_UP, find_bulk_writes, has_backup
+from clusters.models.bulk_writes import (
+    FOLLOW_UP,
+    HAS_RESTORED,
+    find_bulk_writes,
+    has_backup,
+)
 from clusters.models.drill_requests import build_drill_request
 from clusters.models.history import load_history
 from clusters.models.operation import AFTER_WRITES, OperationKind, Via
-from clusters.models.step import StepState
 from clusters.queries.backups.destinations import find_destination
 
 # Later, a restored cluster without a snapshot is a fault that the drill must report.
@@ -76,11 +78,9 @@ def _find_pending_snapshot(
 
     A cluster has one operation at a time, so the drill cannot wait for another.
     """
-    in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
-    as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
     now = timezone.now()
     recent = cluster.operations.filter(finished_at__gt=now - _JUST_RESTORED)
-    if recent.filter(in_place | as_successor).exists():
+    if recent.filter(HAS_RESTORED).exists():
         current = load_history(str(cluster.pk)).current
         if not (current and current.snapshots):
             return {SnapshotReason.AFTER_RESTORE.value: True}

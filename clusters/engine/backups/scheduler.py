@@ -17,7 +17,6 @@ from clusters.core.clock import MAX_SKEW
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.facts import ClusterHealthFacts
-from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.engine import routing
 from clusters.engine.health.cluster_id import get_expected_cluster_id
@@ -35,6 +34,7 @@ from clusters.models import (
 from clusters.models.availability import SnapshotQuerySet
 from clusters.models.bulk_writes import (
     FOLLOW_UP,
+    HAS_RESTORED,
     find_bulk_writes,
     has_backup,
     is_log_of,
@@ -55,7 +55,6 @@ from clusters.models.operation import (
     OperationState,
     Via,
 )
-from clusters.models.step import StepState
 from clusters.models.verification_hosts import choose_verification_host
 
 # Automatic runs are dropped from the history, after a delay in case one is being read.
@@ -159,10 +158,8 @@ def continue_restore(finished: uuid.UUID) -> bool:
 
 def _find_recent_restores(now: datetime) -> QuerySet[Operation]:
     """Select the ended operations that gave their cluster a snapshot's data."""
-    in_place = Q(steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED)
-    as_successor = Q(kind=OperationKind.CREATE, request__raise_revision=True)
     recent = Operation.objects.filter(finished_at__gt=now - FOLLOW_UP)
-    ids = recent.filter(in_place | as_successor).values("pk")
+    ids = recent.filter(HAS_RESTORED).values("pk")
     return Operation.objects.filter(pk__in=ids).select_related("cluster__observation")
 
 
