@@ -334,12 +334,13 @@ def _severity() -> Case:
 
 def _last_known() -> Case:
     """Rank by last known state: without a worker, all clusters are unknown."""
-    unknown = ClusterState.UNKNOWN.value
+    last = Value(len(STATES))
     ranks = [
-        When(state=unknown, observation__status=state.value, then=Value(number))
+        When(observation__status=state.value, then=Value(number))
         for number, state in enumerate(STATES)
     ]
-    return Case(*ranks, default=Value(len(STATES)), output_field=IntegerField())
+    unknown = When(state=ClusterState.UNKNOWN.value, then=Case(*ranks, default=last))
+    return Case(unknown, default=last, output_field=IntegerField())
 
 
 def _version() -> Case:

@@ -17,7 +17,7 @@ from django.db.models import (
     Value,
     When,
 )
-from django.db.models.functions import Now
+from django.db.models.functions import Coalesce, Now
 from django.db.models.lookups import GreaterThan
 from django.utils import timezone
 
@@ -92,13 +92,16 @@ def with_state(rows: QuerySet[Cluster]) -> QuerySet:
         cluster_name=OuterRef("name"), state__in=ACTIVE_STATES
     )
     busy = [
-        When(Exists(running.filter(kind=kind)), then=Value(rules.state.value))
+        When(kind=kind, then=Value(rules.state.value))
         for kind, rules in OPERATIONS.items()
         if rules.state
     ]
-    observed = When(is_fresh=True, then=F("observation__status"))
-    unknown = Value(ClusterState.UNKNOWN.value)
-    state = Case(*busy, observed, default=unknown, output_field=CharField())
+    state = Coalesce(
+        Subquery(running.order_by().values(busy=Case(*busy))),  # at most one row
+        Case(When(is_fresh=True, then=F("observation__status"))),
+        Value(ClusterState.UNKNOWN.value),
+        output_field=CharField(),
+    )
     return rows.annotate(is_fresh=IS_FRESH, state=state)
 
 
