@@ -31,7 +31,8 @@ def s3_server(folder: Path) -> Iterator[str]:
     identity = {"name": "panel", "credentials": [credentials], "actions": rights}
     access.write_text(json.dumps({"identities": [identity]}))
     command = [
-        *(str(program), "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
+        *(str(program), "-logtostderr", "server"),
+        *("-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
         *(f"-dir={folder}", "-s3", f"-s3.config={access}", "-s3.port.iceberg=0"),
         *("-master.volumeSizeLimitMB=64", "-volume.max=8"),
         *(f"-{name}={port}" for name, port in ports.items()),
@@ -47,6 +48,9 @@ def s3_server(folder: Path) -> Iterator[str]:
     finally:
         process.kill()  # a graceful shutdown takes half a minute
         process.wait()
+        for port in ports.values():  # it ignores TMPDIR for its sockets
+            for socket in Path("/tmp").glob(f"seaweedfs-*-{port}.sock"):
+                socket.unlink()
 
 
 def bucket_at(url: str, folder: str) -> DestinationAddress:

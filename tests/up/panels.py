@@ -1,5 +1,6 @@
 """Test helper that starts a real panel with its own home and port."""
 
+import atexit
 import contextlib
 import json
 import os
@@ -10,6 +11,7 @@ import threading
 import time
 from http.client import HTTPConnection
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import psutil
 
@@ -23,6 +25,9 @@ from tests.tiers import require_real_mark
 TIMEOUT_SECONDS = 120.0
 # Longer than a test may take: a test fails if it waits for such a deadline.
 FOREVER = 86_400.0
+# A process that a test kills does not remove its temporary files.
+_TEMPORARY = TemporaryDirectory(prefix="etcdpanel-tmp-")
+atexit.register(_TEMPORARY.cleanup)
 
 
 def until(poll, seconds=TIMEOUT_SECONDS, explain=None, *, holds=bool, max_interval=0.4):
@@ -49,6 +54,7 @@ class Panel:
         self.home = Home(home)
         self.port = port
         own = {"ETCDPANEL_HOME": str(home), "ETCDPANEL_PORT": str(port)}
+        own["TMPDIR"] = _TEMPORARY.name
         foreign = ("ETCDPANEL_", "DJANGO_", "PYTEST_", "SSH_")
         inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         self.environment = {**inherited, **OFFLINE, **own, **environment}
