@@ -48,7 +48,7 @@ def s3_server(folder: Path) -> Iterator[str]:
     finally:
         process.kill()  # a graceful shutdown takes half a minute
         process.wait()
-        for port in ports.values():  # it ignores TMPDIR for its sockets
+        for port in ports.values():  # SeaweedFS ignores TMPDIR for its sockets
             for socket in Path("/tmp").glob(f"seaweedfs-*-{port}.sock"):
                 socket.unlink()
 

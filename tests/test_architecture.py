@@ -82,11 +82,11 @@ def test_every_kind_of_host_has_a_driver_and_a_page(kind):
     assert has_module("drivers", kind.value)
 
 
-def test_step_handlers_return_not_yet_instead_of_sleeping():
+def test_only_these_step_modules_sleep():
     """A handler that sleeps notices no cancellation, and delays the worker's stop."""
     steps = (ROOT / "clusters/engine/steps").rglob("*.py")
     sleeping = {path.name for path in steps if "sleep(" in path.read_text()}
-    # These pause for seconds within one call, whose state a second call would not have.
+    # These sleep because returning NotYet would lose their local state.
     assert sleeping == {"migration_source.py", "replayed_space.py", "restore_keys.py"}
 
 

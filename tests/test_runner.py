@@ -1,12 +1,14 @@
 """Any failure or missing core test fails a run, which can be resumed."""
 
 import re
+import warnings
 from collections import Counter
 from itertools import takewhile
 from xml.etree import ElementTree as ET
 
 import pytest
 
+from tests import stack_dumps
 from tests.run import __main__ as runner
 from tests.run import process, reports, suites
 from tests.run.process import Result
@@ -237,3 +239,15 @@ def test_skipped_file_reports_its_reason():
     skip = ET.Element("skipped", message="collection skipped")
     skip.text = repr(inside)
     assert process._reason(skip) == inside[2]
+
+
+def test_keeping_a_stack_dump_does_not_end_the_test(tmp_path, monkeypatch):
+    """Other warnings are errors, which would skip the cleanup after a hang."""
+    monkeypatch.setattr(stack_dumps, "FOLDER", tmp_path)
+    with warnings.catch_warnings(record=True) as shown:
+        stack_dumps.keep("worker", "Timeout (0:00:10)!")
+    (file,) = tmp_path.iterdir()
+    assert file.read_text() == "Timeout (0:00:10)!"
+    assert [str(one.message) for one in shown] == [
+        f"The stacks of worker are in {file}"
+    ]

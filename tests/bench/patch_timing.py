@@ -16,7 +16,7 @@ CALLS = 1000
 
 
 def seconds_of(call: Callable[[int], object]) -> float:
-    """One transaction, which is rolled back, so that no sync counts."""
+    """Time the calls in one transaction, rolled back so that no sync counts."""
     with transaction.atomic():
         began = time.perf_counter()
         for number in range(CALLS):

@@ -26,8 +26,8 @@ TIMEOUT_SECONDS = 120.0
 # Longer than a test may take: a test fails if it waits for such a deadline.
 FOREVER = 86_400.0
 # A process that a test kills does not remove its temporary files.
-_TEMPORARY = TemporaryDirectory(prefix="etcdpanel-tmp-")
-atexit.register(_TEMPORARY.cleanup)
+_PANELS_TMPDIR = TemporaryDirectory(prefix="etcdpanel-tmp-")
+atexit.register(_PANELS_TMPDIR.cleanup)
 
 
 def until(poll, seconds=TIMEOUT_SECONDS, explain=None, *, holds=bool, max_interval=0.4):
@@ -54,7 +54,7 @@ class Panel:
         self.home = Home(home)
         self.port = port
         own = {"ETCDPANEL_HOME": str(home), "ETCDPANEL_PORT": str(port)}
-        own["TMPDIR"] = _TEMPORARY.name
+        own["TMPDIR"] = _PANELS_TMPDIR.name
         foreign = ("ETCDPANEL_", "DJANGO_", "PYTEST_", "SSH_")
         inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         self.environment = {**inherited, **OFFLINE, **own, **environment}
