@@ -2,7 +2,7 @@
 
 It stores frames in chunks of 16 KB and unmaps a chunk as soon as it is empty. Code that
 calls across the end of a chunk therefore pays for two system calls and a page fault
-each time, which is a tenth of the time of rendering a page.
+each time.
 """
 
 from collections.abc import Callable
