@@ -13,7 +13,7 @@ from clusters.core.keyspace.delete_loops import MAX_GAP, is_loop
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.keyspace.results import PastDeletes
 from clusters.core.keyspace.wire import KeyRequest
-from clusters.models import Cluster
+from clusters.models import Cluster, Snapshot
 from clusters.models.history import load_history
 from clusters.queries.backups.recorded_changes import Change, ChangeFilter, list_changes
 from clusters.queries.key_times import (
@@ -90,12 +90,34 @@ def _list_recorded(cluster: Cluster, prefix: bytes) -> tuple[list[Change], bool]
         more = replace(
             wanted, cursor=cursor, limit=_LOOP_DELETES, seconds=_LOOP_SECONDS
         )
-        changes += list_changes(str(cluster.pk), more)[0]
-    # Since a reset, the revisions of earlier deletes stand for other data.
+        earlier, cursor = list_changes(str(cluster.pk), more)
+        changes += earlier
+    own = _select_own(cluster, changes)
+    return own, bool(own) or not cursor
+
+
+def _select_own(cluster: Cluster, changes: Sequence[Change]) -> list[Change]:
+    """Return the changes that led to the current data, also before a restore.
+
+    The revisions of a discarded branch, or from before a reset, stand for other data.
+    """
     branch = load_history(str(cluster.pk)).current
     since = branch.reset if branch else 0
-    own = (c for c in changes if c.base and c.etcd_id == cluster.etcd_id)
-    return [change for change in own if change.at.timestamp() >= since], True
+    inherited = {
+        str(Snapshot.id_of(base.key)): last
+        for ancestor, last in (branch.iter_ancestors() if branch else ())
+        for base in ancestor.snapshots
+    }
+    return [
+        change
+        for change in changes
+        if change.base
+        and (
+            change.at.timestamp() >= since
+            if change.etcd_id == cluster.etcd_id
+            else change.revision <= inherited.get(change.base, 0)
+        )
+    ]
 
 
 def _join_loop(changes: Sequence[Change]) -> DeleteView | None:

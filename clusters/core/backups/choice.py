@@ -4,7 +4,7 @@ Branches and revisions decide what is newer. Times are Unix timestamps, and only
 """
 
 import math
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -196,7 +196,7 @@ class _Chooser:
         """Return the last revision known to exist then."""
         branches = self._history.branches
         if self._chosen:
-            branches = [branch for branch, _ in _iter_ancestors(self._chosen)]
+            branches = [branch for branch, _ in self._chosen.iter_ancestors()]
         window, owners = self._history.window, {r: b for b in branches for r in b.runs}
 
         def select(ranges: Iterable[Range]) -> list[Range]:
@@ -333,7 +333,7 @@ class _Chooser:
         is_origin = state and state.origin and state.origin.revision == revision
         if is_origin and (origin := self._from_fork(branch)):
             return origin
-        owners = (b for b, last in _iter_ancestors(branch) if revision <= last)
+        owners = (b for b, last in branch.iter_ancestors() if revision <= last)
         return next(filter(None, (self._find_on(b, revision) for b in owners)), None)
 
     def _find_on(self, branch: Branch, revision: int) -> Choice | None:
@@ -442,12 +442,3 @@ def _find_neighbors(
     later = (one for one in ranges if one.since > at)
     before = max(earlier, key=lambda one: one.until, default=None)
     return before, min(later, key=lambda one: one.since, default=None)
-
-
-def _iter_ancestors(branch: Branch) -> Iterator[tuple[Branch, float]]:
-    """Yield a branch and its ancestors, each with the last revision that they share."""
-    last = math.inf
-    yield branch, last
-    while branch.parent:
-        branch, last = branch.parent, min(last, branch.fork)
-        yield branch, last

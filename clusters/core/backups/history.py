@@ -6,6 +6,7 @@ at a destination are enough to rebuild the history. For the files of earlier rel
 the branch is inferred from cluster IDs, revisions, logs and health checks.
 """
 
+import math
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 
@@ -71,6 +72,14 @@ class Branch:
     @property
     def logs(self) -> set[str]:
         return {get_log(one.change_log) for one in self.snapshots} - {""}
+
+    def iter_ancestors(self) -> Iterator[tuple["Branch", float]]:
+        """Yield this branch and its ancestors, each with the last shared revision."""
+        branch, last = self, math.inf
+        yield branch, last
+        while branch.parent:
+            branch, last = branch.parent, min(last, branch.fork)
+            yield branch, last
 
 
 class History:

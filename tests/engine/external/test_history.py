@@ -18,6 +18,7 @@ from clusters.actions.backups.rewind import preview_past_snapshot
 from clusters.backups.rewind import read_users
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.choice import choose
+from clusters.core.backups.history import Branch
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.manifest import Manifest
 from clusters.engine.backups import survivors
@@ -209,7 +210,7 @@ def test_a_recorded_delete_from_before_a_reset_is_not_the_last(log, keys, monkey
         keys.delete_all()
         log.reach(logs.compact(keys))
     assert find_last_delete(ACTOR, "prod", keys.prefix).last
-    history = SimpleNamespace(current=SimpleNamespace(reset=time.time() + 1))
+    history = SimpleNamespace(current=Branch("", reset=time.time() + 1))
     monkeypatch.setattr(deleted_keys, "load_history", lambda _: history)
     assert find_last_delete(ACTOR, "prod", keys.prefix).last is None
 
