@@ -97,6 +97,13 @@ class Observation(models.Model):
         return 0.0
 
     @classmethod
+    def expire(cls, cluster_name: str) -> None:
+        """Make the last check of a cluster and its members stale."""
+        own = Q(cluster__name=cluster_name) | Q(member__cluster__name=cluster_name)
+        stale = Now() - STALE_AFTER
+        cls.objects.filter(own, seen_at__gt=stale).update(seen_at=stale)
+
+    @classmethod
     def outdated(cls, cluster: Cluster) -> OutdatedDefinition | None:
         """Return the differences if the last check found the definition outdated."""
         for facts, _now in _cluster_facts(cluster.pk):

@@ -68,6 +68,14 @@ def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api
     assert api.get(API).json()["warnings"] == []
 
 
+def test_no_rule_passes_on_a_stale_health_check(cluster):
+    codes = {"mixed_versions", "quota"}
+    assert codes <= {rule.code for rule in checkup_report("shop").passed}
+    Observation.expire("shop")
+    reasons = {rule.code: rule.reason for rule in checkup_report("shop").unchecked}
+    assert {reasons[c] for c in codes} == {"The last health check is out of date."}
+
+
 def test_a_dismissed_item_returns_with_another_version(cluster, api):
     path = f"{API}checkup/release_unsupported/"
     item = items(api.post(f"{path}dismiss/"))["release_unsupported"]

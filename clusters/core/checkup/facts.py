@@ -34,6 +34,7 @@ class ClusterFacts:
     and `peer_urls` are the URLs that its members advertise, or those to which a managed
     cluster is bound.
     `is_changing` means that an operation is changing the members.
+    `is_stale` means that the last health check is too old to be trusted.
     `placement` is None if the members cannot be spread, or no spread could help.
     """
 
@@ -47,6 +48,7 @@ class ClusterFacts:
     is_store: bool = False
     is_behind_proxy: bool = False
     is_changing: bool = False
+    is_stale: bool = False
     members: tuple[MemberFacts, ...] = ()
     endpoints: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()

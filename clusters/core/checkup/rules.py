@@ -92,12 +92,13 @@ _NOT_FOR_STORES = {
     ItemCode.V2_KEYS,
 }
 _ONLY_WITH_TLS = {ItemCode.SERVER_CERTIFICATE, ItemCode.CLIENT_CERTIFICATE, ItemCode.CA}
+_FROM_HEALTH_CHECKS = {ItemCode.MIXED_VERSIONS, ItemCode.FRAGMENTATION, ItemCode.QUOTA}
 
 
 def run_checkup(facts: ClusterFacts) -> Checkup:
     """Apply the rules that concern the cluster."""
     codes = [code for code in RULES if _applies(code, facts)]
-    results = [(code, result) for code in codes for result in RULES[code].check(facts)]
+    results = [(code, result) for code in codes for result in _check(code, facts)]
     items = [(code, one) for code, one in results if isinstance(one, Finding)]
     evidence = {c: one.evidence for c, one in results if isinstance(one, Passed)}
     return Checkup(
@@ -106,6 +107,14 @@ def run_checkup(facts: ClusterFacts) -> Checkup:
         passed=tuple(c for c in codes if c in evidence or c not in dict(results)),
         evidence=evidence,
     )
+
+
+def _check(code: ItemCode, facts: ClusterFacts) -> Results:
+    """Apply a rule. It does not pass on a stale health check."""
+    results = list(RULES[code].check(facts))
+    if not results and facts.is_stale and code in _FROM_HEALTH_CHECKS:
+        yield Unchecked(say("The last health check is out of date."))
+    yield from results
 
 
 def _applies(code: ItemCode, facts: ClusterFacts) -> bool:

@@ -85,6 +85,9 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
         store_examination(external, Examination.from_json(record.result))
+    elif record.kind == StepKind.SAVE_RUNNING_DATA:
+        # The next steps stop all members, and no health check runs meanwhile.
+        Observation.expire(operation.cluster_name)
     elif record.kind == StepKind.AWAIT_CLIENTS:
         rows = Operation.objects.filter(pk=operation.pk, pause_actor="")
         rows.update(pause_actor=operation.actor_name)

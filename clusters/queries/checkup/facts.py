@@ -21,7 +21,7 @@ from clusters.queries.advice.backups import all_destinations, load_backups, load
 from clusters.queries.advice.certificates import load_certificates
 from clusters.queries.advice.host_disks import load_disks
 from clusters.queries.advice.space import current_space_facts, may_be_short
-from clusters.queries.cluster_rows import active_operations, observed_facts
+from clusters.queries.cluster_rows import active_operations, fresh_facts, observed_facts
 from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import member_rows
 
@@ -55,6 +55,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         is_changing=cluster.is_managed
         and running is not None
         and running.kind not in READ_ONLY_KINDS,
+        is_stale=bool(observed) and not fresh_facts(cluster),
         space=space,
         load=replace(load, stored=space.analysis.leases),
         members=_members(cluster, spec),
