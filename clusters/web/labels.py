@@ -249,6 +249,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "shrinks": _("members are removed"),
     "history_lost": _("the history of all keys ends"),
     "members_restart": _("the members restart"),
+    "stops_answering": _("the member stops answering"),
+    "previous_data_unread": _("the old volumes may have no data"),
     "member_pauses": _("the only member pauses"),
     "quota_exceeds_disk": _("the database can fill the disk"),
     "disk_space_unknown": _("defragmenting can fill a disk"),

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import Problem, field_problem
+from clusters.core.errors import Problem, advisory_problem, field_problem
 from clusters.core.etcd.topology import MAX_SIZE, SIZES, quorum
 from clusters.core.hosts.validation import unusable_host_problems
 from clusters.core.members.eligibility import get_default_hosts, new_host_problems
@@ -222,6 +222,20 @@ def restarting_problems(
         yield _lost_problem(member)
     elif member.is_stopped or member.waits_to_join:
         yield from stopping_problems(member, observed)
+
+
+def survivor_warnings(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    """Warn that a restarted member serves no clients until there is a quorum."""
+    if member.name in observed.leaderless and not observed.serving:
+        text = say(
+            "{name} still answers serializable reads. After a restart, it answers "
+            "nothing until the cluster has a quorum. Start the other members or "
+            "recover the cluster instead.",
+            name=member.name,
+        )
+        yield advisory_problem("accept", "stops_answering", text)
 
 
 def _lost_problem(member: MemberSpec) -> Problem:

@@ -164,7 +164,13 @@ class SavePreviousData(_SaveVolumes):
         try:
             save_most_advanced(previous, members, SnapshotReason.BEFORE_RESTORE)
         except BackendError as error:
-            if isinstance(error, Unavailable) or job.spec.snapshot == PRE_RESTORE_DATA:
+            is_undo = job.spec.snapshot == PRE_RESTORE_DATA
+            if is_undo and error.code == NOTHING_LEFT:
+                text = say("The volumes from before the restore have no readable data.")
+                raise BackendError(
+                    text, code=error.code, advice=error.advice
+                ) from error
+            if isinstance(error, Unavailable) or is_undo:
                 raise
             _skip(job, error.text)
 

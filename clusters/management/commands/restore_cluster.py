@@ -168,7 +168,7 @@ class Command(RestoreCommand):
         print_notes(self, args, past)
         if args.dry_run and not args.in_place:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
-            check_as_new(name, past, args.new_name, **chosen)
+            self._describe(args, check_as_new(name, past, args.new_name, **chosen))
         if args.dry_run:
             if args.json:
                 self.print_json(
@@ -195,6 +195,8 @@ class Command(RestoreCommand):
             lambda codes: start(self.actor, name, moment, accept=codes),
             _("Do it anyway? [y/N] "),
         )
+        if not args.in_place and past.source:
+            self._print_tls(args, operation, past.source)
         return self.report_operation(args, operation)
 
     def _restore_as_new(
@@ -206,7 +208,10 @@ class Command(RestoreCommand):
         self._lead_with_new_keys(args, get_snapshot(found).manifest["keys"])
         if args.dry_run:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
-            self._print_preview(args, preview_restore(found, args.new_name, **chosen))
+            preview = preview_restore(found, args.new_name, **chosen)
+            if args.json:
+                self.print_json(asdict(preview))
+            self._describe(args, preview)
             return ExitCode.DONE
         operation = with_accepted_warnings(
             self,
@@ -220,11 +225,16 @@ class Command(RestoreCommand):
                 settings=settings,
             ),
         )
+        self._print_tls(args, operation, found)
+        return self.report_operation(args, operation)
+
+    def _print_tls(
+        self, args: Namespace, operation: Operation, snapshot: UUID | str
+    ) -> None:
         request = ClusterRequest.from_json(operation.request)
         if request.tls and not args.json:
-            tls = tls_of_request(get_snapshot(found), request)
+            tls = tls_of_request(get_snapshot(snapshot), request)
             self.print_line(translate(tls.reason))
-        return self.report_operation(args, operation)
 
     def _lead_with_new_keys(self, args: Namespace, keys: int | None) -> None:
         self.lead_with_keys(args, None, keys, describe_new_cluster_keys(keys))
@@ -243,9 +253,8 @@ class Command(RestoreCommand):
                 self.print_line(line)
         return dry_run_exit_code(preview.problems)
 
-    def _print_preview(self, args: Namespace, preview: RestorePreview) -> None:
+    def _describe(self, args: Namespace, preview: RestorePreview) -> None:
         if args.json:
-            self.print_json(asdict(preview))
             return
         values = asdict(preview) | {"hosts": ", ".join(preview.hosts)}
         template = _("%(name)s: size %(size)s, etcd %(version)s, on %(hosts)s.")

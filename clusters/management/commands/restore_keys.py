@@ -206,7 +206,7 @@ class Command(RestoreCommand):
             self.print_error(
                 _(
                     "The search for the last delete did not finish, so this data may "
-                    "be older than that delete. To choose the moment, use --at."
+                    "be older than that delete. To choose the moment, give --at a time."
                 )
             )
 

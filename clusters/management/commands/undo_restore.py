@@ -90,6 +90,13 @@ class Command(RestoreCommand):
     def _lead(self, args: Namespace, preview: UndoPreview) -> None:
         if all(problem.can_accept for problem in preview.problems):
             self.lead_with_keys(args, preview.keys_now, preview.keys_afterwards)
+            if not args.json:
+                self.print_line(
+                    _(
+                        "All writes since the last restore or undo are discarded. The "
+                        "current data is saved as a snapshot first."
+                    )
+                )
 
     def print_success(self, progress: OperationProgress) -> None:
         undone = _("%s serves the pre-restore data again.")

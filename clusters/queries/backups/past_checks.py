@@ -14,9 +14,7 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.replacement import RestoredData
-from clusters.queries.backups.restore_preview import (
-    preview_restore,
-)
+from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
 from clusters.queries.backups.rewind import RewindPreview, RewindTarget, parse_target
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.stored_data import chosen_data_warnings
@@ -34,12 +32,15 @@ class Moment:
         return parse_target(name, self.at, self.revision, self.snapshot)
 
 
-def check_as_new(name: str, past: RewindPreview, new_name: str, **options: Any) -> None:
-    """Raise SpecError if a new cluster with the previewed data would be refused."""
+def check_as_new(
+    name: str, past: RewindPreview, new_name: str, **options: Any
+) -> RestorePreview:
+    """Describe a new cluster with the previewed data; raise SpecError if refused."""
     source = get_snapshot(past.source) if past.source else None
     row = require_stored(name, past.revision, source)
-    preview_restore(row.pk, new_name, data_of=name, **options)
+    preview = preview_restore(row.pk, new_name, data_of=name, **options)
     report_advisory(as_new_warnings(row, past))
+    return preview
 
 
 def as_new_warnings(source: Snapshot, past: RewindPreview) -> Iterator[Problem]:

@@ -182,8 +182,14 @@ def undo_problems(name: str) -> Iterator[Problem]:
     yield from _basic_problems(cluster, previous)
     if previous and previous.snapshot:
         yield from in_place_warnings(cluster, cluster.to_spec(), previous.snapshot)
-    elif previous and may_have_authentication(cluster):
-        yield unknown_users_warning()
+    elif previous:
+        text = say(
+            "The restore could not save the data that it replaced. The undo tries to "
+            "read the old volumes, and changes nothing if they have no data."
+        )
+        yield advisory_problem("accept", "previous_data_unread", text)
+        if may_have_authentication(cluster):
+            yield unknown_users_warning()
 
 
 def undo_preview(name: str, keys_now: int | None) -> UndoPreview:

@@ -22,6 +22,7 @@ from clusters.core.members.validation import (
     size_problems,
     starting_problems,
     stopping_problems,
+    survivor_warnings,
 )
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.reconfiguration.options import option_change_problems
@@ -101,7 +102,8 @@ def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
     spec, observed, candidates = context.spec, context.observed, context.candidates
     if context.change_request.member:
         found = tuple(member_host_problems([context.member], candidates))
-        yield from found or restarting_problems(context.member, observed)
+        found = found or tuple(restarting_problems(context.member, observed))
+        yield from found or survivor_warnings(context.member, observed)
     elif names := choose_members_to_restart(spec, observed, candidates):
         yield from member_host_problems(map(spec.member, names), candidates)
     else:

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from clusters import actions
+from clusters import actions, queries
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.core.text import quote
@@ -18,6 +18,7 @@ from clusters.engine.steps.members import SetRestartPolicy
 from clusters.engine.steps.snapshots import TakeSnapshot
 from clusters.etcd.wal import Position
 from clusters.models import Cluster, Snapshot
+from clusters.queries.backups.undo import undo_preview
 from tests.engine.backups.test_restore import (
     MEMBERS,
     get_revision,
@@ -150,6 +151,35 @@ def test_running_containers_with_emptied_volumes_are_saved(taken, succeed, monke
     monkeypatch.setattr(MemoryDriver, "wal_position", lambda *_: None)
     succeed(restore(taken))
     assert safety_snapshot().revision == taken.revision + 3
+
+
+def test_a_cluster_is_not_shown_as_healthy_while_a_restore_has_stopped_it(
+    taken, succeed, monkeypatch
+):
+    shown, save = [], pre_restore_snapshots.save_most_advanced
+
+    def look_and_save(*arguments):
+        (row,) = queries.overview().rows
+        shown.append((row.verdict.state, row.serving, queries.overview().counts))
+        return save(*arguments)
+
+    monkeypatch.setattr(pre_restore_snapshots, "save_most_advanced", look_and_save)
+    assert queries.overview().counts == {"healthy": 1}
+    succeed(restore(taken))
+    assert shown == [("unknown", None, {"unknown": 1})]
+
+
+def test_an_undo_without_a_snapshot_says_that_it_may_find_no_data(
+    taken, world, succeed, finish
+):
+    lose_members(world, *MEMBERS)
+    succeed(restore(taken))
+    (warning,) = undo_preview("a", None).problems
+    assert (warning.code, warning.is_advisory) == ("previous_data_unread", True)
+    done = finish(undo())
+    assert (done.state, done.code) == ("rejected", "nothing_left")
+    assert "from before the restore" in done.explanation
+    assert get_revision("a") == taken.revision
 
 
 def test_a_brief_outage_does_not_skip_the_previous_volumes(taken, succeed, fail):

@@ -125,6 +125,18 @@ def test_a_lost_quorum_stays_lost_during_the_restart(cluster, world):
     assert [moment.has_quorum for moment in plan.ledger.moments] == [False, False, True]
 
 
+def test_restarting_the_last_member_warns_but_is_not_refused(cluster, world, change):
+    def warnings():
+        plan = queries.member_change("a", ChangeRequest(kind="restart", member="etcd1"))
+        return [one.code for one in plan.problems if one.is_advisory]
+
+    lose(world, cluster)
+    assert warnings() == []
+    lose(world, cluster, "etcd2", "etcd3")
+    assert warnings() == ["stops_answering"]
+    assert change("restart", "etcd1").state == "succeeded"
+
+
 def test_a_dead_member_is_restarted_but_never_empty(cluster, world, change):
     world.remove("a-etcd1")
     lose(world, cluster, "etcd2")

@@ -100,7 +100,9 @@ def test_a_time_is_restored_in_place_and_a_deleted_cluster_under_its_name(
     assert "newer_data" in driven.manage(
         "restore_cluster", name, *as_new, "--dry-run", "--json"
     )
-    driven.manage("restore_cluster", name, "--at", "latest", *as_new, "--wait")
+    newest = ("restore_cluster", name, "--at", "latest", *as_new)
+    assert "The new cluster has no TLS." in driven.manage(*newest, "--dry-run")
+    driven.manage(*newest, "--wait")
     assert keys(driven, name) == before
     schedule = driven.get(f"{path}/snapshots/schedule/")
     assert (schedule["continuous"], schedule["window_hours"]) == (True, 720)

@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 import pytest
 
 from clusters.etcd.compat import open_client
+from tests.scenarios.backups.test_continuous_backup import record, window
 from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
@@ -128,3 +129,38 @@ def test_without_a_later_backup_it_warns_and_offers_all_keys(driven, page, tmp_p
     driven.succeeded(page.url.split("/")[-2])
     assert (len(before), keys(driven, name)) == (301, before)
     assert counts(page, driven, name)[0] == "301"
+
+
+def test_the_last_delete_is_found_after_a_recovery_a_restore_and_its_undo(driven, page):
+    path = f"/clusters/{(name := create_alone(driven))}"
+
+    def await_recording():
+        with connect(driven, name) as client:
+            revision = client.put("/other", "value").header.revision
+        until(lambda: window(driven, name)["ranges"][-1]["last_revision"] >= revision)
+
+    def finds_the_delete():
+        await_recording()
+        open_page(page, driven, f"{path}/restore/?goal=keys&prefix=/app/")
+        return page.locator("#no-delete, #search-incomplete").count() == 0
+
+    record(driven, name)
+    with connect(driven, name) as client:
+        last_put = [client.put(f"/app/{n}", "value") for n in range(3)][-1]
+        client.delete_prefix("/app/")
+    await_recording()
+    lose_data(driven, name)
+    accepted = {"confirm": name, "accept": ["from_snapshot"]}
+    submit_and_wait(driven, "POST", f"{path}/recover/", accepted)
+    assert finds_the_delete()
+
+    before = ("--at-revision", str(last_put.header.revision))
+    confirmed = ("--confirm", name, "--wait")
+    driven.manage("restore_cluster", name, *before, "--in-place", *confirmed)
+    assert not finds_the_delete()
+    assert "are discarded" in driven.manage("undo_restore", name, *confirmed)
+    assert finds_the_delete()
+    page.click("[name=way][value=keys]")
+    page.wait_for_url("**/operations/*/")
+    driven.succeeded(page.url.split("/")[-2])
+    assert len(keys(driven, name)) == 4
