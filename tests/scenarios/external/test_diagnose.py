@@ -140,9 +140,9 @@ def test_fragmentation_is_cured_with_the_users_files_and_login(tmp_path, line):
         etcd.etcdctl("compact", "--physical", str(read_revision(etcd)))
         etcd.enable_auth()
         report = diagnose(etcd)
-        assert problems(report) == {"fragmentation"}
+        assert problems(report) == {"fragmentation", "gateway_refuses_name"}
         cure(etcd, report, ETCDCTL_PASSWORD=ROOT_PASSWORD)
-        assert problems(diagnose(etcd)) == set()
+        assert problems(diagnose(etcd)) == {"gateway_refuses_name"}  # only a note
 
 
 def follow_repair(operator, report, keep=None, **variables):
