@@ -56,7 +56,9 @@ class Contents:
 
 
 def prefix_range(prefix: str) -> dict[str, bytes]:
-    """Return the key range of a prefix that ends with a slash."""
+    """Return the key range of a prefix that ends with a slash, or of all keys."""
+    if not prefix:
+        return {"key": b"\0", "range_end": b"\0"}
     return {"key": prefix.encode(), "range_end": f"{prefix[:-1]}0".encode()}
 
 

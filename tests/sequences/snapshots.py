@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.ports import free_ports
-from tests.sequences.etcd import Connection, Contents, Endpoint, call
+from tests.sequences.etcd import ALL, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, summarize_keys
 from tests.sequences.key_model import Keys, missing
 from tests.sequences.rest import Rest
@@ -82,10 +82,10 @@ class Snapshots:
 
     def read(self, row: Any) -> Contents:
         if row["sha256"] not in self._contents:
-            self._contents[row["sha256"]] = self._restore(row)
+            self._contents[row["sha256"]] = self.restore(row)
         return self._contents[row["sha256"]]
 
-    def _restore(self, row: Any) -> Contents:
+    def restore(self, row: Any, prefix: str = ALL) -> Contents:
         """Download a snapshot, then restore and read it with etcd's own tools."""
         tools = self._tools[minor_version(row["etcd_version"])]
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
@@ -111,7 +111,7 @@ class Snapshots:
             with subprocess.Popen(serve, env={}, stderr=subprocess.DEVNULL) as etcd:
                 try:
                     endpoint = Endpoint(client.removeprefix("http://"))
-                    return call(endpoint, Connection.read)
+                    return call(endpoint, lambda connection: connection.read(prefix))
                 finally:
                     etcd.kill()
 

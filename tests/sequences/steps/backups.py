@@ -60,7 +60,8 @@ def compare(world: World, step: str) -> None:
     for path in files:
         Path(path).unlink()
     (pair,) = report["pairs"]
-    newer, older = (files[pair[side]].contents for side in ("newer", "older"))
+    rows = (files[pair[side]].row for side in ("newer", "older"))
+    newer, older = (world.snapshots.restore(row, prefix="") for row in rows)
     expected = {
         "only_newer": len(newer.keys.keys() - older.keys.keys()),
         "only_older": len(older.keys.keys() - newer.keys.keys()),
