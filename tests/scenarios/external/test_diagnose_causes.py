@@ -336,5 +336,7 @@ def test_a_healthy_cluster_has_no_warning_and_no_steps(tmp_path, line, size, tra
         report = read_report(*connection_flags(given), "--cluster")
     assert (report["exit"], warnings(report), report["repairs"]) == (0, set(), [])
     gateway = [code for code in report["found"] if code.startswith("gateway")]
-    # The tests' client certificate has a common name.
-    assert gateway == ["gateway_refuses_name"] * ("tls auth" in traits)
+    # The tests' client certificate has a common name, which only 3.3 accepts.
+    assert gateway == ["gateway_refuses_name"] * (
+        "tls auth" in traits and line != "3.3"
+    )
