@@ -135,9 +135,10 @@ def test_canceled_snapshot_stops_and_leaves_no_files(site_with, tmp_path):
 def test_full_disk_is_reported_and_leaves_no_files(site_with, tmp_path, monkeypatch):
     endpoint = start_seeded_member(site_with("3.7", 1))
     pieces = EtcdSnapshots(endpoint).copy(lambda: False)
-    monkeypatch.setattr("os.fsync", raise_disk_full)
-    with pytest.raises(BackendError) as error:
-        SnapshotFolder(tmp_path / "kept").save(manifest(), pieces, lambda: None)
+    with monkeypatch.context() as patch:  # removing the member syncs too
+        patch.setattr("os.fsync", raise_disk_full)
+        with pytest.raises(BackendError) as error:
+            SnapshotFolder(tmp_path / "kept").save(manifest(), pieces, lambda: None)
     assert error.value.code == "disk_full"
     assert not list((tmp_path / "kept").rglob("*.*"))
 
