@@ -76,7 +76,7 @@ def test_deleted_config_maps_are_found_on_the_timeline_and_restored(driven, tmp_
             page.locator(".mass-delete a").click()
             first = page.locator("#changes li", has_text=f"{ETCD_PREFIX}app-").first
             first.get_by_role("link", name="Just before this").click()
-            page.get_by_label("Some keys").check()
+            page.get_by_label("Get deleted keys back").check()
             page.get_by_label("Prefix").fill(ETCD_PREFIX)
             page.get_by_role("button", name="Preview").click()
             restore = page.get_by_role("button", name="Restore the keys")
