@@ -67,6 +67,8 @@ def test_a_recovery_loses_no_write(discovery_panel, name, has_copy, request):
     record(driven, name)
     put(only, "key-1")
     taken = snapshot(driven, name)
+    # Otherwise, the daily verification may find the damage before the recovery does.
+    assert attempt(driven, f"/snapshots/{taken}/verify/")["state"] == "succeeded"
     last = put(only, "key-2")
     until(lambda: window(driven, name)["ranges"][-1]["last_revision"] == last)
     damage(driven, taken, ["nas"] if has_copy else [])
