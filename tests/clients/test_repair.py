@@ -214,11 +214,11 @@ def test_the_only_copy_is_neither_restarted_nor_replaced(operator, etcd):
     hand.print_steps("restore", "--keep=m3")
     assert "start" not in hand.steps
     hand.run("save", *members)
-    hand.choose(next(o for o in hand.compare(*members) if "m3.data" in o["keep"]))
+    hand.choose(next(o for o in hand.compare(*members) if " m3:keep:" in o["command"]))
     operator.write("/other/late", 1, m1)
     hand.assert_refused("stop", m1, "It has writes after")
     hand.run("save", m1, m2)
-    hand.choose(next(o for o in hand.compare(*members) if "m3.data" in o["keep"]))
+    hand.choose(next(o for o in hand.compare(*members) if " m3:keep:" in o["command"]))
     hand.run("stop", *members)
     hand.run("restore", m3)
     hand.run("verify", m3)
