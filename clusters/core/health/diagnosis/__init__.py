@@ -49,7 +49,9 @@ _LINES_TO_SHOW = 40
 # The first message at startup: in etcd 3.5 and later, and in 3.4.
 _STARTUP_MESSAGES = ("Running: ", "configuring peer listeners")
 _VARIABLE = re.compile(r"environment variable")
-_PRE_STARTUP = re.compile(r"environment variable|Running http and grpc server")
+_PRE_STARTUP = re.compile(
+    r"environment variable|Running http and grpc server|default host"
+)
 _FATAL = frozenset({"error", "dpanic", "panic", "fatal"})
 # etcd's gRPC client logs its retries in its own format.
 _CLIENT = re.compile(r"(?:INFO|WARNING): \[core\]")
