@@ -31,7 +31,7 @@ _LAST_RESORTS = ("2m", "1m", "30s", "10s")
 _MARGIN = 1.5
 # A larger quota should hold a client's new keys for this long.
 _TIME_TO_FIX_CLIENT = 86_400
-# Compacting again must be able to free this share of the quota.
+# Compacting or defragmenting must be able to free this share of the quota.
 _MIN_GAIN = 0.05
 AFTER_DELETES = say(
     "Deleting takes space too: do it in batches, and compact and defragment after each."
@@ -104,6 +104,8 @@ def _make_room(
     facts: SpaceFacts, forecast: Forecast, options: Mapping[str, str]
 ) -> Iterator[Remedy]:
     if not is_worth_compacting(facts, forecast):
+        if forecast.seconds == math.inf and _is_short_by_free_pages(facts):
+            yield defragment(facts)
         if quota := options.get(QUOTA):
             then = say("That only helps until it is full too.")
             if forecast.lasting and not forecast.is_burst:
@@ -118,6 +120,14 @@ def _make_room(
             yield _maintain(facts, RemedyKind.FREE_SPACE, text)
         if options:
             yield _set_options(facts, options)
+
+
+def _is_short_by_free_pages(facts: SpaceFacts) -> bool:
+    """Return whether defragmenting alone ends the state "nearly full"."""
+    quota = facts.quota or 0
+    has_gain = facts.size - facts.in_use >= _MIN_GAIN * quota
+    is_short = facts.is_nearly_full and not facts.has_alarm
+    return is_short and has_gain and facts.in_use < NEARLY_FULL * quota
 
 
 def is_filled_by_keys(facts: SpaceFacts, forecast: Forecast) -> bool:

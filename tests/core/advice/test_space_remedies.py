@@ -250,3 +250,23 @@ def test_a_burst_sets_no_retention_for_kubernetes():
     burst = Rise(50 * MB, 995, 1000)
 
     assert first_remedy(64, 64, burst, has_alarm=True, is_kubernetes=True)[2] is None
+
+
+@pytest.mark.parametrize(
+    ("size", "in_use", "is_advised"),
+    [(628, 504, True), (628, 600, False), (525, 515, False)],
+    ids=["free pages", "current keys", "little gain"],
+)
+def test_free_pages_beside_current_keys_are_defragmented(size, in_use, is_advised):
+    facts = SpaceFacts(
+        name="a",
+        now=0,
+        size=size * MB,
+        in_use=in_use * MB,
+        quota=649 * MB,
+        analysis=SpaceEvidence(current_bytes=in_use * MB),
+    )
+
+    first = judge_space(facts).remedies[0]
+
+    assert (first.kind == "defragment_cluster") == is_advised
