@@ -23,7 +23,7 @@ from tests import samples
 from tests.drivers.world import World
 from tests.engine.frozen_workers import Worker
 from tests.engine.machines import add_machines, create_on_machines, link_machine
-from tests.engine.state_cache import StateCache
+from tests.engine.state_cache import get_recent_cache
 
 ACTOR = Actor(user=None, via=Via.COMMAND)
 
@@ -150,9 +150,9 @@ def delete():
     return ask
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture
 def state_cache(shared_world):
-    return StateCache(shared_world)
+    return get_recent_cache(shared_world)
 
 
 @pytest.fixture

@@ -1,9 +1,23 @@
 """Cache of initial test states, each built once and restored for later tests."""
 
 import sqlite3
+import time
 from contextlib import closing
+from functools import cache
 
 from django.db import connection, transaction
+
+# A cluster that was cached an hour ago would be due for a scheduled snapshot.
+_LIFETIME_SECONDS = 20 * 60
+
+
+def get_recent_cache(world):
+    return _get_cache(world, time.monotonic() // _LIFETIME_SECONDS)
+
+
+@cache
+def _get_cache(world, _period):
+    return StateCache(world)
 
 
 class StateCache:
