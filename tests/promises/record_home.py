@@ -37,6 +37,7 @@ from tests.promises.home import (
 from tests.promises.long_lived import sitecustomize
 from tests.promises.record_access import record_access
 from tests.promises.record_change_log import describe_segments, record_change_log
+from tests.promises.record_damage import record_damage
 from tests.promises.record_drills import record_metrics_urls, run_drill
 from tests.promises.record_epoch import record_epoch, restore_and_take_over
 from tests.promises.record_migrations import record_migrations
@@ -96,6 +97,7 @@ def _record(driven: PanelClient) -> dict[str, Any]:
         metrics_urls = record_metrics_urls(driven)
         backups = _back_up(driven)
         drills = run_drill(driven)
+        damage = record_damage(driven)
         migrations = record_migrations(driven)
         rollouts = record_rollouts(driven)
         return describe_home(driven) | {
@@ -104,6 +106,7 @@ def _record(driven: PanelClient) -> dict[str, Any]:
             "keys": KEYS,
             "backups": backups,
             "change_log": change_log,
+            "damage": damage,
             "drills": drills,
             "metrics_urls": metrics_urls,
             "rollouts": rollouts,
