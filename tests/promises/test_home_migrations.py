@@ -22,7 +22,8 @@ def test_the_finished_migration_copies_its_late_write(opened):
     today["rehearsal"] = {
         name: today["rehearsal"][name] for name in stored["rehearsal"]
     }
-    assert {name: today[name] for name in stored} == stored
+    names = stored.keys() - {"source_writes_per_second"}  # from the last health checks
+    assert {name: today[name] for name in names} == {n: stored[n] for n in names}
 
     preview = opened.get(f"{path}late-writes/")
     change(opened, "POST", f"{path}late-writes/", {"revision": preview["revision"]})
