@@ -39,7 +39,7 @@ class Member(
 
     def __init__(self):
         self.responses, self.watched, self.readable = [], [], b""
-        self.refusal, self.is_ended = "", threading.Event()
+        self.refusal = ""
 
     def Status(self, request, context):  # noqa: N802 (gRPC's name)
         return etcdrpc.StatusResponse(header=HEADER)
@@ -67,7 +67,10 @@ class Member(
         self.watched.append(next(requests).create_request.key)
         yield etcdrpc.WatchResponse(created=True)
         yield from (etcdrpc.WatchResponse(**fields) for fields in self.responses)
-        self.is_ended.wait()
+        # A watch that outlived its client would keep one of the server's few threads.
+        ended = threading.Event()
+        if context.add_callback(ended.set):
+            ended.wait()
 
 
 @pytest.fixture
@@ -80,7 +83,6 @@ def member():
             getattr(services, f"add_{service}Servicer_to_server")(member, server)
         server.start()
         yield member
-        member.is_ended.set()
         server.stop(None).wait()
 
 
