@@ -22,8 +22,9 @@ def test_the_finished_migration_copies_its_late_write(opened):
     today["rehearsal"] = {
         name: today["rehearsal"][name] for name in stored["rehearsal"]
     }
-    names = stored.keys() - {"source_writes_per_second"}  # from the last health checks
-    assert {name: today[name] for name in names} == {n: stored[n] for n in names}
+    # The rate is measured, not stored, and nothing has written to the source yet.
+    expected = stored | dict.fromkeys(stored.keys() & {"source_writes_per_second"}, 0.0)
+    assert {name: today[name] for name in expected} == expected
 
     preview = opened.get(f"{path}late-writes/")
     change(opened, "POST", f"{path}late-writes/", {"revision": preview["revision"]})
