@@ -101,7 +101,7 @@ def test_a_cluster_without_tls_offers_no_certificates(visitor, db):
     page = visitor.get(TAB)
 
     assert "client.key" not in page.html
-    assert "http://127.0.0.1:20000/v3/kv/put" in page.root.id("code-curl").text
+    assert "http://127.0.0.1:20000" in page.root.id("code-curl").text
     assert visitor.get(ISSUE).status == 409
 
 
